@@ -55,8 +55,12 @@ impl<E: Environment> Node<E> {
         // A recording needs single events, so that a rollback repeats only the one that crashed.
         let is_ordinary = matches!(self.phase, Phase::Running)
             && self.versions.pending.is_none()
-            && self.versions.recording.is_none();
-        if !is_ordinary || !self.guest.takes_batches() || fields.in_reply_to.is_some() || fields.is("init") {
+            && !self.runner.is_recording();
+        if !is_ordinary
+            || !self.runner.guest.takes_batches()
+            || fields.in_reply_to.is_some()
+            || fields.is("init")
+        {
             return false;
         }
         self.set_now(now_ns);

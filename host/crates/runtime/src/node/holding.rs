@@ -122,11 +122,11 @@ impl<E: Environment> Node<E> {
     }
 
     fn is_init_calling(&mut self) -> Result<bool, Trap> {
-        if !self.guest.has_handover() {
+        if !self.runner.guest.has_handover() {
             return Ok(false);
         }
         let mark = self.core().begin_event();
-        let work = self.guest.work().map_err(|trap| self.die(mark, trap))?;
+        let work = self.runner.guest.work().map_err(|trap| self.die(mark, trap))?;
         self.record(Event::ListWork);
         Ok(work.iter().any(|work| work.is_calling && work.name.starts_with(INIT_HANDLER)))
     }
@@ -155,7 +155,7 @@ impl<E: Environment> Node<E> {
         let is_waiting = has_calls && now_ns < postponed.deadline_ns && self.is_init_calling()?;
         match &mut self.phase {
             Phase::Holding(holding) if is_waiting => {
-                holding.release_for_services(&mut self.guest.host().core.outbox);
+                holding.release_for_services(&mut self.runner.core().outbox);
             }
             _ => self.finish_postponed_init(),
         }

@@ -26,7 +26,7 @@ impl<E: Environment> Node<E> {
         }
         self.core().begin_inspection();
         let mark = self.core().begin_event();
-        let state = self.guest.state();
+        let state = self.runner.guest.state();
         self.has_trapped_in_inspect = state.is_err();
         self.core().is_inspecting = false;
         let state = state.map_err(|trap| match self.core().has_acted_in_inspect {

@@ -19,7 +19,6 @@ mod swap;
 #[cfg(test)]
 mod tests;
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use glomers_protocol::{Body, Envelope, ErrorCode, MsgId, Stamp, json};
@@ -39,22 +38,18 @@ use self::recorder::Recorder;
 pub use self::swap::{
     Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped,
 };
-use self::swap::{Standby, Versions};
+use self::swap::{Runner, Versions};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
 pub use glomers_protocol::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};
 
 /// A node of a cluster: a guest and the bookkeeping around it.
 pub struct Node<E: Environment> {
-    guest: Guest<Recorder<E>>,
-    settings: Vec<(String, String)>,
-    /// The `node_ids` of the `init` message, as JSON.
-    node_ids: Arc<str>,
+    runner: Runner<E>,
     cluster_wait: Duration,
     phase: Phase,
     /// Messages to deliver to the guest in one call.
     batch: Batch,
     versions: Versions,
-    standby: Standby<E>,
     /// Whether the guest's state exceeded the size limit of `inspect`. Finding that out is slow, so it is not retried.
     is_too_large: bool,
     has_trapped_in_inspect: bool,
@@ -78,18 +73,13 @@ pub fn new_node<E: Environment>(
     (model, protection): (SwapModel, Protection),
 ) -> Result<Node<E>, Trap> {
     let Timeouts { cluster_wait, request_timeout } = timeouts;
-    let versions = Versions::new(plugin, model, protection);
-    let tape = versions.recording.is_some().then(Box::default);
-    let recorder = Recorder { core: Core::new(environment, request_timeout), tape };
+    let core = Core::new(environment, request_timeout);
     Ok(Node {
-        guest: Guest::new(plugin, recorder, limits)?,
-        settings,
-        node_ids: "[]".into(),
+        runner: Runner::new(plugin, core, limits, settings, model, protection)?,
         cluster_wait,
         phase: Phase::Waiting(Inbox::default()),
         batch: Batch::default(),
-        versions,
-        standby: Standby::default(),
+        versions: Versions::new(model),
         is_too_large: false,
         has_trapped_in_inspect: false,
     })
@@ -119,7 +109,7 @@ impl<E: Environment> Node<E> {
     }
 
     fn core(&mut self) -> &mut Core<E> {
-        &mut self.guest.host().core
+        self.runner.core()
     }
 
     /// The node's name; empty before `init`.
@@ -139,7 +129,7 @@ impl<E: Environment> Node<E> {
 
     /// How much linear memory the guest has.
     pub fn memory_bytes(&mut self) -> usize {
-        self.guest.memory_bytes()
+        self.runner.guest.memory_bytes()
     }
 
     /// Whether a client is waiting for a reply from this node.
@@ -166,7 +156,7 @@ impl<E: Environment> Node<E> {
 
     /// Why the plugin has trapped, if it has and the cause has a name.
     pub fn trap_cause(&mut self) -> Option<TrapCause> {
-        let limit = self.guest.exceeded_limit();
+        let limit = self.runner.guest.exceeded_limit();
         if self.has_trapped_in_inspect && limit != Some(TrapCause::MemoryLimit) {
             Some(TrapCause::Inspection)
         } else {
@@ -190,7 +180,7 @@ impl<E: Environment> Node<E> {
     /// The next time at which [`Node::fire`] has work to do, on the same clock as its `now_ns` argument.
     pub fn next_alarm_ns(&mut self) -> Option<u64> {
         let with_timers = !self.defers_timers();
-        let host = &self.guest.host().core;
+        let host = self.runner.core();
         let alarm_ns = match &self.phase {
             Phase::Holding(holding) => Some(holding.next_alarm_ns()),
             _ => host.calls.next_alarm_ns(with_timers).into_iter().chain(host.next_expiry_ns()).min(),
@@ -303,7 +293,7 @@ impl<E: Environment> Node<E> {
         let now_ns = host.now_ns;
         let request = host.open_request(src, fields.msg_id.clone(), now_ns);
         let before = host.outbox.mark();
-        let settings = std::mem::take(&mut self.settings);
+        let settings = std::mem::take(&mut self.runner.settings);
         self.core().calls.begin_life(src);
         let started = with_context(&init.node_id, &init.node_ids, &settings, |context| {
             self.event(|guest| {
@@ -311,12 +301,12 @@ impl<E: Environment> Node<E> {
                 started.map_err(|reason| guest.refusal(format!("the plugin refused to start: {reason}")))
             })
         });
-        self.node_ids =
+        self.runner.node_ids =
             intern_node_ids(json::field(message.body, "node_ids").expect("it has just been read"));
-        self.settings = settings;
+        self.runner.settings = settings;
         started?;
-        self.note_init();
-        if let Some(tape) = &mut self.guest.host().tape {
+        self.runner.note_init();
+        if let Some(tape) = &mut self.runner.guest.host().tape {
             tape.commit();
         }
         let sent = self.core().outbox.split_off(before);
@@ -403,7 +393,7 @@ impl<E: Environment> Node<E> {
 
     /// Sets the time of the next event. The time does not advance in [`Phase::Holding`].
     fn set_now(&mut self, now_ns: u64) {
-        self.guest.host().core.now_ns = match &self.phase {
+        self.runner.core().now_ns = match &self.phase {
             Phase::Holding(holding) => holding.since_ns,
             _ => now_ns,
         };
@@ -419,7 +409,7 @@ impl<E: Environment> Node<E> {
 
     /// Sends the guest's messages. In [`Phase::Holding`], sends only those to clients and holds the others.
     fn send_or_hold(&mut self, sent: &Outbox) {
-        let outbox = &mut self.guest.host().core.outbox;
+        let outbox = &mut self.runner.core().outbox;
         let Phase::Holding(holding) = &mut self.phase else { return outbox.append(sent, |_| true) };
         if !holding.send_or_keep(sent, outbox) {
             self.log(
@@ -450,17 +440,17 @@ impl<E: Environment> Node<E> {
     /// Delivers an event. If it traps, the node rolls back or ends.
     #[inline]
     fn run(&mut self, event: Event<'_>) -> Result<(), Trap> {
-        if self.versions.recording.is_some() {
+        if self.runner.is_recording() {
             return self.run_recorded(event);
         }
         let mark = self.core().begin_event();
-        event.deliver(&mut self.guest).map_err(|trap| self.die(mark, trap))
+        event.deliver(&mut self.runner.guest).map_err(|trap| self.die(mark, trap))
     }
 
     /// Runs a call into the guest that is never rolled back.
     fn event(&mut self, event: impl FnOnce(&mut Guest<Recorder<E>>) -> Result<(), Trap>) -> Result<(), Trap> {
         let mark = self.core().begin_event();
-        event(&mut self.guest).map_err(|trap| self.die(mark, trap))
+        event(&mut self.runner.guest).map_err(|trap| self.die(mark, trap))
     }
 
     /// Ends the node. The event that began at `mark` has no effects, and every open request gets error 13.

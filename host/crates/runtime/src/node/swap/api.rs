@@ -59,7 +59,7 @@ impl<E: Environment> Node<E> {
 
     /// The [version](Plugin::version) that is running.
     pub fn running_version(&self) -> [u8; 32] {
-        self.versions.running.version()
+        self.runner.plugin.version()
     }
 
     /// The last version that crashed and was replaced. The node refuses it until another has been swapped in.
@@ -69,10 +69,10 @@ impl<E: Environment> Node<E> {
 
     /// The running version, one that waits to replace it, and those to which the node can roll back.
     pub fn known_versions(&self) -> Vec<[u8; 32]> {
-        let Versions { running, pending, probation, .. } = &self.versions;
+        let Versions { pending, probation, .. } = &self.versions;
         let requested = pending.iter().flat_map(|pending| &pending.request).map(|request| &request.plugin);
         let fallbacks = probation.iter().flat_map(|probation| &probation.fallbacks);
-        [running].into_iter().chain(requested).chain(fallbacks).map(Plugin::version).collect()
+        [&self.runner.plugin].into_iter().chain(requested).chain(fallbacks).map(Plugin::version).collect()
     }
 
     /// Whether the running version is new, so that a crash would start a rollback instead of ending the node.
@@ -93,5 +93,14 @@ impl<E: Environment> Node<E> {
     /// The first crash of the running version, and the limit that caused it.
     pub fn first_crash(&self) -> Option<(&Trap, Option<TrapCause>)> {
         self.versions.rollback().map(|rollback| (&rollback.trap, rollback.cause))
+    }
+}
+
+#[cfg(test)]
+impl<E: Environment> Node<E> {
+    /// The number of events that a crash would replay.
+    pub(in crate::node) fn events_to_replay(&self) -> usize {
+        let recorded = self.runner.recording.as_ref().map_or(0, |recording| recording.events.len());
+        recorded - self.runner.standby.replica.as_ref().map_or(0, |replica| replica.events)
     }
 }

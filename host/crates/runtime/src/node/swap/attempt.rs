@@ -5,9 +5,10 @@ use std::sync::Arc;
 use super::super::environment::Environment;
 use super::super::{Node, Phase};
 use super::crashed::Risk;
-use super::drain::Occasion;
+use super::drain::{HoldKind, Occasion, Peers, Polling};
+use super::finding::{Finding, Prospect};
 use super::handover::{Direction, Harm, Installation, Refusal};
-use super::lost_work::Finding;
+use super::lost_work::Comparison;
 use super::obstacle::{LostWork, Obstacle, summarize};
 use super::outcome::{Otherwise, SwapEvent, Swapped};
 use super::saving::{Protection, Readiness};
@@ -46,9 +47,9 @@ impl<E: Environment> Node<E> {
         let (Some(goal), Some(pending)) = (self.goal(), &mut self.versions.pending) else {
             return self.end_hold(now_ns).map(|()| false);
         };
-        let core = &mut self.guest.host().core;
+        let core = self.runner.core();
         core.gate.is_draining = matches!(goal, Goal::Swap) && pending.drain.has_deadline();
-        let has_sent = pending.finding.as_mut().is_some_and(|finding| finding.note_output(core));
+        let has_sent = pending.finding.as_mut().is_some_and(|finding| finding.note_output(&core.outbox));
         let Some(occasion) = pending.drain.take_occasion(now_ns).or(has_sent.then_some(Occasion::Event))
         else {
             return Ok(false);
@@ -64,7 +65,7 @@ impl<E: Environment> Node<E> {
     /// Starts, continues or ends a hold. Returns whether that may have changed the outcome of an attempt.
     fn wait_for(&mut self, obstacle: &Obstacle, now_ns: u64, occasion: Occasion) -> Result<bool, Trap> {
         let Some(pending) = &mut self.versions.pending else { return Ok(false) };
-        let (core, drain) = (&mut self.guest.host().core, &mut pending.drain);
+        let (core, drain) = (self.runner.core(), &mut pending.drain);
         if matches!(obstacle, Obstacle::Lost(LostWork::EndlessTasks, _)) && drain.has_deadline() {
             drain.give_up_at(now_ns);
             return Ok(true);
@@ -73,13 +74,16 @@ impl<E: Environment> Node<E> {
             (matches!(obstacle, Obstacle::Calls(_)), core.calls.has_unreachable(core.now_ns));
         let is_futile = match obstacle {
             Obstacle::Handlers(_) | Obstacle::Busy => has_unreachable && occasion == Occasion::EndOfWindow,
-            _ => pending.finding.as_ref().is_some_and(|finding| !finding.may_end_soon(core, is_calls)),
+            _ => pending.finding.as_ref().is_some_and(|finding| {
+                finding.prospect(obstacle, finding.work.peers(core), core.now_ns) == Prospect::Futile
+            }),
         };
         if !drain.is_holding() {
-            drain.poll_later(now_ns, is_calls);
-            if !is_futile && drain.begin_hold(now_ns, !has_unreachable) {
+            drain.poll_later(now_ns, if is_calls { Polling::AfterEachEvent } else { Polling::AtIntervals });
+            let peers = if has_unreachable { Peers::Unreachable } else { Peers::Reachable };
+            if !is_futile && let Some(kind) = drain.begin_hold(now_ns, peers) {
                 drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
-                if drain.is_turn() && is_calls && self.may_withhold()? {
+                if kind == HoldKind::Turn && is_calls && self.may_withhold()? {
                     self.core().gate.withheld.get_or_insert_default();
                 }
             }
@@ -100,9 +104,9 @@ impl<E: Environment> Node<E> {
     /// Serves the peers. If loops keep some call open at all times, the next window withholds new calls and defers timers.
     fn end_window(&mut self, now_ns: u64) -> Result<(), Trap> {
         let Some(pending) = &mut self.versions.pending else { return Ok(()) };
-        let core = &mut self.guest.host().core;
+        let core = self.runner.core();
         let oldest = core.calls.oldest_awaited(core.now_ns, false);
-        let is_turnover = oldest.is_some_and(|(_, opened_ns)| pending.drain.is_turnover(opened_ns));
+        let is_turnover = oldest.is_some_and(|(_, opened_ns)| pending.drain.is_in_window(opened_ns));
         pending.drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
         core.send_withheld();
         let withholds = is_turnover && self.may_withhold()?;
@@ -116,14 +120,16 @@ impl<E: Environment> Node<E> {
     /// Handlers need their calls. So does work whose data is not in the state, so after such a finding only every other hold withholds.
     fn may_withhold(&mut self) -> Result<bool, Trap> {
         let work = self.work()?;
-        let is_due = |pending: &Pending| pending.finding.is_none() || pending.drain.holds.is_multiple_of(2);
+        let is_due = |pending: &Pending| {
+            pending.finding.is_none() || pending.drain.completed_holds().is_multiple_of(2)
+        };
         Ok(self.versions.pending.as_deref().is_some_and(is_due) && self.open_handlers(&work).is_none())
     }
 
     /// Delivers the requests that have waited.
     pub(super) fn end_hold(&mut self, now_ns: u64) -> Result<(), Trap> {
         let Some(pending) = &mut self.versions.pending else { return Ok(()) };
-        let (core, held) = (&mut self.guest.host().core, std::mem::take(&mut pending.held));
+        let (core, held) = (self.runner.core(), std::mem::take(&mut pending.held));
         pending.drain.pause(now_ns, core.environment.wall_clock_ns(), core.requests.len());
         core.send_withheld();
         core.gate.is_draining &= pending.request.is_some();
@@ -137,8 +143,9 @@ impl<E: Environment> Node<E> {
         plugin: &Plugin,
         occasion: Occasion,
     ) -> Result<Result<Readiness, Obstacle>, Trap> {
-        let has_state =
-            self.guest.can_migrate() && plugin.can_migrate() && !matches!(self.phase, Phase::Waiting(_));
+        let has_state = self.runner.guest.can_migrate()
+            && plugin.can_migrate()
+            && !matches!(self.phase, Phase::Waiting(_));
         if !has_state || self.versions.rejected == Some(plugin.digest) {
             return self.readiness(plugin).map(Ok);
         }
@@ -153,7 +160,12 @@ impl<E: Environment> Node<E> {
                 Err(Obstacle::Busy)
             }
             Readiness::With(saved) => {
-                self.lost_work(plugin, &saved, work).map_or(Ok(Readiness::With(saved)), Err)
+                let earlier = self.versions.pending.as_ref().and_then(|it| it.finding.as_ref());
+                let Comparison { finding, changes } =
+                    self.runner.compare_copies(plugin, &saved, work, self.versions.crashed_tasks(), earlier);
+                let pending = self.versions.pending.as_mut().expect("an attempt belongs to a wait");
+                (pending.finding, pending.changes) = (finding, changes);
+                pending.finding.as_ref().map(Finding::obstacle).map_or(Ok(Readiness::With(saved)), Err)
             }
             other => Ok(other),
         })
@@ -162,7 +174,7 @@ impl<E: Environment> Node<E> {
     /// Swaps, refuses for good, or returns what is in the way.
     fn attempt_swap(&mut self, now_ns: u64, occasion: Occasion) -> Result<Option<Obstacle>, Trap> {
         let request = self.pending_since(now_ns).request.clone().expect("it is the goal");
-        if request.plugin.digest == self.versions.running.digest
+        if request.plugin.digest == self.runner.plugin.digest
             && self.crash_risk() > Risk::None
             && !request.options.is_forced
         {
@@ -218,7 +230,7 @@ impl<E: Environment> Node<E> {
         let found = finding.filter(|_| matches!(obstacle, Obstacle::Calls(_))).map(Finding::obstacle);
         let obstacle = found.as_ref().unwrap_or(obstacle);
         let cause = self.explain(obstacle)?;
-        let is_cure = request.plugin.digest != self.versions.running.digest
+        let is_cure = request.plugin.digest != self.runner.plugin.digest
             && self.prefers_cure_to(obstacle)
             && (!self.crashed_tasks().is_empty() || !self.has_half_update()?);
         let mut readiness = self.readiness(&request.plugin)?;
@@ -226,12 +238,12 @@ impl<E: Environment> Node<E> {
         let mut omitted = Vec::new();
         // Leaving out the unanswered handlers also removes their locks and their partial updates from the state.
         if (request.options.is_forced || matches!(readiness, Readiness::Busy))
-            && let Some((saved, requests)) = self.state_without_handlers()
+            && let Some((saved, requests)) = self.runner.state_without_handlers(self.versions.crashed_tasks())
         {
             (readiness, omitted) = (Readiness::With(saved), requests);
         }
         if matches!(readiness, Readiness::Busy)
-            && let Some(saved) = self.state_without_calls()
+            && let Some(saved) = self.runner.state_without_calls(self.versions.crashed_tasks())
         {
             readiness = Readiness::With(saved);
         }
@@ -316,7 +328,7 @@ impl<E: Environment> Node<E> {
             Ok(installation) => self.report_swap(installation, waited_ns),
             Err(refusal) => self.refuse_request(request, refusal),
         }
-        self.pass_on(inherited).into_iter().try_for_each(|event| self.run(event))?;
+        self.runner.pass_on(inherited).into_iter().try_for_each(|event| self.run(event))?;
         self.end_hold(now_ns)
     }
 
@@ -325,7 +337,7 @@ impl<E: Environment> Node<E> {
             self.versions.named_loss =
                 (request.accepts_loss || harm == Harm::LostState).then_some(request.plugin.digest);
             // Only a node in its own process has an operator.
-            if matches!(self.versions.protection, Protection::Subprocess(_)) {
+            if matches!(self.runner.protection, Protection::Subprocess(_)) {
                 let how = if request.options.is_single_attempt {
                     "pass --force"
                 } else {

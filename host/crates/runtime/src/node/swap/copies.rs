@@ -1,6 +1,5 @@
 //! Temporary instances: a copy of the running one, or a new one with a given state. Nothing that they do leaves a trace in the node.
 
-use super::super::Node;
 use super::super::calls::CallKind;
 use super::super::core::{Gate, ScratchDisk, VirtualWorld};
 use super::super::environment::Environment;
@@ -8,6 +7,7 @@ use super::super::event::Event;
 use super::super::recorder::{Recorder, Tape};
 use super::crashed::CrashedTask;
 use super::forecast::{Forecast, STEPS};
+use super::runner::Runner;
 use super::saving::Protection;
 use super::startup::{Startup, Step};
 use crate::guest::{Guest, Plugin, Saved};
@@ -22,7 +22,7 @@ pub(super) fn snapshot<E: Environment>(instance: &mut Instance<E>) -> Option<Sav
     instance.snapshot().ok()?.ok()?
 }
 
-impl<E: Environment> Node<E> {
+impl<E: Environment> Runner<E> {
     /// Runs `body` with an empty outbox, and then restores everything that a guest can change.
     fn isolated<T>(&mut self, world: VirtualWorld, body: impl FnOnce(&mut Self) -> T) -> T {
         let Recorder { core, tape } = self.guest.host();
@@ -46,12 +46,12 @@ impl<E: Environment> Node<E> {
         world: VirtualWorld,
         body: impl FnOnce(&Self, &mut Instance<E>) -> Option<T>,
     ) -> Option<T> {
-        self.isolated(world, |node| {
-            let gate = std::mem::take(&mut node.core().gate);
-            node.core().withdraw_unsent(&gate);
-            let mut instance = node.guest.successor(plugin).ok()?;
-            let result = body(node, &mut instance);
-            instance.give_back(&mut node.guest);
+        self.isolated(world, |runner| {
+            let gate = std::mem::take(&mut runner.core().gate);
+            runner.core().withdraw_unsent(&gate);
+            let mut instance = runner.guest.successor(plugin).ok()?;
+            let result = body(runner, &mut instance);
+            instance.give_back(&mut runner.guest);
             result
         })
     }
@@ -65,10 +65,10 @@ impl<E: Environment> Node<E> {
         mut inspect: impl FnMut(&mut Instance<E>) -> T,
     ) -> Option<T> {
         let mut reload = |with_init| {
-            self.with_instance(plugin, world, |node, instance| {
+            self.with_instance(plugin, world, |runner, instance| {
                 let mut startup = Startup::new(with_init);
-                node.restore(instance, saved, &mut startup).ok()?;
-                node.start(instance, saved, &mut startup).ok().map(|()| inspect(instance))
+                runner.restore(instance, saved, &mut startup).ok()?;
+                runner.start(instance, saved, &mut startup).ok().map(|()| inspect(instance))
             })
         };
         plugin.has_handover().then(|| reload(true)).flatten().or_else(|| reload(false))
@@ -81,9 +81,9 @@ impl<E: Environment> Node<E> {
         inspect: impl FnOnce(&mut Instance<E>) -> Option<T>,
     ) -> Option<T> {
         let world = self.core().present().after(INIT_AHEAD_NS);
-        self.with_instance(plugin, world, |node, instance| {
+        self.with_instance(plugin, world, |runner, instance| {
             instance.host().tape.as_mut()?.hides_disk = true;
-            node.run_step(instance, &Step::Init, None).ok().and_then(|()| inspect(instance))
+            runner.run_step(instance, &Step::Init, None).ok().and_then(|()| inspect(instance))
         })
     }
 
@@ -110,8 +110,11 @@ impl<E: Environment> Node<E> {
         with_init: bool,
     ) -> Option<Saved> {
         let world = self.core().present();
-        self.with_instance(plugin, world, |node, instance| {
-            node.restore(instance, saved, &mut Startup::new(with_init)).ok().and_then(|()| snapshot(instance))
+        self.with_instance(plugin, world, |runner, instance| {
+            runner
+                .restore(instance, saved, &mut Startup::new(with_init))
+                .ok()
+                .and_then(|()| snapshot(instance))
         })
     }
 
@@ -122,9 +125,9 @@ impl<E: Environment> Node<E> {
         world: VirtualWorld,
         inspect: impl FnOnce(&mut Instance<E>) -> T,
     ) -> (T, Instance<E>) {
-        self.isolated(world, |node| {
-            let mut replica = replica.borrow_host(&mut node.guest);
-            (inspect(&mut replica), replica.lend_host(&mut node.guest))
+        self.isolated(world, |runner| {
+            let mut replica = replica.borrow_host(&mut runner.guest);
+            (inspect(&mut replica), replica.lend_host(&mut runner.guest))
         })
     }
 
@@ -134,9 +137,8 @@ impl<E: Environment> Node<E> {
     }
 
     /// The last resort of force, for a guest that declines to save while a crashed task waits: its calls fail in a copy, which has no effects.
-    pub(super) fn state_without_calls(&mut self) -> Option<Saved> {
-        let mut calls: Vec<_> =
-            self.crashed_tasks().iter().flat_map(CrashedTask::undelivered_calls).collect();
+    pub(super) fn state_without_calls(&mut self, crashed: &[CrashedTask]) -> Option<Saved> {
+        let mut calls: Vec<_> = crashed.iter().flat_map(CrashedTask::undelivered_calls).collect();
         calls.first()?;
         let open = self.core().calls.open_calls().into_iter().filter(|(_, kind)| *kind != CallKind::Sync);
         calls.extend(open.map(|(call, _)| call));
@@ -150,15 +152,15 @@ impl<E: Environment> Node<E> {
 
     /// Runs a copy of the running instance ahead. There is none if the node can neither fork nor replay.
     pub(super) fn forecast_running(&mut self, saved: &Saved, world: VirtualWorld) -> Option<Forecast> {
-        let plugin = self.versions.running.clone();
+        let plugin = self.plugin.clone();
         let run = |instance: &mut Instance<E>| Forecast::of_running(&plugin, instance, saved);
-        let Protection::Subprocess(subprocess) = self.versions.protection else {
+        let Protection::Subprocess(subprocess) = self.protection else {
             return self.replica().ok().map(|replica| self.with_replica(replica, world, run).0);
         };
         // One share is for the events, and one for `save`.
         let timeout = self.guest.limits().event_timeout.saturating_mul(2);
         let mut task =
-            || serde_json::to_vec(&self.isolated(world, |node| run(&mut node.guest))).unwrap_or_default();
+            || serde_json::to_vec(&self.isolated(world, |runner| run(&mut runner.guest))).unwrap_or_default();
         serde_json::from_slice(&subprocess(&mut task, timeout).ok()?).ok()
     }
 }

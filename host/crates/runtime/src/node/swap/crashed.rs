@@ -6,15 +6,16 @@ use std::collections::{BTreeSet, HashMap};
 
 use glomers_protocol::{ErrorCode, is_client};
 
-use super::super::Node;
-use super::super::calls::Wakeup;
+use super::super::calls::{Calls, Wakeup};
 use super::super::environment::Environment;
 use super::super::event::Event;
-use super::super::recorder::{Import, Kind};
+use super::super::recorder::{Import, Kind, Recorder};
 use super::copies::snapshot;
 use super::forecast::changes;
+use super::recording::Recording;
+use super::runner::Runner;
 use super::standby::{Replica, Standby};
-use crate::guest::Trap;
+use crate::guest::{Plugin, Work};
 
 /// The timer with which older Go SDKs let the runtime check its own timers. Newer ones use [`Kind::WAKEUP_MARK`].
 const POLL_MS: u32 = 10;
@@ -22,7 +23,8 @@ const POLL_MS: u32 = 10;
 /// The number of a task's events around which the state is saved. With more, it is assumed to have changed.
 const MAX_EVENTS: usize = 32;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// What dropping a crashed task would risk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Risk {
     /// It has done nothing that matters, or only what its failed request may have done.
     None,
@@ -32,7 +34,46 @@ pub(super) enum Risk {
     HalfUpdate,
 }
 
+impl Risk {
+    /// The greatest risk among these tasks.
+    pub fn of(tasks: &[CrashedTask]) -> Risk {
+        tasks.iter().map(|task| task.risk).max().unwrap_or(Risk::None)
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Role {
+    /// The task has not replied to its request. That request fails, so its sender allows for any effect.
+    Handler,
+    Background,
+}
+
+/// What the recording shows about a crashed task.
+#[derive(Clone, Copy, Debug)]
+enum Evidence {
+    ChangedState,
+    WroteToService,
+    MadeCall,
+    /// A call has failed, so the task may hold its data for a retry.
+    MayRetry,
+    /// A loop may be waiting for one of the task's open calls.
+    BlocksLoop,
+}
+
+impl Evidence {
+    fn risk(self, role: Role) -> Risk {
+        match (role, self) {
+            (Role::Handler, Evidence::ChangedState) => Risk::HalfUpdate,
+            (Role::Handler, Evidence::BlocksLoop) => Risk::LostWork,
+            (Role::Handler, _) => Risk::None,
+            (Role::Background, Evidence::WroteToService) => Risk::HalfUpdate,
+            (Role::Background, _) => Risk::LostWork,
+        }
+    }
+}
+
 pub(super) struct CrashedTask {
+    /// The event on which it crashed.
     pub event: Event<'static>,
     /// Its other timers, such as its own timeout, with their deadlines.
     timers: Vec<(u64, u64)>,
@@ -48,6 +89,15 @@ pub(super) struct CrashedTask {
 }
 
 impl CrashedTask {
+    /// Keeps an event for a later version, if it would wake this task. Returns whether it was kept.
+    pub fn keep_outcome(&mut self, event: &Event<'_>) -> bool {
+        let is_own = matches!(event.wakeup(), Some(Wakeup::Call(call)) if self.calls.contains(&call));
+        if is_own {
+            self.outcomes.push(event.clone().into_owned());
+        }
+        is_own
+    }
+
     /// Its calls whose outcomes the instance has not seen.
     pub fn undelivered_calls(&self) -> impl Iterator<Item = u64> {
         let call_of =
@@ -62,7 +112,37 @@ struct Causes<'a> {
     of_wakeups: HashMap<Wakeup, (usize, &'a Import)>,
 }
 
-impl Causes<'_> {
+impl<'a> Causes<'a> {
+    fn new(plugin: &Plugin, recording: &'a Recording, imports: &'a [Import]) -> Causes<'a> {
+        let mut of_wakeups = HashMap::new();
+        for (index, range) in recording.imports.iter().enumerate() {
+            // A timer for the runtime belongs to no task, whichever event has set it.
+            let is_for_runtime = |at: usize| {
+                let is_marked = at > range.start && imports[at - 1].kind == Kind::WAKEUP_MARK;
+                plugin.polls_timers() && (is_marked || imports[at].sets_timer_of(POLL_MS))
+            };
+            let own = range.clone().filter(|at| !is_for_runtime(*at)).map(|at| &imports[at]);
+            of_wakeups.extend(own.filter_map(|import| Some((import.wakeup()?, (index, import)))));
+        }
+        Causes { events: &recording.events, of_wakeups }
+    }
+
+    /// The index of the event that started a call or a timer.
+    fn origin(&self, wakeup: Wakeup) -> Option<usize> {
+        self.of_wakeups.get(&wakeup).map(|(index, _)| *index)
+    }
+
+    /// The hash of the call whose outcome this is, unless that call changes nothing.
+    fn effect(&self, outcome: &Event<'_>) -> Option<u64> {
+        let (_, import) = self.of(outcome)?;
+        (import.kind != Kind::Query).then_some(import.arguments)
+    }
+
+    fn confirms_write(&self, outcome: &Event<'_>) -> bool {
+        self.effect(outcome).is_some()
+            && matches!(outcome, Event::Reply { outcome: Ok(body), .. } if body == "null")
+    }
+
     fn of(&self, event: &Event<'_>) -> Option<(usize, &Import)> {
         self.of_wakeups.get(&event.wakeup()?).copied()
     }
@@ -83,131 +163,64 @@ impl Causes<'_> {
     }
 }
 
-impl<E: Environment> Node<E> {
-    pub(super) fn crashed_tasks(&self) -> &[CrashedTask] {
-        self.versions.rollback().map_or(&[], |rollback| &rollback.tasks)
-    }
-
-    pub(super) fn crash_risk(&self) -> Risk {
-        self.crashed_tasks().iter().map(|task| task.risk).max().unwrap_or(Risk::None)
-    }
-
-    fn causes<'a>(versions: &'a super::Versions, imports: &'a [Import]) -> Option<Causes<'a>> {
-        let (recording, mut of_wakeups) = (versions.recording.as_ref()?, HashMap::new());
-        for (index, range) in recording.imports.iter().enumerate() {
-            // A timer for the runtime belongs to no task, whichever event has set it.
-            let is_for_runtime = |at: usize| {
-                let is_marked = at > range.start && imports[at - 1].kind == Kind::WAKEUP_MARK;
-                versions.running.polls_timers() && (is_marked || imports[at].sets_timer_of(POLL_MS))
-            };
-            let own = range.clone().filter(|at| !is_for_runtime(*at)).map(|at| &imports[at]);
-            of_wakeups.extend(own.filter_map(|import| Some((import.wakeup()?, (index, import)))));
-        }
-        Some(Causes { events: &recording.events, of_wakeups })
-    }
-
+impl<E: Environment> Runner<E> {
     /// Makes sure that nothing wakes the task that waits for `event`, and fails its request.
-    pub(super) fn stop_task(&mut self, event: Event<'static>) -> Option<CrashedTask> {
-        let has_calling_loop = self.work().ok()?.iter().any(|work| work.is_from_start && work.is_calling);
-        let host = self.guest.host();
-        let (core, causes) = (&mut host.core, Self::causes(&self.versions, &host.tape.as_ref()?.imports)?);
+    pub(super) fn stop_task(&mut self, event: Event<'static>, work: &[Work]) -> Option<CrashedTask> {
+        let Recorder { core, tape } = self.guest.host();
+        let causes = Causes::new(&self.plugin, self.recording.as_ref()?, &tape.as_ref()?.imports);
         let ancestors = causes.ancestors(&event);
         let root = ancestors.last().map(|root| &causes.events[*root]);
         let request = root.and_then(Event::request).filter(|request| core.is_unanswered(*request));
         let is_of_client = matches!(root, Some(Event::Message { src, .. }) if is_client(src));
-        // A loop has finished an update when it sleeps, so only its events since then count.
         let chain = || [&event].into_iter().chain(ancestors.iter().map(|index| &causes.events[*index]));
         let outcomes: Vec<_> =
             chain().take_while(|it| matches!(it, Event::Reply { .. } | Event::Synced(_))).collect();
-        let own = if request.is_some() {
-            &ancestors[..]
-        } else {
-            &ancestors[..outcomes.len().min(ancestors.len())]
+        let (role, own): (_, BTreeSet<_>) = match request {
+            Some(_) => (Role::Handler, ancestors.iter().copied().collect()),
+            // A loop has finished an update when it sleeps, so only its events since then count.
+            None => (Role::Background, ancestors.iter().copied().take(outcomes.len()).collect()),
         };
-        let related = causes.with_descendants(own.iter().copied().collect());
-        let is_related = |timer: &u64| {
-            causes.of_wakeups.get(&Wakeup::Timer(*timer)).is_some_and(|(by, _)| related.contains(by))
-        };
-        let timers = core.calls.timer_ids().into_iter().filter(is_related);
-        let timers: Vec<_> =
-            timers.filter_map(|timer| Some((timer, core.calls.timer_deadline_ns(timer)?))).collect();
-        timers.iter().for_each(|(timer, _)| core.calls.cancel_timer(*timer));
-        let mut others = core.calls.open_calls();
-        others.retain(|(call, _)| {
-            causes
-                .of_wakeups
-                .get(&Wakeup::Call(*call))
-                .is_some_and(|(by, _)| related.contains(by) || ancestors.first() == Some(by))
-        });
-        // A loop that a handler wakes makes its calls in the handler's event.
-        let stops_loop = !others.is_empty() && (request.is_none() || has_calling_loop);
+        let related = causes.with_descendants(own.clone());
+        let timers = cancel_timers(&mut core.calls, &causes, &related);
+        let is_related = |origin| related.contains(&origin) || ancestors.first() == Some(&origin);
+        let mut calls: Vec<_> = core.calls.open_calls().into_iter().map(|(call, _)| call).collect();
+        calls.retain(|call| causes.origin(Wakeup::Call(*call)).is_some_and(is_related));
 
-        let effect = |event: &Event<'_>| {
-            causes.of(event).map(|(_, import)| import).filter(|it| it.kind != Kind::Query)
-        };
-        let calls: Vec<_> =
-            outcomes.iter().filter_map(|event| effect(event)).map(|it| it.arguments).collect();
-        let is_write = |it: &&Event<'_>| {
-            effect(it).is_some() && matches!(it, Event::Reply { outcome: Ok(body), .. } if body == "null")
-        };
-        let has_written = outcomes.iter().any(is_write);
-        let is_failure = |it: &Event<'_>| matches!(it, Event::Reply { outcome: Err(error), .. } if error.code != ErrorCode::KEY_DOES_NOT_EXIST.0);
-        let may_retry = chain().take(2).any(is_failure)
-            || ancestors.is_empty() && core.calls.has_unreachable(core.now_ns);
-        core.gate.crashed_calls.extend(&calls);
+        let effects: Vec<_> = outcomes.iter().filter_map(|outcome| causes.effect(outcome)).collect();
+        let has_written = outcomes.iter().any(|outcome| causes.confirms_write(outcome));
+        core.gate.crashed_calls.extend(&effects);
         core.gate.drops_writes |= has_written && request.is_none();
 
-        let own = if request.is_some() { related } else { own.iter().copied().collect() };
-        let has_changed_state = self.may_change_state(&own);
-        let risk = match request {
-            Some(_) if has_changed_state => Risk::HalfUpdate,
-            None if has_written => Risk::HalfUpdate,
-            None if has_changed_state || may_retry || !calls.is_empty() => Risk::LostWork,
-            _ if stops_loop => Risk::LostWork,
-            _ => Risk::None,
-        };
-        request.into_iter().for_each(|request| self.core().abandon_request(request));
-        let calls = others.into_iter().map(|(call, _)| call).collect();
-        Some(CrashedTask {
-            event,
-            timers,
-            calls,
-            outcomes: Vec::new(),
-            request,
-            is_of_client,
-            risk,
-            has_changed_state,
-        })
-    }
-
-    /// Keeps the outcome of a call, if it would wake a crashed task.
-    pub(super) fn keep_for_crashed_task(&mut self, event: &Event<'_>) -> bool {
-        let (Some(rollback), Some(Wakeup::Call(call))) = (self.rollback(), event.wakeup()) else {
-            return false;
-        };
-        let task = rollback.tasks.iter_mut().find(|task| task.calls.contains(&call));
-        task.map(|task| task.outcomes.push(event.clone().into_owned())).is_some()
-    }
-
-    /// After a crash, the requests whose handlers have neither replied nor crashed, as far as the host can tell.
-    pub(super) fn blocked_requests(&mut self) -> Result<BTreeSet<u64>, Trap> {
-        let work = if self.versions.rollback().is_some() { self.work()? } else { Vec::new() };
-        let mut requests: BTreeSet<_> = work.iter().filter_map(|work| work.request).collect();
-        requests.retain(|it| {
-            self.core().is_unanswered(*it)
-                && self.crashed_tasks().iter().all(|task| task.request != Some(*it))
-        });
-        Ok(requests)
-    }
-
-    /// Whether dropping the crashed tasks, and the handlers that still wait, could expose half of an update.
-    pub(super) fn has_half_update(&mut self) -> Result<bool, Trap> {
-        let requests = self.blocked_requests()?;
-        if requests.is_empty() || self.crash_risk() == Risk::HalfUpdate {
-            return Ok(self.crash_risk() == Risk::HalfUpdate);
+        // A loop that a handler wakes makes its calls in the handler's event.
+        let may_be_loop = request.is_none() || work.iter().any(|work| work.is_from_start && work.is_calling);
+        let has_failed = chain().take(2).any(is_failure);
+        let may_have_failed = ancestors.is_empty() && core.calls.has_unreachable(core.now_ns);
+        let has_changed_state = self.may_change_state(if request.is_some() { &related } else { &own });
+        let evidence = [
+            has_changed_state.then_some(Evidence::ChangedState),
+            has_written.then_some(Evidence::WroteToService),
+            (!effects.is_empty()).then_some(Evidence::MadeCall),
+            (has_failed || may_have_failed).then_some(Evidence::MayRetry),
+            (may_be_loop && !calls.is_empty()).then_some(Evidence::BlocksLoop),
+        ];
+        let risk = evidence.into_iter().flatten().map(|it| it.risk(role)).max().unwrap_or(Risk::None);
+        if let Some(request) = request {
+            self.core().abandon_request(request);
         }
-        let imports = self.guest.host().tape.as_ref().map_or(&[][..], |tape| &tape.imports);
-        let Some(causes) = Self::causes(&self.versions, imports) else { return Ok(true) };
+        let outcomes = Vec::new();
+        Some(CrashedTask { event, timers, calls, outcomes, request, is_of_client, risk, has_changed_state })
+    }
+
+    /// Whether dropping these tasks, and the handlers of these requests, could expose half of an update.
+    pub(super) fn may_show_half_update(&mut self, tasks: &[CrashedTask], requests: &BTreeSet<u64>) -> bool {
+        if Risk::of(tasks) == Risk::HalfUpdate {
+            return true;
+        }
+        if requests.is_empty() {
+            return false;
+        }
+        let (Some(recording), Some(tape)) = (&self.recording, &self.guest.host().tape) else { return true };
+        let causes = Causes::new(&self.plugin, recording, &tape.imports);
         let is_request =
             |event: &Event<'_>| event.request().is_some_and(|request| requests.contains(&request));
         let is_poll = |event: &Event<'_>| matches!(event, Event::Timer(_)) && causes.of(event).is_none();
@@ -215,12 +228,12 @@ impl<E: Environment> Node<E> {
         let events = events.filter(|(_, event)| is_request(event) || is_poll(event)).map(|(index, _)| index);
         let events = causes.with_descendants(events.collect());
         // A handler that has waited for a lock continues in the event of another task.
-        Ok(self.crashed_tasks().iter().any(|task| task.has_changed_state) || self.may_change_state(&events))
+        tasks.iter().any(|task| task.has_changed_state) || self.may_change_state(&events)
     }
 
     /// Replays the recording, and compares the state before and after each run of these events.
     fn may_change_state(&mut self, events: &BTreeSet<usize>) -> bool {
-        let Some(recording) = &self.versions.recording else { return true };
+        let Some(recording) = &self.recording else { return true };
         let (events, world) = (Vec::from_iter(events.iter().copied()), self.guest.host().core.present());
         let is_run =
             |one: &usize, next: &usize| !recording.events[one + 1..*next].iter().any(Event::is_input);
@@ -244,5 +257,41 @@ impl<E: Environment> Node<E> {
             self.core().calls.put_timer(*timer, *deadline_ns);
         }
         tasks.into_iter().flat_map(|task| [task.event].into_iter().chain(task.outcomes)).collect()
+    }
+}
+
+/// Cancels the timers that these events have set, and returns them with their deadlines.
+fn cancel_timers(calls: &mut Calls, causes: &Causes<'_>, events: &BTreeSet<usize>) -> Vec<(u64, u64)> {
+    let mut cancelled = Vec::new();
+    for timer in calls.timer_ids() {
+        if causes.origin(Wakeup::Timer(timer)).is_some_and(|origin| events.contains(&origin)) {
+            cancelled.extend(calls.timer_deadline_ns(timer).map(|deadline_ns| (timer, deadline_ns)));
+            calls.cancel_timer(timer);
+        }
+    }
+    cancelled
+}
+
+fn is_failure(event: &Event<'_>) -> bool {
+    let Event::Reply { outcome: Err(failure), .. } = event else { return false };
+    failure.code != ErrorCode::KEY_DOES_NOT_EXIST.0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_request_covers_the_calls_of_its_handler_but_not_a_change_of_the_state() {
+        for (evidence, expected) in [
+            (Evidence::ChangedState, [Risk::HalfUpdate, Risk::LostWork]),
+            (Evidence::WroteToService, [Risk::None, Risk::HalfUpdate]),
+            (Evidence::MadeCall, [Risk::None, Risk::LostWork]),
+            (Evidence::MayRetry, [Risk::None, Risk::LostWork]),
+            (Evidence::BlocksLoop, [Risk::LostWork, Risk::LostWork]),
+        ] {
+            let risks = [Role::Handler, Role::Background].map(|role| evidence.risk(role));
+            assert_eq!(risks, expected, "{evidence:?}");
+        }
     }
 }

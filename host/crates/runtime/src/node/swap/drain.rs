@@ -1,8 +1,13 @@
-//! The schedule on which a node holds requests, so that its work can end.
+//! The times of a wait's holds, windows and pauses. `hold` applies them to the node.
 //!
-//! Clients wait for a whole hold. Peers wait only for a window of it, because neighbours that swap together need each other's replies.
-//! The windows differ between nodes, so that one of them wins. If that fails, neighbours take turns by their indexes.
-//! Between holds the node serves, and swaps if it happens to be idle.
+//! Clients wait for a whole hold. Peers wait only for a window, because neighbours that swap together need
+//! each other's replies. Each node has windows of other lengths, so that one finishes first. If that fails,
+//! neighbours take turns by their indexes.
+
+#[cfg(test)]
+mod tests;
+
+use std::ops::Range;
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -18,15 +23,15 @@ const HOLD_NS: u64 = 1200 * MS;
 /// Peers usually give up a call after a second.
 const MAX_WINDOW_NS: u64 = 700 * MS;
 
-/// Turns are aligned on the wall clock. The number of groups varies, so that any two neighbours get different turns.
-/// One more turn belongs to no group, so that a handler that calls all peers can finish.
+/// Turns are aligned on the wall clock. The number of groups varies, so that any two neighbours get different
+/// turns. One more turn belongs to no group, so that a handler that calls all peers can finish.
 const TURN_NS: u64 = 450 * MS;
 const GROUPS: [u64; 6] = [3, 3, 4, 5, 7, 11];
 
 const MAX_PAUSE_NS: u64 = 60_000 * MS;
 
-/// The occasion of an attempt to swap. Each includes the earlier ones.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// Why an attempt is due. Each occasion includes the earlier ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Occasion {
     Event,
     EndOfWindow,
@@ -34,31 +39,64 @@ pub(super) enum Occasion {
     Deadline,
 }
 
-#[derive(Clone)]
+/// Whether the peers in question answer calls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Peers {
+    Reachable,
+    /// At least one of them does not.
+    Unreachable,
+}
+
+/// When attempts are due during a pause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Polling {
+    AtIntervals,
+    /// After each event too, because the obstacle is cheap to check.
+    AfterEachEvent,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HoldKind {
+    Ordinary,
+    Turn,
+    /// Handlers that outlast an ordinary hold would never all end under load, so they get one long hold.
+    Long,
+}
+
+/// The schedule of one wait. It starts with a hold, and then alternates between pauses and holds.
 pub(super) struct Drain {
     began_ns: u64,
+    /// `None` after the attempt at the deadline has begun.
     deadline_ns: Option<u64>,
-    hold: Option<Hold>,
+    stage: Stage,
     /// The number of holds that have run to their end.
-    pub holds: u32,
-    next_hold_ns: u64,
-    /// Between holds: the time of the next attempt, and whether each event before it causes one too.
-    poll_ns: u64,
-    is_watching: bool,
-    /// The number of open requests after the first window, and whether some but not all of them ended in the last hold.
+    completed_holds: u32,
+    /// The number of open requests early in the last hold.
     requests: usize,
-    has_slow_handlers: bool,
-    /// Whether a peer's request has waited.
-    pub is_contended: bool,
+    /// Whether a peer's request has been held, so that this node may be delaying that peer's swap.
+    is_contended: bool,
+    /// The node's position in the cluster.
     index: u64,
     random: ChaCha8Rng,
 }
 
-#[derive(Clone)]
+enum Stage {
+    Holding(Hold),
+    Paused(Pause),
+}
+
 struct Hold {
     end_ns: u64,
-    window: std::ops::Range<u64>,
+    window: Range<u64>,
+    /// The number of windows that [`Drain::begin_window`] has started.
     windows: u32,
+}
+
+struct Pause {
+    end_ns: u64,
+    next_attempt_ns: u64,
+    polling: Polling,
+    next_hold: HoldKind,
 }
 
 impl Drain {
@@ -67,32 +105,38 @@ impl Drain {
         Drain {
             began_ns: now_ns,
             deadline_ns: Some(now_ns + PATIENCE_NS),
-            hold: Some(hold),
-            holds: 0,
-            next_hold_ns: 0,
-            poll_ns: 0,
-            is_watching: false,
+            stage: Stage::Holding(hold),
+            completed_holds: 0,
             requests: 0,
-            has_slow_handlers: false,
             is_contended: false,
             index,
             random: ChaCha8Rng::seed_from_u64(index),
         }
     }
 
-    /// A new schedule, in which the requests that are waiting already wait no longer than before.
-    pub fn restarted(&self, now_ns: u64) -> Drain {
-        let drain = Drain::new(now_ns, self.index);
-        Drain { hold: self.hold.clone().or(drain.hold), ..drain }
+    /// Starts the schedule again. A hold in progress keeps its end, so that its requests wait no longer.
+    pub fn restart(&mut self, now_ns: u64) {
+        let earlier = std::mem::replace(self, Drain::new(now_ns, self.index));
+        if earlier.is_holding() {
+            self.stage = earlier.stage;
+        }
     }
 
     pub fn is_holding(&self) -> bool {
-        self.hold.is_some()
+        matches!(self.stage, Stage::Holding(_))
     }
 
-    /// Whether the current or the next hold is a turn, which has a single window. Some holds stay long, for handlers and batches.
-    pub fn is_turn(&self) -> bool {
-        self.is_contended && !self.holds.is_multiple_of(4)
+    pub fn completed_holds(&self) -> u32 {
+        self.completed_holds
+    }
+
+    pub fn note_held_peer(&mut self) {
+        self.is_contended = true;
+    }
+
+    /// Every fourth hold is not a turn, because handlers and batches may need more time.
+    fn takes_turns(&self) -> bool {
+        self.is_contended && !self.completed_holds.is_multiple_of(4)
     }
 
     pub fn has_deadline(&self) -> bool {
@@ -105,81 +149,107 @@ impl Drain {
     }
 
     pub fn next_alarm_ns(&self) -> u64 {
-        let next_ns = self.hold.as_ref().map_or(self.poll_ns, |hold| hold.window.end.min(hold.end_ns));
+        let next_ns = match &self.stage {
+            Stage::Holding(hold) => hold.window.end.min(hold.end_ns),
+            Stage::Paused(pause) => pause.next_attempt_ns,
+        };
         next_ns.min(self.deadline_ns.unwrap_or(u64::MAX))
     }
 
+    /// Why an attempt is due, if one is. Returns [`Occasion::Deadline`] only once.
     pub fn take_occasion(&mut self, now_ns: u64) -> Option<Occasion> {
         if self.deadline_ns.take_if(|deadline_ns| now_ns >= *deadline_ns).is_some() {
             return Some(Occasion::Deadline);
         }
-        match &self.hold {
-            Some(hold) if now_ns >= hold.end_ns => Some(Occasion::EndOfHold),
-            Some(hold) if now_ns >= hold.window.end => Some(Occasion::EndOfWindow),
-            hold => (hold.is_some() || self.is_watching || now_ns >= self.poll_ns).then_some(Occasion::Event),
+        match &self.stage {
+            Stage::Holding(hold) if now_ns >= hold.end_ns => Some(Occasion::EndOfHold),
+            Stage::Holding(hold) if now_ns >= hold.window.end => Some(Occasion::EndOfWindow),
+            Stage::Holding(_) => Some(Occasion::Event),
+            Stage::Paused(pause) if pause.polling == Polling::AfterEachEvent => Some(Occasion::Event),
+            Stage::Paused(pause) => (now_ns >= pause.next_attempt_ns).then_some(Occasion::Event),
         }
     }
 
-    /// Starts a window that outlasts a round trip. Those of the first hold are as short as possible, so that they cause no election.
+    /// Starts a window that outlasts a round trip. Those of the first hold are as short as possible, so that
+    /// they cause no election.
     pub fn begin_window(&mut self, now_ns: u64, round_trip_ns: u64, requests: usize) {
-        let shortest_ns = (round_trip_ns * 5 / 4)
-            .clamp(if self.holds == 0 { 80 * MS } else { 250 * MS }, MAX_WINDOW_NS / 2);
+        let floor_ns = if self.completed_holds == 0 { 80 * MS } else { 250 * MS };
+        let shortest_ns = (round_trip_ns * 5 / 4).clamp(floor_ns, MAX_WINDOW_NS / 2);
         let length_ns = self.random.random_range(shortest_ns..=MAX_WINDOW_NS.min(shortest_ns * 5 / 2));
-        let length_ns = if self.is_turn() { TURN_NS } else { length_ns };
-        let Some(hold) = &mut self.hold else { return };
+        let length_ns = if self.takes_turns() { TURN_NS } else { length_ns };
+        let Stage::Holding(hold) = &mut self.stage else { unreachable!("only a hold has windows") };
         if hold.windows == 0 {
             self.requests = requests;
         }
-        (hold.window, hold.windows) = (now_ns..now_ns + length_ns, hold.windows + 1);
+        hold.window = now_ns..now_ns + length_ns;
+        hold.windows += 1;
     }
 
-    /// Whether the calls have turned over: even the oldest was opened in the window that is ending.
-    pub fn is_turnover(&self, opened_ns: u64) -> bool {
-        self.hold.as_ref().is_some_and(|hold| hold.windows > 0 && opened_ns > hold.window.start)
+    /// Whether a call was opened during the current window. The short window that starts a wait is ignored.
+    pub fn is_in_window(&self, opened_ns: u64) -> bool {
+        matches!(&self.stage, Stage::Holding(hold) if hold.windows > 0 && opened_ns > hold.window.start)
     }
 
-    /// Ends the hold. The pauses grow, unless a hold was given up early and so cost little.
+    /// Ends the hold, if there is one. The pauses grow, unless a hold was given up early and so cost little.
     pub fn pause(&mut self, now_ns: u64, wall_clock_ns: u64, requests: usize) {
-        let Some(hold) = self.hold.take() else { return };
+        let Stage::Holding(hold) = &self.stage else { return };
         let is_complete = now_ns >= hold.end_ns;
-        self.holds += u32::from(is_complete);
-        self.has_slow_handlers = is_complete && (1..self.requests).contains(&requests);
-        let longest_ns = (300 * MS) << self.holds.saturating_sub(3).clamp(u32::from(!is_complete), 8);
+        self.completed_holds += u32::from(is_complete);
+        let doublings = self.completed_holds.saturating_sub(3).clamp(u32::from(!is_complete), 8);
+        let longest_ns = (300 * MS) << doublings;
         let mut pause_ns = self.random.random_range(longest_ns / 3..=longest_ns).min(MAX_PAUSE_NS);
-        if self.is_turn() {
-            let groups = GROUPS[(self.holds as usize - 1) % GROUPS.len()];
-            let (period_ns, offset_ns) = ((groups + 1) * TURN_NS, self.index % groups * TURN_NS);
-            pause_ns +=
-                (period_ns + offset_ns - wall_clock_ns.wrapping_add(pause_ns) % period_ns) % period_ns;
-        }
-        self.next_hold_ns = now_ns + pause_ns;
-        self.poll_later(now_ns, false);
+        // Some requests have ended in this hold, but not all.
+        let has_slow_handlers = is_complete && (1..self.requests).contains(&requests);
+        let next_hold = if self.takes_turns() {
+            pause_ns += self.time_until_turn_ns(wall_clock_ns.wrapping_add(pause_ns));
+            HoldKind::Turn
+        } else if has_slow_handlers && self.completed_holds == 2 {
+            HoldKind::Long
+        } else {
+            HoldKind::Ordinary
+        };
+        self.stage = Stage::Paused(Pause {
+            end_ns: now_ns + pause_ns,
+            next_attempt_ns: now_ns + pause_ns.min(self.poll_interval_ns(now_ns)),
+            polling: Polling::AtIntervals,
+            next_hold,
+        });
     }
 
-    /// Starts another hold, if one is due. Handlers that outlast a hold would never all end under load, so they get one long hold.
-    pub fn begin_hold(&mut self, now_ns: u64, may_be_long: bool) -> bool {
-        if now_ns < self.next_hold_ns {
-            return false;
-        }
-        let is_long = may_be_long && self.has_slow_handlers && self.holds == 2 && !self.is_contended;
-        let end_ns = now_ns
-            + if is_long {
-                PATIENCE_NS
-            } else if self.is_turn() {
-                TURN_NS
-            } else {
-                HOLD_NS
-            };
-        self.deadline_ns =
-            self.deadline_ns.map(|it| if is_long || self.is_turn() { it.max(end_ns) } else { it });
-        self.hold = Some(Hold { end_ns, window: now_ns..now_ns, windows: 0 });
-        true
+    fn time_until_turn_ns(&self, wall_clock_ns: u64) -> u64 {
+        let groups = GROUPS[(self.completed_holds as usize - 1) % GROUPS.len()];
+        let (period_ns, offset_ns) = ((groups + 1) * TURN_NS, self.index % groups * TURN_NS);
+        (period_ns + offset_ns - wall_clock_ns % period_ns) % period_ns
     }
 
-    /// `is_watching` means that the obstacle is cheap to check.
-    pub fn poll_later(&mut self, now_ns: u64, is_watching: bool) {
-        let interval_ns = (now_ns.saturating_sub(self.began_ns) / 40).clamp(100 * MS, 1000 * MS);
-        let hold_ns = if self.next_hold_ns > now_ns { self.next_hold_ns } else { u64::MAX };
-        (self.poll_ns, self.is_watching) = (hold_ns.min(now_ns + interval_ns), is_watching);
+    /// Starts another hold, if the pause is over.
+    pub fn begin_hold(&mut self, now_ns: u64, peers: Peers) -> Option<HoldKind> {
+        let Stage::Paused(pause) = &self.stage else { unreachable!("a pause precedes each further hold") };
+        if now_ns < pause.end_ns {
+            return None;
+        }
+        let (kind, length_ns) = match (pause.next_hold, peers) {
+            (HoldKind::Turn, _) => (HoldKind::Turn, TURN_NS),
+            (HoldKind::Long, Peers::Reachable) => (HoldKind::Long, PATIENCE_NS),
+            (HoldKind::Long, Peers::Unreachable) | (HoldKind::Ordinary, _) => (HoldKind::Ordinary, HOLD_NS),
+        };
+        let end_ns = now_ns + length_ns;
+        if kind != HoldKind::Ordinary {
+            self.deadline_ns = self.deadline_ns.map(|deadline_ns| deadline_ns.max(end_ns));
+        }
+        self.stage = Stage::Holding(Hold { end_ns, window: now_ns..now_ns, windows: 0 });
+        Some(kind)
+    }
+
+    /// Schedules the next attempt of a pause.
+    pub fn poll_later(&mut self, now_ns: u64, polling: Polling) {
+        let poll_ns = now_ns + self.poll_interval_ns(now_ns);
+        let Stage::Paused(pause) = &mut self.stage else { unreachable!("a hold needs no polling") };
+        pause.next_attempt_ns = if pause.end_ns > now_ns { poll_ns.min(pause.end_ns) } else { poll_ns };
+        pause.polling = polling;
+    }
+
+    fn poll_interval_ns(&self, now_ns: u64) -> u64 {
+        (now_ns.saturating_sub(self.began_ns) / 40).clamp(100 * MS, 1000 * MS)
     }
 }

@@ -146,7 +146,7 @@ impl Forecast {
 
     /// The sample also stands for the later ones, in case the copy stops before them.
     fn note_work(&mut self, sample: usize, work: &[Work]) {
-        self.tasks[sample..].fill(count(work.iter().map(|work| &*work.name)));
+        self.tasks[sample..].fill(count_tasks(work));
         self.callers.extend(work.iter().filter(|work| work.is_calling).map(|work| work.name.clone()));
     }
 }
@@ -155,6 +155,14 @@ pub(super) fn count<'a>(names: impl Iterator<Item = &'a str>) -> Counts {
     let mut counts = Counts::new();
     names.for_each(|name| *counts.entry(name.to_owned()).or_default() += 1);
     counts
+}
+
+pub(super) fn count_tasks(work: &[Work]) -> Counts {
+    count(work.iter().map(|work| &*work.name))
+}
+
+pub(super) fn number(counts: &Counts, name: &str) -> usize {
+    counts.get(name).copied().unwrap_or(0)
 }
 
 /// A change inside an array counts as a change of the array, and a new entry as a change of its map.

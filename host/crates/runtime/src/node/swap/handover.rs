@@ -7,9 +7,10 @@ use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::outbox::Mark;
 use super::super::recorder::{Recorder, Tape};
-use super::super::{Node, Phase};
+use super::forecast::Changes;
 use super::outcome::Handover;
 use super::recording::Recording;
+use super::runner::Runner;
 use super::saving::{Query, SaveResult};
 use super::standby::Standby;
 use super::startup::{Startup, Step};
@@ -29,6 +30,34 @@ pub(super) enum Direction {
     Back,
     /// The old version loads the state that it saved itself, because the new one has not changed it.
     Resume,
+}
+
+/// What a new instance starts with.
+pub(super) enum InitialState {
+    /// Nothing, because the node has not received `init`.
+    BeforeInit,
+    /// What `init` gives it. The state and the open requests, calls and timers are discarded.
+    Fresh,
+    Saved(Arc<Saved>),
+}
+
+/// What a handover does if the verification finds a loss of state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OnLoss {
+    Refuse,
+    /// The operator has accepted the loss.
+    Warn,
+}
+
+/// How the state of a new instance is judged.
+#[derive(Clone, Copy)]
+pub(super) struct Criteria<'a> {
+    pub direction: Direction,
+    pub on_loss: OnLoss,
+    /// A return to one of these versions may drop new fields that still have their defaults.
+    pub fallbacks: &'a [Plugin],
+    /// What the running instance is about to change in its state anyway.
+    pub due_changes: &'a Changes,
 }
 
 /// A harm that a swap would do. Force overrides it, but a loss of state only after a refusal has named it.
@@ -74,31 +103,29 @@ pub(super) struct Checkpoint {
     tape: Option<Box<Tape>>,
 }
 
-impl<E: Environment> Node<E> {
-    /// The current model's [`Node::hand_over`].
+impl<E: Environment> Runner<E> {
+    /// Replaces the guest with a verified instance of `plugin`, or leaves it as it is.
     pub(super) fn replace_guest(
         &mut self,
         plugin: &Plugin,
-        saved: Option<Arc<Saved>>,
-        direction: Direction,
-        accepts_loss: bool,
+        initial: InitialState,
+        criteria: Criteria<'_>,
     ) -> Result<Installation, Refusal> {
-        let Some(saved) = saved else { return self.replace_without_state(plugin) };
+        let InitialState::Saved(saved) = &initial else { return self.replace_without_state(plugin, initial) };
         let mut remark = None;
         loop {
-            let (mut successor, checkpoint) =
-                self.begin_instance(plugin, false, true).map_err(Refusal::failure)?;
+            let (mut successor, checkpoint) = self.begin_instance(plugin, false).map_err(Refusal::failure)?;
             let mut startup = Startup::new(remark.is_none() && plugin.has_handover());
-            startup.is_on_probation = matches!(direction, Direction::Forward | Direction::Check)
-                && plugin.digest != self.versions.running.digest;
+            startup.is_on_probation =
+                matches!(criteria.direction, Direction::Forward | Direction::Check) && !self.runs(plugin);
             let resaved = self
-                .restore(&mut successor, &saved, &mut startup)
-                .and_then(|()| self.start(&mut successor, &saved, &mut startup))
+                .restore(&mut successor, saved, &mut startup)
+                .and_then(|()| self.start(&mut successor, saved, &mut startup))
                 .and_then(|()| save_again(&mut successor, Guest::snapshot));
             // The checks start further instances, which need the host. The old guest's instance holds it meanwhile.
             let successor = successor.lend_host(&mut self.guest);
             if let (true, Ok(Some(resaved))) = (startup.with_init, &resaved) {
-                startup.init_problem = self.revived_by_init(plugin, &saved, resaved);
+                startup.init_problem = self.revived_by_init(plugin, saved, resaved);
             }
             if let Some(problem) = startup.init_problem.take() {
                 self.discard_instance(checkpoint).map_err(Refusal::failure)?;
@@ -108,18 +135,15 @@ impl<E: Environment> Node<E> {
                 continue;
             }
             let checked = resaved.map_err(Refusal::failure).and_then(|resaved| {
-                Ok((
-                    self.check_start(plugin, &saved, resaved.as_ref(), &startup, direction, accepts_loss)?,
-                    resaved,
-                ))
+                Ok((self.check_start(plugin, saved, resaved.as_ref(), &startup, criteria)?, resaved))
             });
             let (warning, resaved) = match checked {
                 Ok(checked) => checked,
                 Err(refusal) => return Err(self.discard_for(refusal, checkpoint)),
             };
-            if direction == Direction::Check {
+            if criteria.direction == Direction::Check {
                 self.discard_instance(checkpoint).map_err(Refusal::failure)?;
-                return Ok(Installation { state: migrated(&saved), warning, remark });
+                return Ok(Installation { state: migrated(saved), warning, remark });
             }
             if startup.has_skipped_write {
                 self.log(
@@ -128,24 +152,27 @@ impl<E: Environment> Node<E> {
                 );
             }
             startup.steps.push(Step::Event(Event::Snapshot));
-            let recording = Recording::new(Some(saved), startup.steps);
-            let state = self.install(plugin, successor, &checkpoint, recording, resaved.as_ref());
+            let state =
+                self.install(plugin, successor, &checkpoint, initial, startup.steps, resaved.as_ref());
             return Ok(Installation { state, warning, remark });
         }
     }
 
-    fn replace_without_state(&mut self, plugin: &Plugin) -> Result<Installation, Refusal> {
-        let is_running = !matches!(self.phase, Phase::Waiting(_));
+    fn replace_without_state(
+        &mut self,
+        plugin: &Plugin,
+        initial: InitialState,
+    ) -> Result<Installation, Refusal> {
+        let is_running = matches!(initial, InitialState::Fresh);
         let (mut successor, checkpoint) =
-            self.begin_instance(plugin, is_running, true).map_err(Refusal::failure)?;
+            self.begin_instance(plugin, is_running).map_err(Refusal::failure)?;
         let started = if is_running { self.run_step(&mut successor, &Step::Init, None) } else { Ok(()) };
         let successor = successor.lend_host(&mut self.guest);
         if let Err(reason) = started {
             return Err(self.discard_for(Refusal::failure(reason), checkpoint));
         }
         self.note_init();
-        let state =
-            self.install(plugin, successor, &checkpoint, Recording::new(None, vec![Step::Init]), None);
+        let state = self.install(plugin, successor, &checkpoint, initial, vec![Step::Init], None);
         Ok(Installation { state, warning: None, remark: None })
     }
 
@@ -155,29 +182,37 @@ impl<E: Environment> Node<E> {
         plugin: &Plugin,
         successor: Guest<Recorder<E>>,
         checkpoint: &Checkpoint,
-        recording: Recording,
+        initial: InitialState,
+        steps: Vec<Step>,
         resaved: Option<&Saved>,
     ) -> Handover {
         self.guest.replace_instance(successor);
-        self.versions.running = plugin.clone();
+        self.plugin = plugin.clone();
         let host = self.guest.host();
-        let state = match &recording.start {
-            Some(saved) => migrated(saved),
-            None if !matches!(self.phase, Phase::Waiting(_)) => {
+        let (state, start) = match initial {
+            InitialState::Saved(saved) => (migrated(&saved), Some(saved)),
+            InitialState::Fresh => {
                 let reason = "the plugin was swapped without its state";
-                Handover::Lost { requests: host.core.abandon(&checkpoint.outstanding, reason) }
+                (Handover::Lost { requests: host.core.abandon(&checkpoint.outstanding, reason) }, None)
             }
-            None => Handover::Nothing,
+            InitialState::BeforeInit => (Handover::Nothing, None),
         };
         let is_quiet = host.core.outbox.bytes_since(checkpoint.mark) == 0;
-        self.versions.baseline =
-            (recording.start.is_some() && is_quiet).then(|| Baseline { hash: resaved.map(hash) });
+        self.baseline = (start.is_some() && is_quiet).then(|| Baseline { hash: resaved.map(hash) });
         if let Some(tape) = &mut host.tape {
             tape.commit();
         }
         self.standby = Standby::default();
-        self.versions.recording = Some(Box::new(recording));
+        self.recording = self.rules.is_verified.then(|| Box::new(Recording::new(start, steps)));
         state
+    }
+
+    /// Makes a replica of `plugin` the guest, and keeps the recording. Returns the version that it replaces.
+    pub(super) fn continue_with(&mut self, plugin: &Plugin, replica: Guest<Recorder<E>>) -> Plugin {
+        self.guest.replace_instance(replica);
+        self.core().send_withheld();
+        (self.core().gate, self.baseline) = (Gate::default(), None);
+        std::mem::replace(&mut self.plugin, plugin.clone())
     }
 
     /// Creates an instance that takes the guest's host, with a tape of its own. A cold one inherits no requests, calls or timers.
@@ -185,10 +220,9 @@ impl<E: Environment> Node<E> {
         &mut self,
         plugin: &Plugin,
         is_cold: bool,
-        has_tape: bool,
     ) -> Result<(Guest<Recorder<E>>, Checkpoint), String> {
         let host = self.guest.host();
-        let tape = has_tape.then(Box::default);
+        let tape = self.rules.is_verified.then(Box::default);
         let checkpoint = Checkpoint {
             mark: host.core.begin_event(),
             outstanding: if is_cold { host.core.take_outstanding() } else { host.core.outstanding() },

@@ -1,166 +1,57 @@
-//! Finds the work that the state and the start hook would not bring back, by comparing a copy of the running instance with a reloaded one.
-//!
-//! A comparison is expensive, so its finding holds until there is a sign that the work has ended.
+//! Finds the work that the state and the start hook would not bring back, by comparing the forecasts of the
+//! running copy and a reloaded copy.
 
-use glomers_protocol::json;
-
-use super::super::Node;
 use super::super::core::{Core, VirtualWorld};
 use super::super::environment::Environment;
 use super::copies::{INIT_AHEAD_NS, Instance};
-use super::drain::Occasion;
-use super::forecast::{Changes, Counts, Forecast, STEPS, changes, count};
-use super::obstacle::{LostWork, Obstacle, summarize};
+use super::crashed::CrashedTask;
+use super::drain::Peers;
+use super::finding::Finding;
+use super::forecast::{Changes, Counts, Forecast, STEPS, changes, count, count_tasks, number};
+use super::obstacle::LostWork;
+use super::runner::Runner;
 use crate::guest::{Plugin, Saved, Work};
 
 /// A reloaded copy may be in another phase of its loops, so it runs longer. Its control runs longer still, which shows counters.
 const RELOADED_STEPS: u32 = 32;
 const CONTROL_STEPS: u32 = 40;
 
-/// The first interval between comparisons: after a sign that the work has ended, without such a sign, and if
-/// the list of tasks is expected to give one.
-const SHORT_INTERVAL_NS: u64 = 50_000_000;
-const INTERVAL_NS: u64 = 1_000_000_000;
-const LONG_INTERVAL_NS: u64 = 8_000_000_000;
-
-/// Doubles the interval between comparisons each time that one finds lost work.
-#[derive(Clone, Copy)]
-struct Backoff {
-    since_ns: u64,
-    doublings: u32,
+/// The result of a comparison of copies.
+#[derive(Default)]
+pub(super) struct Comparison {
+    pub finding: Option<Finding>,
+    /// What the running copy changed in its state. The start hook of a successor may do the same.
+    pub changes: Changes,
 }
 
-impl Backoff {
-    const MAX_DOUBLINGS: u32 = 5;
-    /// Bounds the delay of a swap whose work has ended without any sign.
-    const MAX_INTERVAL_NS: u64 = 32_000_000_000;
-
-    fn new(since_ns: u64) -> Backoff {
-        Backoff { since_ns, doublings: 0 }
-    }
-
-    fn doubled(self, since_ns: u64) -> Backoff {
-        Backoff { since_ns, doublings: Self::MAX_DOUBLINGS.min(self.doublings + 1) }
-    }
-
-    fn has_elapsed(self, first_interval_ns: u64, now_ns: u64) -> bool {
-        now_ns.saturating_sub(self.since_ns) >= Self::MAX_INTERVAL_NS.min(first_interval_ns << self.doublings)
-    }
-}
-
-pub(super) struct Finding {
-    pub work: LostWork,
-    /// Names the tasks that may hold it.
-    names: Option<String>,
-    /// The tasks of which the running instance has more than a reloaded one, each with the number that comes back.
-    suspects: Counts,
-    /// By how many it had more in the comparison, and when they were last listed.
-    surplus: usize,
-    last_surplus: usize,
-    /// Whether there are suspects, and the running copy repeats the missing message.
-    pub is_retried: bool,
-    /// Whether the suspects also come and go, so that they are the tasks that retry. The list of tasks then
-    /// shows when the work has ended, which costs much less than a comparison.
-    has_retrying_tasks: bool,
-    /// Whether the work may end while requests wait.
-    may_end_soon: bool,
-    /// Whether the guest has sent a message like the missing one, or that message is for an unreachable peer.
-    has_sent: bool,
-    backoff: Backoff,
-    /// When the tasks were last listed while the peer was unreachable.
-    unreachable_ns: Option<u64>,
-}
-
-impl Finding {
-    pub fn obstacle(&self) -> Obstacle {
-        Obstacle::Lost(self.work.clone(), self.names.clone())
-    }
-
-    /// Whether holding requests can help. While calls are open, only a hold leads to the next comparison.
-    pub fn may_end_soon<E>(&self, core: &Core<E>, has_calls: bool) -> bool {
-        has_calls && self.has_expired(core) || self.may_end_soon && !self.is_for_unreachable(core)
-    }
-
-    fn has_expired<E>(&self, core: &Core<E>) -> bool {
-        // Tasks that retry are unlikely to end before their peer is back, and the list shows if they do.
-        let is_listed = self.has_retrying_tasks || self.surplus > 0 && self.is_for_unreachable(core);
-        self.backoff.has_elapsed(if is_listed { LONG_INTERVAL_NS } else { INTERVAL_NS }, core.now_ns)
-    }
-
-    fn is_for_unreachable<E>(&self, core: &Core<E>) -> bool {
-        matches!(&self.work, LostWork::Message { dest, .. } if core.calls.is_unreachable(dest, core.now_ns))
-    }
-
-    /// Returns true if the guest has just sent a message like the missing one. A batch is empty at that moment.
-    pub fn note_output<E>(&mut self, core: &Core<E>) -> bool {
-        let LostWork::Message { dest, body } = &self.work else { return false };
-        let is_alike =
-            |(to, sent): (&str, &str)| to == dest && json::field(sent, "type") == json::field(body, "type");
-        let is_new = !self.has_sent && core.outbox.messages().any(is_alike);
-        self.has_sent |= is_new;
-        is_new
-    }
-
-    /// Whether even a list of the tasks would be wasted, because they retry to a peer that is still unreachable.
-    pub fn is_recent<E>(&self, core: &Core<E>) -> bool {
-        self.is_for_unreachable(core) && self.unreachable_ns.is_some_and(|it| core.now_ns < it + INTERVAL_NS)
-    }
-
-    pub fn still_holds<E>(&mut self, core: &Core<E>, work: &[Work], occasion: Occasion) -> bool {
-        let surplus = surplus(&self.suspects, work);
-        // Retries never end in a copy, which has no network. They show themselves by coming and going.
-        self.may_end_soon |= surplus != self.surplus && matches!(self.work, LostWork::Message { .. });
-        let is_reachable = !self.is_for_unreachable(core);
-        let has_changed = std::mem::replace(&mut self.last_surplus, surplus) != surplus;
-        if !is_reachable {
-            self.unreachable_ns = Some(core.now_ns);
-        } else if self.unreachable_ns.take().is_some() {
-            // The retries need a moment after their peer is back.
-            self.backoff = Backoff::new(core.now_ns);
-        } else {
-            // During an outage, the callbacks of lost calls would change the number too.
-            self.has_retrying_tasks |= self.is_retried && has_changed;
-        }
-        // Some suspects may be harmless and last, such as the callbacks of lost calls.
-        let has_one_ended = self.suspects.keys().any(|name| work.iter().all(|work| work.name != *name));
-        let is_batch = self.surplus == 0 && is_reachable;
-        match occasion {
-            _ if self.surplus > 0 && surplus == 0 => false,
-            Occasion::EndOfHold if is_batch => false,
-            _ if is_batch && self.has_sent || is_reachable && has_one_ended => {
-                self.backoff.doublings > 0 && !self.backoff.has_elapsed(SHORT_INTERVAL_NS, core.now_ns)
-            }
-            _ => !self.has_expired(core),
-        }
-    }
-}
-
-fn surplus(suspects: &Counts, work: &[Work]) -> usize {
-    let counts = count(work.iter().map(|work| &*work.name));
-    suspects.iter().map(|(name, restarted)| number(&counts, name).saturating_sub(*restarted)).sum()
-}
-
-fn number(counts: &Counts, name: &str) -> usize {
-    counts.get(name).copied().unwrap_or(0)
+/// How a reloaded copy of one version compares with the running copy.
+enum Reload {
+    /// That version cannot load the state.
+    Fails,
+    KeepsAllWork,
+    Loses(Finding),
 }
 
 /// The running instance, and its copy.
 struct Running<'a> {
     saved: &'a Saved,
     work: &'a [Work],
+    crashed: &'a [CrashedTask],
     forecast: Forecast,
     world: VirtualWorld,
 }
 
-impl<E: Environment> Node<E> {
-    /// The work that would be lost if `incoming` took over with this state.
-    pub(super) fn lost_work(
+impl<E: Environment> Runner<E> {
+    /// Looks for work that would be lost if `incoming` took over with this state.
+    pub(super) fn compare_copies(
         &mut self,
         incoming: &Plugin,
         saved: &Saved,
         mut work: Vec<Work>,
-    ) -> Option<Obstacle> {
-        let (outgoing, world) = (self.versions.running.clone(), self.core().present());
+        crashed: &[CrashedTask],
+        earlier: Option<&Finding>,
+    ) -> Comparison {
+        let (outgoing, world) = (self.plugin.clone(), self.core().present());
         // A handler whose request has failed or expired is judged only by what its copy does.
         let core = self.core();
         work.retain(|work| {
@@ -181,37 +72,40 @@ impl<E: Environment> Node<E> {
             || !forecast.changes.is_empty()
             || work.iter().any(|work| !work.is_from_start)
             || is_opaque && (forecast.keeps_timers || self.has_called_in_init());
-        let running = Running { saved, work, forecast, world };
-        let mut finding = if needs_reload { self.compare_with(&outgoing, &running).flatten() } else { None };
-        // The new version may be the first to restart this work.
-        finding.take_if(|_| {
-            incoming.digest != outgoing.digest && matches!(self.compare_with(incoming, &running), Some(None))
-        });
+        let running = Running { saved, work, crashed, forecast, world };
+        let finding = if needs_reload { self.lost_by_both(incoming, &running) } else { None };
         let finding = finding
             .or_else(|| is_unknown.then(|| running.finding(LostWork::Tasks, &running.forecast, self.core())));
         // The node does not serve during a comparison, so it spends at most a tenth of its time on them.
-        let rest_ns = 10 * self.environment().now_ns().saturating_sub(world.now_ns);
+        let rest_ns = 10 * self.core().environment.now_ns().saturating_sub(world.now_ns);
         let since_ns = self.core().now_ns + rest_ns;
-        let pending = self.versions.pending.as_mut()?;
-        let backoff = pending
-            .finding
-            .as_ref()
-            .map_or(Backoff::new(since_ns), |earlier| earlier.backoff.doubled(since_ns));
-        pending.finding = finding.map(|it| Finding { backoff, ..it });
-        pending.changes = running.forecast.changes;
-        pending.finding.as_ref().map(Finding::obstacle)
+        let finding = finding.map(|finding| finding.valid_from(since_ns, earlier));
+        Comparison { finding, changes: running.forecast.changes }
     }
 
-    /// Returns `None` if `plugin` cannot load the state.
-    fn compare_with(&mut self, plugin: &Plugin, running: &Running<'_>) -> Option<Option<Finding>> {
-        let (reloaded, mut erased) =
-            self.with_reloaded(plugin, running.saved, running.world, |it| running.run_reloaded(plugin, it))?;
+    /// The work that neither the running version nor `incoming` restarts.
+    fn lost_by_both(&mut self, incoming: &Plugin, running: &Running<'_>) -> Option<Finding> {
+        let outgoing = self.plugin.clone();
+        let Reload::Loses(finding) = self.compare_with(&outgoing, running) else { return None };
+        if incoming.digest == outgoing.digest {
+            return Some(finding);
+        }
+        match self.compare_with(incoming, running) {
+            Reload::KeepsAllWork => None,
+            Reload::Fails | Reload::Loses(_) => Some(finding),
+        }
+    }
+
+    fn compare_with(&mut self, plugin: &Plugin, running: &Running<'_>) -> Reload {
+        let copy =
+            self.with_reloaded(plugin, running.saved, running.world, |it| running.run_reloaded(plugin, it));
+        let Some((reloaded, mut erased)) = copy else { return Reload::Fails };
         if !erased.is_empty()
             && let Some(started) = self.started_state(plugin, Some(running.saved))
         {
             // The verification judges what `load` and the start hook change at once. A task that has crashed changes nothing any more.
             let at_once = changes(running.saved, &started);
-            erased.retain(|path, _| !at_once.contains_key(path) && self.crashed_tasks().is_empty());
+            erased.retain(|path, _| !at_once.contains_key(path) && running.crashed.is_empty());
         }
         let unexplained = running.forecast.changes.keys().find(|path| !reloaded.changes.contains_key(*path));
         let work = self
@@ -219,7 +113,7 @@ impl<E: Environment> Node<E> {
             .or_else(|| unexplained.cloned().map(LostWork::Change))
             .or_else(|| self.lost_tasks(running, &reloaded))
             .or_else(|| erased.into_keys().next().map(LostWork::Erasure));
-        Some(work.map(|work| running.finding(work, &reloaded, self.core())))
+        work.map_or(Reload::KeepsAllWork, |work| Reload::Loses(running.finding(work, &reloaded, self.core())))
     }
 
     fn missing_message(
@@ -243,7 +137,7 @@ impl<E: Environment> Node<E> {
 
     /// The tasks whose loss does not show in messages or in the state.
     fn lost_tasks(&self, running: &Running<'_>, reloaded: &Forecast) -> Option<LostWork> {
-        let (own, crashed) = (&running.forecast, self.crashed_tasks());
+        let (own, crashed) = (&running.forecast, running.crashed);
         if !self.guest.lists_tasks() {
             return (own.keeps_timers && !reloaded.keeps_timers).then_some(LostWork::EndlessTasks);
         }
@@ -326,35 +220,14 @@ impl Running<'_> {
     }
 
     fn finding<E>(&self, work: LostWork, reloaded: &Forecast, core: &Core<E>) -> Finding {
-        let [first, soon, _] = &self.forecast.tasks;
+        let (first, peers) = (&self.forecast.tasks[0], work.peers(core));
         // A loop of the start hook may spawn the tasks that retry.
-        let is_unreachable =
-            matches!(&work, LostWork::Message { dest, .. } if core.calls.is_unreachable(dest, core.now_ns));
-        let candidates = if is_unreachable { first.clone() } else { self.own_tasks() };
+        let candidates = if peers == Peers::Unreachable { first.clone() } else { self.own_tasks() };
         let restarted = candidates.into_keys().map(|name| (number(&reloaded.tasks[0], &name), name));
         let suspects: Counts = restarted
             .filter(|(count, name)| number(first, name) > *count)
             .map(|(count, name)| (name, count))
             .collect();
-        let names = first.iter().flat_map(|(name, count)| std::iter::repeat_n(&**name, *count));
-        let is_brief = |(name, count): (&String, &usize)| {
-            number(soon, name) <= *count || self.forecast.callers.contains(name)
-        };
-        let surplus = surplus(&suspects, self.work);
-        let is_repeated =
-            matches!(&work, LostWork::Message { dest, body } if self.forecast.traffic.repeats(dest, body));
-        Finding {
-            names: summarize(names.filter(|name| suspects.is_empty() || suspects.contains_key(*name))),
-            surplus,
-            last_surplus: surplus,
-            is_retried: surplus > 0 && is_repeated,
-            has_retrying_tasks: false,
-            may_end_soon: !matches!(work, LostWork::EndlessTasks) && suspects.iter().all(is_brief),
-            work,
-            suspects,
-            has_sent: is_unreachable,
-            backoff: Backoff::new(core.now_ns),
-            unreachable_ns: None,
-        }
+        Finding::new(work, suspects, &count_tasks(self.work), &self.forecast, peers)
     }
 }

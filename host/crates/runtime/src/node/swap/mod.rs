@@ -16,15 +16,18 @@ mod compat;
 mod copies;
 mod crashed;
 mod drain;
+mod finding;
 mod forecast;
 mod handover;
 mod lost_work;
+mod model;
 mod obstacle;
 mod omission;
 mod outcome;
 mod recording;
 mod recovery;
 mod rollback;
+mod runner;
 mod saving;
 mod standby;
 mod start_checks;
@@ -37,19 +40,17 @@ use std::sync::Arc;
 
 pub(super) use self::compat::Backoffs;
 use self::compat::OldWait;
-pub use self::compat::SwapModel;
 use self::crashed::CrashedTask;
 use self::drain::Drain;
+use self::finding::Finding;
 use self::forecast::Changes;
-use self::handover::{Baseline, Direction, Harm, Installation, Refusal};
-use self::lost_work::Finding;
+use self::handover::{Direction, Harm, Installation, Refusal};
+pub use self::model::SwapModel;
 pub use self::outcome::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
-use self::recording::Recording;
 use self::rollback::{Probation, Rollback};
+pub(super) use self::runner::Runner;
 use self::saving::Readiness;
 pub use self::saving::{Protection, Subprocess};
-pub(super) use self::standby::Standby;
-use self::startup::{InitCalls, Step};
 use glomers_protocol::{Body, Envelope, is_client};
 
 use super::environment::Environment;
@@ -63,12 +64,7 @@ const MAX_EVENTS: usize = 64;
 /// The versions of a node's plugin.
 pub(super) struct Versions {
     model: SwapModel,
-    protection: Protection,
-    running: Plugin,
     pub pending: Option<Box<Pending>>,
-    /// The events of the running instance, while they are needed.
-    pub recording: Option<Box<Recording>>,
-    baseline: Option<Baseline>,
     probation: Option<Probation>,
     /// The hash of the last version that was rolled back.
     rejected: Option<blake3::Hash>,
@@ -77,7 +73,6 @@ pub(super) struct Versions {
     /// The outcome of the last swap, until the driver takes it.
     outcome: Option<Result<Swapped, String>>,
     events: VecDeque<SwapEvent>,
-    init_calls: InitCalls,
 }
 
 /// A swap or a rollback that waits for the guest.
@@ -105,7 +100,7 @@ impl Pending {
         // Retries need no new comparison, unless another version may restart them or force abandons them.
         let is_same = !request.options.is_forced
             && self.request.as_ref().is_some_and(|earlier| earlier.plugin.digest == request.plugin.digest);
-        let finding = self.finding.take().filter(|finding| is_same && finding.is_retried);
+        let finding = self.finding.take().filter(|finding| is_same && finding.is_retried());
         let is_repeated = self.request.replace(request).is_some() && self.drain.has_deadline();
         // Otherwise frequent requests would postpone every outcome.
         if !is_repeated && self.rollback.as_ref().is_none_or(|rollback| rollback.degradation.is_some()) {
@@ -128,26 +123,24 @@ struct Request {
 }
 
 impl Versions {
-    pub fn new(plugin: &Plugin, model: SwapModel, protection: Protection) -> Versions {
+    pub fn new(model: SwapModel) -> Versions {
         Versions {
             model,
-            protection,
-            running: plugin.clone(),
             pending: None,
-            recording: (matches!(protection, Protection::Replay) && plugin.can_migrate())
-                .then(|| Box::new(Recording::new(None, vec![Step::Init]))),
-            baseline: None,
             probation: None,
             rejected: None,
             named_loss: None,
             outcome: None,
             events: VecDeque::new(),
-            init_calls: InitCalls::default(),
         }
     }
 
     fn rollback(&self) -> Option<&Rollback> {
         self.pending.as_ref()?.rollback.as_ref()
+    }
+
+    fn crashed_tasks(&self) -> &[CrashedTask] {
+        self.rollback().map_or(&[], |rollback| &rollback.tasks)
     }
 
     fn report(&mut self, event: SwapEvent) {
@@ -161,14 +154,12 @@ impl Versions {
 impl<E: Environment> Node<E> {
     fn pending_since(&mut self, began_ns: u64) -> &mut Pending {
         self.versions.pending.get_or_insert_with(|| {
-            let names: Vec<String> = serde_json::from_str(&self.node_ids).unwrap_or_default();
-            let index = names.iter().position(|name| *name == self.guest.host().core.id).unwrap_or(0);
             Box::new(Pending {
                 request: None,
                 rollback: None,
                 began_ns,
                 held: Inbox::default(),
-                drain: Drain::new(began_ns, index as u64),
+                drain: Drain::new(began_ns, self.runner.node_index()),
                 awaits_handlers: false,
                 finding: None,
                 changes: Changes::new(),
@@ -181,12 +172,14 @@ impl<E: Environment> Node<E> {
     /// Keeps a message until the swap is over, if there is one and the message wants an answer. A silent node drops a peer's message.
     pub(super) fn hold_back(&mut self, message: &Envelope<'_>, fields: &Body<'_>) -> bool {
         let Some(pending) = &mut self.versions.pending else { return false };
-        let now_ns = self.guest.host().core.now_ns;
-        if fields.in_reply_to.is_none() && self.guest.host().core.gate.silenced.contains(&*message.src) {
+        let now_ns = self.runner.core().now_ns;
+        if fields.in_reply_to.is_none() && self.runner.core().gate.silenced.contains(&*message.src) {
             return true;
         }
         let is_request = fields.msg_id.is_some() && fields.in_reply_to.is_none();
-        pending.drain.is_contended |= is_request && pending.is_holding() && !is_client(&message.src);
+        if is_request && pending.is_holding() && !is_client(&message.src) {
+            pending.drain.note_held_peer();
+        }
         is_request && pending.is_holding() && pending.held.keep(&message.src, message.body, now_ns)
     }
 
@@ -212,17 +205,16 @@ impl<E: Environment> Node<E> {
         if matches!(self.phase, Phase::Waiting(_)) {
             return Ok(Readiness::Without);
         }
-        if self.guest.can_migrate() && plugin.can_migrate() {
+        if self.runner.guest.can_migrate() && plugin.can_migrate() {
             return self.save();
         }
-        let which = if self.guest.can_migrate() { "new" } else { "running" };
+        let which = if self.runner.guest.can_migrate() { "new" } else { "running" };
         Ok(Readiness::Never(format!("the {which} plugin does not export `migrate`")))
     }
 
     /// Installs a requested version, and starts its probation.
     fn upgrade(&mut self, request: &Request, readiness: Readiness) -> Result<Installation, Refusal> {
-        let (plugin, otherwise, previous) =
-            (&request.plugin, request.otherwise, self.versions.running.clone());
+        let (plugin, otherwise, previous) = (&request.plugin, request.otherwise, self.runner.plugin.clone());
         let failure = |reason: &str| Err(Refusal::failure(reason));
         let installed = match readiness {
             Readiness::Busy => failure("the running plugin is busy"),

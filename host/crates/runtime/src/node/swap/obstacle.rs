@@ -9,7 +9,8 @@ use super::super::environment::Environment;
 use super::super::event::Event;
 use super::copies::Instance;
 use super::drain::{Occasion, PATIENCE_NS};
-use super::forecast::{Forecast, STEPS, count};
+use super::finding::Validity;
+use super::forecast::{Forecast, STEPS, count, count_tasks};
 use super::saving::Readiness;
 use super::traffic::without_id;
 use crate::guest::{Guest, Trap, Work};
@@ -99,9 +100,11 @@ impl<E: Environment> Node<E> {
         &mut self,
         occasion: Occasion,
     ) -> Result<Result<Vec<Work>, Obstacle>, Trap> {
-        let core = &self.guest.host().core;
+        let core = self.runner.core();
         let finding = self.versions.pending.as_ref().and_then(|pending| pending.finding.as_ref());
-        if let Some(finding) = finding.filter(|finding| finding.is_recent(core)) {
+        if let Some(finding) =
+            finding.filter(|finding| finding.is_recent(finding.work.peers(core), core.now_ns))
+        {
             return Ok(Err(finding.obstacle()));
         }
         let awaited = core.calls.oldest_awaited(core.now_ns, occasion >= Occasion::EndOfHold);
@@ -109,11 +112,13 @@ impl<E: Environment> Node<E> {
             return Ok(Err(Obstacle::Calls(calls)));
         }
         let work = self.work()?;
-        let core = &self.guest.host().core;
-        if let Some(finding) = self.versions.pending.as_mut().and_then(|pending| pending.finding.as_mut())
-            && finding.still_holds(core, &work, occasion)
-        {
-            return Ok(Err(finding.obstacle()));
+        let core = self.runner.core();
+        if let Some(finding) = self.versions.pending.as_mut().and_then(|pending| pending.finding.as_mut()) {
+            let (tasks, peers) = (count_tasks(&work), finding.work.peers(core));
+            finding.note_tasks(&tasks, peers, core.now_ns);
+            if finding.validity(&tasks, peers, occasion, core.now_ns) == Validity::Holds {
+                return Ok(Err(finding.obstacle()));
+            }
         }
         Ok(match self.open_handlers(&work) {
             Some(names) if !self.hands_over_requests(&work)? => Err(Obstacle::Handlers(names)),
@@ -130,13 +135,15 @@ impl<E: Environment> Node<E> {
         }
         // Unlike `snapshot`, `save` declines at no cost while a handler's stack holds its request.
         let readiness = self.save_with(Event::Save, Guest::save_with_headroom)?;
-        let (plugin, world) = (self.versions.running.clone(), self.core().present());
+        let (plugin, world) = (self.runner.plugin.clone(), self.core().present());
         let answers_all = |copy: &mut Instance<E>| {
             Forecast::new(&plugin).run_until(copy, STEPS);
             work.iter().filter_map(|work| work.request).all(|it| copy.host().core.requests.get(it).is_none())
         };
         let hands_over = match readiness {
-            Readiness::With(saved) => self.with_reloaded(&plugin, &saved, world, answers_all) == Some(true),
+            Readiness::With(saved) => {
+                self.runner.with_reloaded(&plugin, &saved, world, answers_all) == Some(true)
+            }
             _ => false,
         };
         self.pending_since(world.now_ns).awaits_handlers = !hands_over;

@@ -7,12 +7,13 @@ use std::collections::{BTreeSet, HashMap};
 
 use glomers_protocol::is_client;
 
-use super::super::Node;
 use super::super::calls::Wakeup;
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::recorder::{Kind, Tape};
+use super::crashed::CrashedTask;
 use super::recording::Recording;
+use super::runner::Runner;
 use crate::guest::Saved;
 
 type Recorded = (Option<Box<Recording>>, Option<Box<Tape>>);
@@ -94,12 +95,12 @@ struct Omission {
     messages: Vec<Event<'static>>,
 }
 
-impl<E: Environment> Node<E> {
+impl<E: Environment> Runner<E> {
     fn handlers(&mut self, first: usize) -> Option<Handlers<'_>> {
-        Some(Handlers::new(self.versions.recording.as_ref()?, self.guest.host().tape.as_ref()?, first))
+        Some(Handlers::new(self.recording.as_ref()?, self.guest.host().tape.as_ref()?, first))
     }
 
-    /// The first event from the index `first` on whose handler [`Node::omit_handler`] could omit.
+    /// The first event from the index `first` on whose handler [`Runner::omit_handler`] could omit.
     pub(super) fn first_omissible(&mut self, first: usize) -> Option<usize> {
         let open = self.core().calls.wakeups();
         self.handlers(first)?.without_effects(&open).pop_first()
@@ -115,10 +116,10 @@ impl<E: Environment> Node<E> {
 
     /// Every handler that is waiting or has crashed, and has not replied, whatever its effects. `with_blocked` adds those of clients that
     /// wait for no call or timer, but perhaps for a lock.
-    fn unanswered_handlers(&mut self, with_blocked: bool) -> Option<Omission> {
+    fn unanswered_handlers(&mut self, crashed: &[CrashedTask], with_blocked: bool) -> Option<Omission> {
         let mut open = self.core().calls.wakeups();
-        open.extend(self.crashed_tasks().iter().filter_map(|task| task.event.wakeup()));
-        let requests = self.versions.recording.as_ref()?.events.iter().filter_map(Event::request);
+        open.extend(crashed.iter().filter_map(|task| task.event.wakeup()));
+        let requests = self.recording.as_ref()?.events.iter().filter_map(Event::request);
         let unanswered: BTreeSet<_> =
             requests.filter(|request| self.guest.host().core.is_unanswered(*request)).collect();
         let handlers = self.handlers(0)?;
@@ -133,12 +134,12 @@ impl<E: Environment> Node<E> {
     }
 
     /// The state without those handlers, and their requests. Using it needs the operator's consent.
-    pub(super) fn state_without_handlers(&mut self) -> Option<(Saved, Vec<u64>)> {
+    pub(super) fn state_without_handlers(&mut self, crashed: &[CrashedTask]) -> Option<(Saved, Vec<u64>)> {
         [false, true].into_iter().find_map(|with_blocked| {
-            let omission = self.unanswered_handlers(with_blocked)?;
+            let omission = self.unanswered_handlers(crashed, with_blocked)?;
             let earlier = self.remove_events(&omission)?;
             let replica = self.replica();
-            (self.versions.recording, self.guest.host().tape) = earlier;
+            (self.recording, self.guest.host().tape) = earlier;
             let (saved, _) = self.state_of(replica.ok()?);
             Some((saved?, omission.messages.iter().filter_map(Event::request).collect()))
         })
@@ -148,7 +149,7 @@ impl<E: Environment> Node<E> {
     fn omit(&mut self, omission: Omission) -> Option<Vec<Event<'static>>> {
         let earlier = self.remove_events(&omission)?;
         if self.replay().is_err() {
-            (self.versions.recording, self.guest.host().tape) = earlier;
+            (self.recording, self.guest.host().tape) = earlier;
             return None;
         }
         omission.wakeups.into_iter().for_each(|wakeup| self.core().calls.forget(wakeup));
@@ -158,11 +159,8 @@ impl<E: Environment> Node<E> {
     /// Returns the recording and the tape as they were before.
     fn remove_events(&mut self, omission: &Omission) -> Option<Recorded> {
         let (recording, tape) =
-            self.versions.recording.as_ref()?.without(self.guest.host().tape.as_ref()?, &omission.is_kept);
+            self.recording.as_ref()?.without(self.guest.host().tape.as_ref()?, &omission.is_kept);
         self.standby.replica.take_if(|replica| omission.is_kept[..replica.events].contains(&false));
-        Some((
-            self.versions.recording.replace(Box::new(recording)),
-            self.guest.host().tape.replace(Box::new(tape)),
-        ))
+        Some((self.recording.replace(Box::new(recording)), self.guest.host().tape.replace(Box::new(tape))))
     }
 }

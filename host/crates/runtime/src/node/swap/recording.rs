@@ -7,11 +7,11 @@ use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::outbox::Mark;
 use super::super::recorder::{Recorder, Tape};
-use super::super::{Node, Phase};
+use super::runner::Runner;
 use super::saving::Protection;
 use super::standby::{Replica, Standby};
 use super::startup::Step;
-use crate::guest::{Guest, Level, Saved, Trap};
+use crate::guest::{Guest, Plugin, Saved};
 
 /// A recording ends when it takes this much memory, not counting the state that it starts from.
 const MAX_BYTES: usize = 64 << 20;
@@ -21,7 +21,7 @@ const MAX_BYTES_WITH_INSPECTIONS: usize = 4 * MAX_BYTES;
 
 /// How an instance started, and its events since. The recorder's tape has the results of its imports.
 #[derive(Default)]
-pub(in crate::node) struct Recording {
+pub(super) struct Recording {
     /// The state that it loaded, or `None` if it started with `init`.
     pub(super) start: Option<Arc<Saved>>,
     /// The calls that started it.
@@ -37,6 +37,12 @@ pub(in crate::node) struct Recording {
     pub(super) work_ns: u64,
     /// The size of the tape after the last event.
     tape_bytes: usize,
+}
+
+/// Whether a recording can take more events.
+pub(super) enum Capacity {
+    Available,
+    Exhausted,
 }
 
 impl Recording {
@@ -73,31 +79,11 @@ impl Recording {
     }
 }
 
-impl<E: Environment> Node<E> {
-    /// Delivers and records an event. If it traps, the node rolls back or ends.
-    #[inline(never)]
-    pub(in crate::node) fn run_recorded(&mut self, event: Event<'_>) -> Result<(), Trap> {
-        if self.keep_for_crashed_task(&event) {
-            return Ok(());
-        }
-        let began_ns = self.versions.probation.is_some().then(|| self.environment().now_ns());
-        let mark = self.core().begin_event();
-        if let Err(trap) = event.deliver(&mut self.guest) {
-            return self.recover(mark, trap, event);
-        }
-        self.record(event);
-        if let (Some(began_ns), Some(recording)) = (began_ns, &mut self.versions.recording) {
-            recording.work_ns += self.guest.host().core.environment.now_ns().saturating_sub(began_ns);
-            self.advance_standby();
-        }
-        Ok(())
-    }
-
-    /// Records an event that the guest has handled, and ends the probation if it is over.
-    pub(in crate::node) fn record(&mut self, event: Event<'_>) {
-        let (Some(recording), Some(tape)) = (&mut self.versions.recording, &mut self.guest.host().tape)
-        else {
-            return;
+impl<E: Environment> Runner<E> {
+    /// Records an event that the guest has handled, if there is a recording.
+    pub(super) fn append(&mut self, event: Event<'_>) -> Capacity {
+        let (Some(recording), Some(tape)) = (&mut self.recording, &mut self.guest.host().tape) else {
+            return Capacity::Available;
         };
         recording.imports.push(tape.commit());
         let is_input = event.is_input();
@@ -109,21 +95,25 @@ impl<E: Environment> Node<E> {
         recording.events.push(event.into_owned());
         let all_bytes = tape.bytes + size_of_val(&recording.events[..]);
         let is_full = recording.input_bytes > MAX_BYTES || all_bytes > MAX_BYTES_WITH_INSPECTIONS;
-        if is_full || is_input && self.is_probation_over() {
-            self.drop_recording(is_full);
-            if self.versions.probation.take().is_some() {
-                self.log(Level::Debug, "the new plugin has passed its probation");
-                self.announce_probation();
-            }
+        if is_full { Capacity::Exhausted } else { Capacity::Available }
+    }
+
+    /// Stops recording, unless the node needs the recording to survive a failed `save`.
+    pub(super) fn release_recording(&mut self) {
+        match self.protection {
+            Protection::Replay => self.standby = Standby::default(),
+            Protection::InProcess | Protection::Subprocess(_) => self.stop_recording(),
         }
     }
 
-    /// Stops recording, unless the node needs the recording to survive a failed `save` and `is_full` is false.
-    pub(super) fn drop_recording(&mut self, is_full: bool) {
+    pub(super) fn stop_recording(&mut self) {
         self.standby = Standby::default();
-        if is_full || !matches!(self.versions.protection, Protection::Replay) {
-            (self.versions.recording, self.guest.host().tape) = (None, None);
-        }
+        (self.recording, self.guest.host().tape) = (None, None);
+    }
+
+    /// See [`Recording::size`].
+    pub(super) fn recording_size(&self) -> Option<u64> {
+        self.recording.as_deref().map(Recording::size)
     }
 
     /// Takes back the effects of the event that began at `mark` and trapped.
@@ -147,24 +137,31 @@ impl<E: Environment> Node<E> {
 
     /// An instance that has repeated all recorded events. It has no host.
     pub(super) fn replica(&mut self) -> Result<Guest<Recorder<E>>, String> {
-        let recorded = self.versions.recording.as_ref().map_or(0, |recording| recording.events.len());
+        let recorded = self.recording.as_ref().map_or(0, |recording| recording.events.len());
         let Replica { mut guest, position, .. } = self.replay_until(recorded)?;
         let is_complete = guest.host().tape.as_ref().is_some_and(|tape| tape.ends_at(position));
         let replica = guest.lend_host(&mut self.guest);
         if is_complete { Ok(replica) } else { Err(replay_failure(DIVERGED)) }
     }
 
+    /// The same for another version. It fails unless that version calls the same imports.
+    pub(super) fn replica_in(&mut self, plugin: &Plugin) -> Result<Guest<Recorder<E>>, String> {
+        let running = std::mem::replace(&mut self.plugin, plugin.clone());
+        let replica = self.replica();
+        self.plugin = running;
+        replica
+    }
+
     /// Repeats the events before the index `end`, in the standby or else in a new instance. The result has the guest's host.
     pub(super) fn replay_until(&mut self, end: usize) -> Result<Replica<E>, String> {
-        debug_assert!(!matches!(self.phase, Phase::Waiting(_)), "only an initialised guest has events");
-        let (Some(recording), Some(tape)) = (&self.versions.recording, &mut self.guest.host().tape) else {
+        let (Some(recording), Some(tape)) = (&self.recording, &mut self.guest.host().tape) else {
             return Err("its events were not recorded".to_owned());
         };
         let standby = self.standby.replica.take();
         tape.begin_replay(standby.as_ref().map_or(0, |replica| replica.position));
         let (mut guest, first, started) = match standby {
             Some(replica) => (replica.guest.borrow_host(&mut self.guest), replica.events, Ok(())),
-            None => match self.guest.successor(&self.versions.running) {
+            None => match self.guest.successor(&self.plugin) {
                 Ok(mut guest) => {
                     let saved = recording.start.as_deref();
                     let started =

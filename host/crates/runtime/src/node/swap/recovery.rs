@@ -8,7 +8,7 @@ use std::sync::Arc;
 use glomers_protocol::is_client;
 
 use super::super::Node;
-use super::super::core::Gate;
+
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::Request;
@@ -37,16 +37,21 @@ type Replayed<E> = (Instance<E>, Arc<Saved>);
 impl<E: Environment> Node<E> {
     /// Continues after `event` has crashed and was taken back. The rollback exists already.
     pub(super) fn contain(&mut self, now_ns: u64, event: Event<'static>) -> Result<(), Trap> {
-        let omitted = event.wakeup().and_then(|wakeup| self.omit_handler(wakeup));
+        let omitted = event.wakeup().and_then(|wakeup| self.runner.omit_handler(wakeup));
         if omitted.is_none()
-            && let Err(reason) = self.replay()
+            && let Err(reason) = self.runner.replay()
         {
             self.defer(event);
             return self.roll_back_without_replay(now_ns, reason);
         }
         self.rollback().expect("it is in progress").needs_replay = false;
         let event = omitted.unwrap_or(event);
-        let task = event.wakeup().and_then(|_| self.stop_task(event.clone()));
+        let task = if event.wakeup().is_some() {
+            let work = self.work()?;
+            self.runner.stop_task(event.clone(), &work)
+        } else {
+            None
+        };
         let is_in_background = match (&task, &event) {
             (Some(task), _) => !task.is_of_client || task.request.is_none(),
             (None, Event::Message { src, .. }) => !is_client(src),
@@ -72,11 +77,11 @@ impl<E: Environment> Node<E> {
         if !rollback.tasks.is_empty() {
             pending.drain.give_up_at(now_ns + CRASHED_PATIENCE_NS);
         }
-        let is_short = self.versions.recording.as_ref().is_some_and(|it| it.work_ns < MAX_REPLAY_NS);
+        let is_short = self.runner.recording.as_ref().is_some_and(|it| it.work_ns < MAX_REPLAY_NS);
         if let Some(previous) = self.previous_version().filter(|_| may_leave_work && is_short)
             && let Some((replica, _)) = self.replay_in(&previous)?
         {
-            let failed = self.continue_with(&previous, replica);
+            let failed = self.runner.continue_with(&previous, replica);
             self.reject(failed.digest);
             return self.finish_rollback(now_ns, None);
         }
@@ -86,16 +91,18 @@ impl<E: Environment> Node<E> {
     /// Replays the recording in another version. If that does and saves the same, it is as if it had been running all along, so it
     /// can finish the crashed tasks with their real outcomes.
     fn replay_in(&mut self, plugin: &Plugin) -> Result<Option<Replayed<E>>, Trap> {
-        let running = std::mem::replace(&mut self.versions.running, plugin.clone());
-        let replica = self.replica();
-        self.versions.running = running;
-        let Ok((state, replica)) = replica.map(|replica| self.state_of(replica)) else { return Ok(None) };
+        let replica = self.runner.replica_in(plugin);
+        let Ok((state, replica)) = replica.map(|replica| self.runner.state_of(replica)) else {
+            return Ok(None);
+        };
         let states = match (self.save()?, state) {
             (Readiness::With(before), Some(after)) => Some((Arc::new(before), after)),
             // A guest without `handover` does not save while a task waits.
             _ => {
-                let start = self.versions.recording.as_ref().and_then(|recording| recording.start.clone());
-                start.and_then(|start| self.started_state(plugin, Some(&start)).map(|after| (start, after)))
+                let start = self.runner.recording.as_ref().and_then(|recording| recording.start.clone());
+                start.and_then(|start| {
+                    self.runner.started_state(plugin, Some(&start)).map(|after| (start, after))
+                })
             }
         };
         let is_kept = |(before, after): &(Arc<Saved>, Saved)| {
@@ -106,26 +113,18 @@ impl<E: Environment> Node<E> {
         Ok(states.filter(is_kept).map(|(saved, _)| (replica, saved)))
     }
 
-    /// Returns the version that has crashed.
-    fn continue_with(&mut self, plugin: &Plugin, replica: Instance<E>) -> Plugin {
-        self.guest.replace_instance(replica);
-        self.core().send_withheld();
-        (self.core().gate, self.versions.baseline) = (Gate::default(), None);
-        std::mem::replace(&mut self.versions.running, plugin.clone())
-    }
-
     /// Tries once to let a requested version finish the crashed tasks.
     pub(super) fn swap_by_replay(&mut self, now_ns: u64, request: &Request) -> Result<bool, Trap> {
         if request.was_replayed
             || self.crashed_tasks().is_empty()
-            || request.plugin.digest == self.versions.running.digest
+            || request.plugin.digest == self.runner.plugin.digest
         {
             return Ok(false);
         }
         self.pending_since(now_ns).request = Some(Request { was_replayed: true, ..request.clone() });
         let Some((replica, saved)) = self.replay_in(&request.plugin)? else { return Ok(false) };
         if !request.options.is_check {
-            let failed = self.continue_with(&request.plugin, replica);
+            let failed = self.runner.continue_with(&request.plugin, replica);
             self.begin_probation(failed, request.otherwise);
         }
         let installation = Installation { state: migrated(&saved), warning: None, remark: None };
@@ -187,7 +186,7 @@ impl<E: Environment> Node<E> {
             return Ok(());
         };
         // Without `handover`, the host does not know which requests have handlers.
-        let blocked = if self.guest.has_handover() {
+        let blocked = if self.runner.guest.has_handover() {
             self.blocked_requests()?
         } else {
             self.core().requests.numbers().collect()
@@ -235,7 +234,7 @@ impl<E: Environment> Node<E> {
         }
         if falls_silent {
             self.log(Level::Error, "the plugin crashes outside clients' requests, so the node stops talking to its peers until it gets a corrected file");
-            self.core().gate.silenced = serde_json::from_str(&self.node_ids).unwrap_or_default();
+            self.core().gate.silenced = serde_json::from_str(&self.runner.node_ids).unwrap_or_default();
         }
         Ok(())
     }
@@ -243,12 +242,12 @@ impl<E: Environment> Node<E> {
     /// A reload frees what harmless crashed tasks hold. It also restarts the recording: each further crash would replay more events,
     /// and the one after the recording is full would end the node.
     pub(super) fn needs_reload(&self) -> bool {
-        let (Some(rollback), Some(recording)) = (self.versions.rollback(), &self.versions.recording) else {
+        let (Some(rollback), Some(recording)) = (self.versions.rollback(), &self.runner.recording) else {
             return false;
         };
         // A guest without an SDK may keep its tasks in its state, so the next version must get their events.
         let can_drop_tasks =
-            rollback.tasks.is_empty() || self.crash_risk() == Risk::None && self.guest.lists_tasks();
+            rollback.tasks.is_empty() || self.crash_risk() == Risk::None && self.runner.guest.lists_tasks();
         let has_new_task = rollback.tasks.len() > rollback.tasks_at_reload && !rollback.is_silent;
         !rollback.can_retry && can_drop_tasks && (has_new_task || recording.size() > rollback.restart_size)
     }
@@ -258,7 +257,7 @@ impl<E: Environment> Node<E> {
         now_ns: u64,
         occasion: Occasion,
     ) -> Result<Option<Obstacle>, Trap> {
-        let running = self.versions.running.clone();
+        let running = self.runner.plugin.clone();
         let readiness = match self.readiness_or_obstacle(&running, occasion)? {
             Err(obstacle) if occasion < Occasion::EndOfHold && !matches!(obstacle, Obstacle::Lost(..)) => {
                 return Ok(Some(obstacle));
@@ -274,11 +273,11 @@ impl<E: Environment> Node<E> {
             let sent = core.outbox.split_off(before);
             core.outbox.append(&sent, |dest| !silenced.contains(dest));
             // The new recording does not start from a state of the previous version.
-            (core.gate.silenced, self.versions.baseline) = (silenced, None);
+            (core.gate.silenced, self.runner.baseline) = (silenced, None);
             self.announce_probation();
             self.rollback().expect("it is in progress").tasks.clear();
         }
-        let size = self.versions.recording.as_ref().map_or(0, |recording| recording.size());
+        let size = self.runner.recording_size().unwrap_or(0);
         let rollback = self.rollback().expect("it is in progress");
         (rollback.restart_size, rollback.tasks_at_reload) = (size, rollback.tasks.len());
         self.limit_damage()?;

@@ -4,15 +4,20 @@
 
 use std::sync::Arc;
 
+use super::super::calls::Identity;
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::outbox::Mark;
 use super::super::{Node, Phase};
 use super::crashed::CrashedTask;
+use super::crashed::Risk;
 use super::handover::{Direction, hash};
 use super::outcome::{Otherwise, SwapEvent};
+use super::recording::Capacity;
 use super::saving::Readiness;
+use crate::guest::Failure;
 use crate::guest::{Level, Plugin, Saved, Trap, TrapCause};
+use std::collections::BTreeSet;
 
 /// A probation lasts for at least this time and this many events, unless its recording is full earlier. The second condition
 /// protects an idle node, whose first message can come much later.
@@ -65,7 +70,7 @@ pub(super) struct Rollback {
 impl<E: Environment> Node<E> {
     /// Starts the probation of the version that has just replaced `previous`.
     pub(super) fn begin_probation(&mut self, previous: Plugin, otherwise: Otherwise) {
-        let running = self.versions.running.digest;
+        let running = self.runner.plugin.digest;
         // A degraded node must not return to the version that crashed.
         let has_crashed = self.versions.rollback().is_some();
         if let Some(pending) = &mut self.versions.pending {
@@ -87,8 +92,8 @@ impl<E: Environment> Node<E> {
     }
 
     fn set_probation(&mut self, fallbacks: Vec<Plugin>, is_direct: bool, otherwise: Otherwise) {
-        let is_possible = self.versions.recording.is_some() && !matches!(self.phase, Phase::Waiting(_));
-        let began_ns = self.guest.host().core.now_ns;
+        let is_possible = self.runner.is_recording() && !matches!(self.phase, Phase::Waiting(_));
+        let began_ns = self.runner.core().now_ns;
         self.versions.probation = (is_possible && !fallbacks.is_empty()).then_some(Probation {
             fallbacks,
             is_direct,
@@ -96,7 +101,7 @@ impl<E: Environment> Node<E> {
             began_ns,
         });
         if self.versions.probation.is_none() {
-            self.drop_recording(false);
+            self.runner.release_recording();
         }
         self.announce_probation();
     }
@@ -104,18 +109,18 @@ impl<E: Environment> Node<E> {
     pub(super) fn deliver_probation(&mut self) {
         let event = Event::Probation(self.versions.probation.is_some());
         // After a trap here, the next event fails too, and handles it.
-        if !matches!(self.phase, Phase::Waiting(_)) && event.deliver(&mut self.guest).is_ok() {
+        if !matches!(self.phase, Phase::Waiting(_)) && event.deliver(&mut self.runner.guest).is_ok() {
             self.record(event);
         }
     }
 
     pub(super) fn is_probation_over(&mut self) -> bool {
-        let (Some(probation), Some(recording)) = (&self.versions.probation, &self.versions.recording) else {
+        let (Some(probation), Some(recording)) = (&self.versions.probation, &self.runner.recording) else {
             return false;
         };
         self.versions.pending.is_none()
             && recording.inputs >= PROBATION_EVENTS
-            && self.guest.host().core.now_ns.saturating_sub(probation.began_ns) >= PROBATION_NS
+            && self.runner.core().now_ns.saturating_sub(probation.began_ns) >= PROBATION_NS
     }
 
     /// Handles a trap in the event that began at `mark`: starts a rollback if the version is on probation, or else ends the node.
@@ -123,8 +128,8 @@ impl<E: Environment> Node<E> {
         if self.versions.probation.is_none() {
             return Err(self.die(mark, trap));
         }
-        let (cause, now_ns) = (self.trap_cause(), self.guest.host().core.now_ns);
-        let undone = self.undo_event(mark);
+        let (cause, now_ns) = (self.trap_cause(), self.runner.core().now_ns);
+        let undone = self.runner.undo_event(mark);
         self.log_further_crash(&trap);
         let pending = self.pending_since(now_ns);
         if pending.rollback.is_none() {
@@ -167,7 +172,7 @@ impl<E: Environment> Node<E> {
         state: Result<(Arc<Saved>, Direction), String>,
     ) -> Result<Option<String>, String> {
         let previous = self.previous_version().ok_or("its probation is over")?;
-        let (failed, before) = (self.versions.running.digest, self.guest.host().core.outbox.mark());
+        let (failed, before) = (self.runner.plugin.digest, self.runner.core().outbox.mark());
         let installed = state.and_then(|(saved, direction)| {
             let installed = self.hand_over(&previous, Some(saved), direction, false);
             installed.map_err(|it| format!("the swap back to the previous version failed: {}", it.reason))
@@ -262,20 +267,20 @@ impl<E: Environment> Node<E> {
             self.log(Level::Warn, &format!("in the rollback, {warning}"));
         }
         self.versions.report(SwapEvent::RolledBack { trap, cause });
-        self.pass_on(tasks).into_iter().chain(deferred).collect()
+        self.runner.pass_on(tasks).into_iter().chain(deferred).collect()
     }
 
     /// The state for the previous version, given what the version that crashed has saved.
     pub(super) fn state_for_previous(&mut self, readiness: Readiness) -> CurrentState {
-        let (Some(recording), Some(probation)) = (&self.versions.recording, &self.versions.probation) else {
+        let (Some(recording), Some(probation)) = (&self.runner.recording, &self.versions.probation) else {
             return Err("its events were not recorded".to_owned());
         };
-        let has_written = self.guest.host().tape.as_ref().is_none_or(|tape| tape.has_written);
-        let baseline = self.versions.baseline.as_ref().filter(|_| probation.is_direct && !has_written);
+        let has_written = self.runner.guest.host().tape.as_ref().is_none_or(|tape| tape.has_written);
+        let baseline = self.runner.baseline.as_ref().filter(|_| probation.is_direct && !has_written);
         let original = baseline.and_then(|baseline| Some((recording.start.clone()?, baseline.hash)));
         match (readiness, original) {
             (_, Some((original, _))) if recording.inputs == 0 => Ok(Some((original, Direction::Resume))),
-            _ if !self.guest.can_migrate() => Err("it does not export `migrate`".to_owned()),
+            _ if !self.runner.guest.can_migrate() => Err("it does not export `migrate`".to_owned()),
             (Readiness::With(saved), Some((original, loaded))) if loaded == Some(hash(&saved)) => {
                 Ok(Some((original, Direction::Resume)))
             }
@@ -299,7 +304,91 @@ impl<E: Environment> Node<E> {
     /// Ends the node with the first crash, and the reason why there is no safe way back.
     pub(super) fn abandon_rollback(&mut self, reason: &str) -> Trap {
         let Trap { reason: crash, frames } = self.rollback().expect("it is in progress").trap.clone();
-        let mark = self.guest.host().core.begin_event();
+        let mark = self.runner.core().begin_event();
         self.die(mark, Trap { reason: format!("{crash}; the node cannot roll back: {reason}"), frames })
+    }
+}
+
+impl<E: Environment> Node<E> {
+    /// Delivers the outcome of a call, and keeps it if the call is one of `init`.
+    pub(super) fn run_and_keep_outcome(
+        &mut self,
+        call: u64,
+        identity: Identity,
+        outcome: Result<&str, Failure>,
+    ) -> Result<(), Trap> {
+        let is_kept = self.runner.init_calls.keep(call, identity, &outcome);
+        let newest = self.core().calls.newest_call();
+        self.run(Event::Reply { call, outcome: outcome.map(Into::into) })?;
+        if is_kept {
+            let following = newest + 1..=self.core().calls.newest_call();
+            self.runner.init_calls.add(following);
+        }
+        Ok(())
+    }
+
+    /// Delivers and records an event. If it traps, the node rolls back or ends.
+    #[inline(never)]
+    pub(in crate::node) fn run_recorded(&mut self, event: Event<'_>) -> Result<(), Trap> {
+        if self.keep_for_crashed_task(&event) {
+            return Ok(());
+        }
+        let began_ns = self.versions.probation.is_some().then(|| self.environment().now_ns());
+        let mark = self.core().begin_event();
+        if let Err(trap) = event.deliver(&mut self.runner.guest) {
+            return self.recover(mark, trap, event);
+        }
+        self.record(event);
+        if let (Some(began_ns), Some(recording)) = (began_ns, &mut self.runner.recording) {
+            recording.work_ns += self.runner.guest.host().core.environment.now_ns().saturating_sub(began_ns);
+            if self.rollback().is_none() {
+                self.runner.advance_standby();
+            }
+        }
+        Ok(())
+    }
+
+    /// Records an event that the guest has handled, and ends the probation if it is over.
+    pub(in crate::node) fn record(&mut self, event: Event<'_>) {
+        let is_input = event.is_input();
+        match self.runner.append(event) {
+            Capacity::Exhausted => self.runner.stop_recording(),
+            Capacity::Available if is_input && self.is_probation_over() => self.runner.release_recording(),
+            Capacity::Available => return,
+        }
+        if self.versions.probation.take().is_some() {
+            self.log(Level::Debug, "the new plugin has passed its probation");
+            self.announce_probation();
+        }
+    }
+
+    pub(super) fn crashed_tasks(&self) -> &[CrashedTask] {
+        self.versions.crashed_tasks()
+    }
+
+    pub(super) fn crash_risk(&self) -> Risk {
+        Risk::of(self.crashed_tasks())
+    }
+
+    /// Keeps the outcome of a call, if it would wake a crashed task.
+    pub(super) fn keep_for_crashed_task(&mut self, event: &Event<'_>) -> bool {
+        self.rollback().is_some_and(|it| it.tasks.iter_mut().any(|task| task.keep_outcome(event)))
+    }
+
+    /// After a crash, the requests whose handlers have neither replied nor crashed, as far as the host can tell.
+    pub(super) fn blocked_requests(&mut self) -> Result<BTreeSet<u64>, Trap> {
+        let work = if self.versions.rollback().is_some() { self.work()? } else { Vec::new() };
+        let mut requests: BTreeSet<_> = work.iter().filter_map(|work| work.request).collect();
+        requests.retain(|it| {
+            self.core().is_unanswered(*it)
+                && self.crashed_tasks().iter().all(|task| task.request != Some(*it))
+        });
+        Ok(requests)
+    }
+
+    /// Whether dropping the crashed tasks, and the handlers that still wait, could expose half of an update.
+    pub(super) fn has_half_update(&mut self) -> Result<bool, Trap> {
+        let requests = self.blocked_requests()?;
+        Ok(self.runner.may_show_half_update(self.versions.crashed_tasks(), &requests))
     }
 }

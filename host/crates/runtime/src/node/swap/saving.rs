@@ -62,20 +62,20 @@ impl<E: Environment> Node<E> {
         event: Event<'_>,
         save: Query<E, SaveResult>,
     ) -> Result<Readiness, Trap> {
-        let Protection::Subprocess(subprocess) = self.versions.protection else {
+        let Protection::Subprocess(subprocess) = self.runner.protection else {
             return Ok(self.query(event, save)?.unwrap_or_else(|trap| Err(crashed(&trap))).into());
         };
-        let timeout = self.guest.limits().event_timeout;
+        let timeout = self.runner.guest.limits().event_timeout;
         let mut task = || {
             self.core().begin_event();
-            encode(save(&mut self.guest).unwrap_or_else(|trap| Err(crashed(&trap))))
+            encode(save(&mut self.runner.guest).unwrap_or_else(|trap| Err(crashed(&trap))))
         };
         Ok(subprocess(&mut task, timeout).and_then(decode).into())
     }
 
     /// Lists the work of the running guest. An error ends the node.
     pub(super) fn list<T>(&mut self, event: Event<'_>, list: Query<E, Vec<T>>) -> Result<Vec<T>, Trap> {
-        if !self.guest.lists_tasks() || self.rollback().is_some_and(|rollback| rollback.needs_replay) {
+        if !self.runner.guest.lists_tasks() || self.rollback().is_some_and(|rollback| rollback.needs_replay) {
             return Ok(Vec::new());
         }
         Ok(self.query(event, list)?.unwrap_or_default())
@@ -84,8 +84,8 @@ impl<E: Environment> Node<E> {
     /// The inner error is a trap after which the instance was rebuilt.
     fn query<T>(&mut self, event: Event<'_>, query: Query<E, T>) -> Result<Result<T, Trap>, Trap> {
         let mark = self.core().begin_event();
-        match query(&mut self.guest) {
-            Err(trap) if self.restore_instance(mark).is_err() => Err(self.die(mark, trap)),
+        match query(&mut self.runner.guest) {
+            Err(trap) if self.runner.restore_instance(mark).is_err() => Err(self.die(mark, trap)),
             result => Ok(result.inspect(|_| self.record(event))),
         }
     }

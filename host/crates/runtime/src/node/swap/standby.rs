@@ -3,9 +3,9 @@
 //! A replay repeats all work since the swap. Once that is much, a second instance replays the recording while the node runs, and a
 //! crash leaves it only the last events. It has no effects, so no guest and no simulation can tell whether it exists.
 
-use super::super::Node;
 use super::super::environment::Environment;
 use super::super::recorder::Recorder;
+use super::runner::Runner;
 use crate::guest::Guest;
 
 /// The time in the guest after which a standby is worth its memory and its `load`.
@@ -25,7 +25,7 @@ pub(super) struct Replica<E> {
     pub position: usize,
 }
 
-pub(in crate::node) struct Standby<E> {
+pub(super) struct Standby<E> {
     /// Its guest has no host.
     pub(super) replica: Option<Box<Replica<E>>>,
     /// The work of the recording at the last step, and at the last step that made progress.
@@ -40,13 +40,12 @@ impl<E> Default for Standby<E> {
     }
 }
 
-impl<E: Environment> Node<E> {
-    /// Lets the standby catch up, if that is due. After a crash, the recording is about to end or to restart.
+impl<E: Environment> Runner<E> {
+    /// Lets the standby catch up, if that is due.
     pub(super) fn advance_standby(&mut self) {
-        let Some(recording) = self.versions.recording.as_ref() else { return };
+        let Some(recording) = self.recording.as_ref() else { return };
         let (work_ns, recorded) = (recording.work_ns, recording.events.len());
-        if work_ns < self.standby.stepped_ns + STEP_NS || self.standby.has_failed || self.rollback().is_some()
-        {
+        if work_ns < self.standby.stepped_ns + STEP_NS || self.standby.has_failed {
             return;
         }
         self.standby.stepped_ns = work_ns;
@@ -64,14 +63,5 @@ impl<E: Environment> Node<E> {
             }
             Err(_) => self.standby.has_failed = true,
         }
-    }
-}
-
-#[cfg(test)]
-impl<E: Environment> Node<E> {
-    /// The number of events that a crash would replay.
-    pub(in crate::node) fn events_to_replay(&self) -> usize {
-        let recorded = self.versions.recording.as_ref().map_or(0, |recording| recording.events.len());
-        recorded - self.standby.replica.as_ref().map_or(0, |replica| replica.events)
     }
 }

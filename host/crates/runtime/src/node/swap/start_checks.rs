@@ -3,13 +3,13 @@
 use glomers_protocol::quote;
 use rustc_hash::FxHashSet;
 
-use super::super::Node;
 use super::super::core::VirtualWorld;
 use super::super::environment::Environment;
 use super::comparison::{Loss, losses};
 use super::copies::snapshot;
-use super::forecast::{Forecast, STEPS, container};
-use super::handover::{Direction, Harm, REPEATED_WRITE, Refusal};
+use super::forecast::{Changes, Forecast, STEPS, container};
+use super::handover::{Criteria, Harm, OnLoss, REPEATED_WRITE, Refusal};
+use super::runner::Runner;
 use super::startup::Startup;
 use super::verification::{Verification, is_permutation};
 use crate::guest::{Plugin, Saved};
@@ -25,7 +25,7 @@ fn lost_paths(before: &Saved, after: &Saved) -> FxHashSet<String> {
     lost(before, after).into_iter().map(|loss| loss.path).collect()
 }
 
-impl<E: Environment> Node<E> {
+impl<E: Environment> Runner<E> {
     /// Checks an instance that has started with `saved`, and then saved `resaved`. Returns a warning if there is a doubt.
     pub(super) fn check_start(
         &mut self,
@@ -33,26 +33,28 @@ impl<E: Environment> Node<E> {
         saved: &Saved,
         resaved: Option<&Saved>,
         startup: &Startup,
-        direction: Direction,
-        accepts_loss: bool,
+        criteria: Criteria<'_>,
     ) -> Result<Option<String>, Refusal> {
         let mut verification = Verification {
             incoming,
             saved,
             has_sent: startup.has_sent,
-            direction,
+            criteria,
             reload: Self::started_state,
             exempt: FxHashSet::default(),
         };
         let mut verdict = self.verify(&verification, resaved);
         if let (Err(_), Some(started)) = (&verdict, resaved) {
-            verification.exempt = self.harmless_changes(incoming, saved, started, startup);
+            verification.exempt =
+                self.harmless_changes(incoming, saved, started, startup, criteria.due_changes);
             verdict =
                 if verification.exempt.is_empty() { verdict } else { self.verify(&verification, resaved) };
         }
         let repeated = self.repeats_write(incoming, startup).then(|| REPEATED_WRITE.to_owned());
         match verdict.err().into_iter().chain(repeated).reduce(|one, other| format!("{one}. Also, {other}")) {
-            Some(reason) if accepts_loss => Ok(Some(format!("it was forced, although {reason}"))),
+            Some(reason) if criteria.on_loss == OnLoss::Warn => {
+                Ok(Some(format!("it was forced, although {reason}")))
+            }
             Some(reason) => Err(Refusal { reason, harm: Some(Harm::LostState) }),
             None => Ok(resaved.and_then(|converted| self.emptied_by_conversion(incoming, saved, converted))),
         }
@@ -65,6 +67,7 @@ impl<E: Environment> Node<E> {
         saved: &Saved,
         started: &Saved,
         startup: &Startup,
+        due_changes: &Changes,
     ) -> FxHashSet<String> {
         let mut found = lost(saved, started);
         if incoming.has_handover() {
@@ -73,9 +76,8 @@ impl<E: Environment> Node<E> {
             found.retain(|loss| by_load.as_ref().is_some_and(|paths| !paths.contains(&loss.path)));
         } else {
             // Its `load` includes the start hook. A change that the old version makes too is not caused by the edit.
-            let of_both = self
-                .started_state(&self.versions.running.clone(), Some(saved))
-                .map(|it| lost_paths(saved, &it));
+            let of_both =
+                self.started_state(&self.plugin.clone(), Some(saved)).map(|it| lost_paths(saved, &it));
             found.retain(|loss| of_both.as_ref().is_some_and(|paths| paths.contains(&loss.path)));
         }
         if found.is_empty() {
@@ -90,10 +92,9 @@ impl<E: Environment> Node<E> {
             .map(|initial| lost_paths(started, &initial))
             .unwrap_or_default();
         let has_passed_on = startup.has_sent || lost(started, saved).iter().any(|gain| !gain.was_blank);
-        let by_running = self.versions.pending.as_ref().map(|pending| &pending.changes);
         let is_harmless = |loss: &Loss| {
             let has_expired = timeless.as_ref().map(|paths| !paths.contains(&loss.path));
-            let by_running = by_running.and_then(|changes| changes.get(container(&loss.path)));
+            let by_running = due_changes.get(container(&loss.path));
             let is_due = by_running.is_some_and(|it| it.is_erasure);
             let is_early =
                 !loss.is_erasure && by_running.is_some_and(|it| it.description == loss.to_string());
@@ -120,8 +121,7 @@ impl<E: Environment> Node<E> {
             return None;
         }
         // A new version may gain fields, so the old one is the better witness.
-        let mut witnesses =
-            [self.versions.running.clone(), incoming.clone()].into_iter().filter(Plugin::has_handover);
+        let mut witnesses = [self.plugin.clone(), incoming.clone()].into_iter().filter(Plugin::has_handover);
         let (with_init, witness) = witnesses
             .find_map(|it| Some((self.restored_state(&it, saved, true)?, it)))
             .filter(|(state, _)| state != saved)?;
@@ -159,7 +159,7 @@ impl<E: Environment> Node<E> {
         saved: &Saved,
         converted: &Saved,
     ) -> Option<String> {
-        let outgoing = Some(self.versions.running.clone()).filter(|_| converted.version != saved.version)?;
+        let outgoing = Some(self.plugin.clone()).filter(|_| converted.version != saved.version)?;
         let kept = losses(&converted.bytes, &self.with_fresh(incoming, snapshot)?.bytes, true)?;
         if kept.iter().any(|value| !value.was_blank) {
             return None;

@@ -5,9 +5,10 @@ use super::super::core::{Core, ScratchDisk};
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::recorder::Recorder;
-use super::super::{Node, with_context};
+use super::super::with_context;
 use super::obstacle::summarize;
-use crate::guest::{Failure, Guest, Saved, Trap};
+use super::runner::Runner;
+use crate::guest::{Failure, Guest, Saved};
 
 /// The number of calls of `init` whose outcomes are kept, and the size of each.
 const MAX_CALLS: usize = 32;
@@ -32,6 +33,26 @@ pub(super) struct InitCalls {
     outcomes: Vec<(u64, Result<String, Failure>)>,
 }
 
+impl InitCalls {
+    /// Keeps the outcome of a call, if it is one of these calls. Returns whether it was kept.
+    #[inline]
+    pub fn keep(&mut self, call: u64, identity: Identity, outcome: &Result<&str, Failure>) -> bool {
+        let Some(index) = self.open.iter().position(|open| *open == call) else { return false };
+        self.open.remove(index);
+        if outcome.as_ref().is_ok_and(|body| body.len() > MAX_BYTES) {
+            return false;
+        }
+        self.outcomes.push((identity.digest, outcome.clone().map(str::to_owned)));
+        true
+    }
+
+    /// Adds the calls that have followed from an outcome that was kept.
+    pub fn add(&mut self, calls: impl Iterator<Item = u64>) {
+        let room = MAX_CALLS.saturating_sub(self.open.len() + self.outcomes.len());
+        self.open.extend(calls.take(room));
+    }
+}
+
 /// How an instance is started, and what it has done so far.
 #[derive(Default)]
 pub(super) struct Startup {
@@ -54,39 +75,18 @@ impl Startup {
     }
 }
 
-impl<E: Environment> Node<E> {
+impl<E: Environment> Runner<E> {
     /// Notes that the open calls are those of `init`.
     pub(in crate::node) fn note_init(&mut self) {
         let open = self.core().calls.open_calls().into_iter().map(|(call, _)| call).take(MAX_CALLS).collect();
-        self.versions.init_calls = InitCalls { open, outcomes: Vec::new() };
-    }
-
-    /// Delivers the outcome of a call, and keeps it if the call is one of `init`.
-    pub(super) fn run_and_keep_outcome(
-        &mut self,
-        call: u64,
-        identity: Identity,
-        outcome: Result<&str, Failure>,
-    ) -> Result<(), Trap> {
-        let InitCalls { open, outcomes } = &mut self.versions.init_calls;
-        let is_kept = open.extract_if(.., |it| *it == call).next().is_some()
-            && !outcome.as_ref().is_ok_and(|body| body.len() > MAX_BYTES);
-        outcomes.extend(is_kept.then(|| (identity.digest, outcome.clone().map(str::to_owned))));
-        let newest = self.core().calls.newest_call();
-        self.run(Event::Reply { call, outcome: outcome.map(Into::into) })?;
-        if is_kept {
-            let following = newest + 1..=self.core().calls.newest_call();
-            let InitCalls { open, outcomes } = &mut self.versions.init_calls;
-            open.extend(following.take(MAX_CALLS.saturating_sub(open.len() + outcomes.len())));
-        }
-        Ok(())
+        self.init_calls = InitCalls { open, outcomes: Vec::new() };
     }
 
     pub(super) fn has_called_in_init(&self) -> bool {
-        !self.versions.init_calls.outcomes.is_empty()
+        !self.init_calls.outcomes.is_empty()
     }
 
-    /// Gives a new instance the state. Its calls are withheld until [`Node::start`].
+    /// Gives a new instance the state. Its calls are withheld until [`Runner::start`].
     pub(super) fn restore(
         &self,
         instance: &mut Guest<Recorder<E>>,
@@ -118,7 +118,7 @@ impl<E: Environment> Node<E> {
     ) -> Result<(), String> {
         let newest = instance.host().core.calls.newest_call();
         self.take_step(instance, Step::Prepare { with_init: startup.with_init }, saved, startup)?;
-        let (mut outcomes, mut work) = (self.versions.init_calls.outcomes.clone(), Vec::new());
+        let (mut outcomes, mut work) = (self.init_calls.outcomes.clone(), Vec::new());
         for _ in 0..=MAX_CALLS {
             work = instance.work().map_err(|trap| trap.reason)?;
             startup.steps.push(Step::Event(Event::ListWork));
@@ -156,7 +156,7 @@ impl<E: Environment> Node<E> {
             self.take_step(instance, Step::Event(Event::Probation(startup.is_on_probation)), saved, startup)?;
             self.take_step(instance, Step::Start, saved, startup)?;
         }
-        for (digest, outcome) in &self.versions.init_calls.outcomes {
+        for (digest, outcome) in &self.init_calls.outcomes {
             let Ok(reply) = outcome else { continue };
             let core = &mut instance.host().core;
             let Some((call, _)) = withheld_writes(core).find(|(_, write)| write == digest) else { continue };

@@ -7,10 +7,10 @@
 
 use rustc_hash::FxHashSet;
 
-use super::super::Node;
 use super::super::environment::Environment;
 use super::comparison::{CHANGES, Loss, losses};
-use super::handover::Direction;
+use super::handover::{Criteria, Direction};
+use super::runner::Runner;
 use crate::guest::{Level, Plugin, Saved};
 
 /// The number of differences that a message names.
@@ -65,25 +65,25 @@ pub(super) struct Verification<'a, E: Environment> {
     pub saved: &'a Saved,
     /// Whether the new instance has sent or written something while it started.
     pub has_sent: bool,
-    pub direction: Direction,
+    pub criteria: Criteria<'a>,
     /// Returns what a temporary instance saves after it has loaded a state, or after `init`.
-    pub reload: fn(&mut Node<E>, &Plugin, Option<&Saved>) -> Option<Saved>,
+    pub reload: fn(&mut Runner<E>, &Plugin, Option<&Saved>) -> Option<Saved>,
     /// The paths whose changes are known to be harmless.
     pub exempt: FxHashSet<String>,
 }
 
-impl<E: Environment> Node<E> {
+impl<E: Environment> Runner<E> {
     /// Compares the state that the running version saved with the one that the incoming version saved after loading it, unless it
     /// was busy. Returns an error if the handover must be refused.
     pub(super) fn verify(&mut self, it: &Verification<'_, E>, resaved: Option<&Saved>) -> Result<(), String> {
-        if it.direction == Direction::Resume {
+        if it.criteria.direction == Direction::Resume {
             return Ok(());
         }
         let later = if resaved.is_none() { (it.reload)(self, it.incoming, Some(it.saved)) } else { None };
         match resaved.or(later.as_ref()) {
             Some(resaved) => self.compare(it, resaved)?,
             // A rollback needs certainty, because no operator watches it.
-            None if it.direction == Direction::Back => {
+            None if it.criteria.direction == Direction::Back => {
                 return Err(format!("the state cannot be verified, because {BUSY}"));
             }
             None => self.log(Level::Info, &format!("the two states are not compared, because {BUSY}")),
@@ -92,7 +92,7 @@ impl<E: Environment> Node<E> {
     }
 
     fn compare(&mut self, verification: &Verification<'_, E>, resaved: &Saved) -> Result<(), String> {
-        let Verification { incoming, saved, has_sent, direction, reload, ref exempt } = *verification;
+        let Verification { incoming, saved, has_sent, criteria, reload, ref exempt } = *verification;
         let difference = |after: &Saved| match difference(saved, after, true) {
             Difference::Losses(found) => {
                 Difference::Losses(found.into_iter().filter(|loss| !exempt.contains(&loss.path)).collect())
@@ -107,21 +107,20 @@ impl<E: Environment> Node<E> {
         if matches!(found, Difference::None) {
             return Ok(());
         }
-        let outgoing = self.versions.running.clone();
+        let outgoing = self.plugin.clone();
         let control = Control {
             difference: reload(self, &outgoing, Some(saved)).map(|control| difference(&control)),
             initial: reload(self, &outgoing, None),
         };
         let judge = |found: &Difference, after: &Saved| match found {
             Difference::None => Ok(()),
-            Difference::Losses(found) => control.judge_losses(found, after, has_sent, direction),
+            Difference::Losses(found) => control.judge_losses(found, after, has_sent, criteria.direction),
             Difference::Bytes => control.judge_bytes(saved, after),
         };
         // A new version that renames a field would otherwise replace an unchanged initial value, such as a balance, with zero.
-        let mut earlier = self.versions.probation.iter().flat_map(|probation| &probation.fallbacks);
         let of_both = control.paths();
         let is_dispensable = |loss: &Loss| loss.was_blank || of_both.contains(loss.path.as_str());
-        let may_drop_defaults = earlier.any(|plugin| plugin.digest == incoming.digest)
+        let may_drop_defaults = criteria.fallbacks.iter().any(|plugin| plugin.digest == incoming.digest)
             || matches!(&found, Difference::Losses(found) if found.iter().all(is_dispensable));
         let is_restorable = |again: Saved| judge(&difference(&again), &again).is_ok();
         match judge(&found, resaved) {

@@ -46,8 +46,9 @@ impl<E: Environment> Node<E> {
         occasion: Occasion,
     ) -> Result<Option<Obstacle>, Trap> {
         let plugin = &request.plugin;
-        let must_drain =
-            self.guest.can_migrate() && plugin.can_migrate() && self.versions.rejected != Some(plugin.digest);
+        let must_drain = self.runner.guest.can_migrate()
+            && plugin.can_migrate()
+            && self.versions.rejected != Some(plugin.digest);
         if must_drain && let Some(obstacle) = self.obstacle_before_save(occasion)? {
             return Ok(Some(obstacle));
         }
@@ -102,6 +103,6 @@ impl<E: Environment> Node<E> {
     pub(super) fn note_event_for_swap(&mut self) {
         let Some(pending) = &mut self.versions.pending else { return };
         let can_retry = pending.request.is_some() || pending.rollback.as_ref().is_some_and(|it| it.can_retry);
-        pending.old().drain.note_event(can_retry && !self.guest.host().core.calls.has_calls());
+        pending.old().drain.note_event(can_retry && !self.runner.core().calls.has_calls());
     }
 }

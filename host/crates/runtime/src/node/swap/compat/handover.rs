@@ -1,35 +1,36 @@
 //! Starts and checks a new instance with `load` alone, whatever else it exports.
 
-use std::sync::Arc;
-
-use super::SwapModel;
 use super::probes::{Start, run_ahead};
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::environment::Environment;
 use crate::node::event::Event;
 use crate::node::recorder::Recorder;
+use crate::node::swap::comparison::Loss;
 use crate::node::swap::copies::INIT_AHEAD_NS;
-use crate::node::swap::handover::{Direction, Harm, Installation, Refusal, save_again};
-use crate::node::swap::recording::Recording;
+use crate::node::swap::handover::{
+    Criteria, Direction, Harm, InitialState, Installation, Refusal, save_again,
+};
+use crate::node::swap::model::Procedure;
+use crate::node::swap::runner::Runner;
 use crate::node::swap::startup::Step;
-use crate::node::swap::verification::Verification;
-use crate::node::{Node, Phase};
+use crate::node::swap::verification::{
+    Difference, Verification, change_message, difference, is_permutation, list, loss_message,
+};
 
-impl<E: Environment> Node<E> {
+impl<E: Environment> Runner<E> {
     pub(super) fn old_hand_over(
         &mut self,
         plugin: &Plugin,
-        saved: Option<Arc<Saved>>,
-        direction: Direction,
+        initial: InitialState,
+        criteria: Criteria<'_>,
     ) -> Result<Installation, Refusal> {
-        let is_running = !matches!(self.phase, Phase::Waiting(_));
-        let is_checked = self.versions.model != SwapModel::Unverified;
-        let (mut successor, checkpoint) = self
-            .begin_instance(plugin, saved.is_none() && is_running, is_checked)
-            .map_err(Refusal::failure)?;
-        let step = Step::single(saved.as_deref());
-        let started =
-            if is_running { self.run_step(&mut successor, &step, saved.as_deref()) } else { Ok(()) };
+        let saved = if let InitialState::Saved(saved) = &initial { Some(&**saved) } else { None };
+        let is_running = !matches!(initial, InitialState::BeforeInit);
+        let is_checked = self.rules.is_verified;
+        let (mut successor, checkpoint) =
+            self.begin_instance(plugin, matches!(initial, InitialState::Fresh)).map_err(Refusal::failure)?;
+        let step = Step::single(saved);
+        let started = if is_running { self.run_step(&mut successor, &step, saved) } else { Ok(()) };
         let resaved = started.and_then(|()| match saved.is_some() && is_checked {
             true => save_again(&mut successor, Guest::save_with_headroom),
             false => Ok(None),
@@ -37,8 +38,8 @@ impl<E: Environment> Node<E> {
         let start = Start::of(&mut successor, checkpoint.outstanding.calls.timer_ids());
         let successor = successor.lend_host(&mut self.guest);
         let verified = resaved.map_err(Refusal::failure).and_then(|resaved| {
-            let Some(saved) = saved.as_deref().filter(|_| is_checked) else { return Ok((resaved, None)) };
-            let warning = self.old_check(plugin, saved, resaved.as_ref(), &start, direction)?;
+            let Some(saved) = saved.filter(|_| is_checked) else { return Ok((resaved, None)) };
+            let warning = self.old_check(plugin, saved, resaved.as_ref(), &start, criteria)?;
             Ok((resaved, warning))
         });
         let (resaved, warning) = match verified {
@@ -46,9 +47,7 @@ impl<E: Environment> Node<E> {
             Err(refusal) => return Err(self.discard_for(refusal, checkpoint)),
         };
         let steps = [step].into_iter().chain(saved.iter().map(|_| Step::Event(Event::Save))).collect();
-        let state =
-            self.install(plugin, successor, &checkpoint, Recording::new(saved, steps), resaved.as_ref());
-        self.versions.recording.take_if(|_| !is_checked);
+        let state = self.install(plugin, successor, &checkpoint, initial, steps, resaved.as_ref());
         Ok(Installation { state, warning, remark: None })
     }
 
@@ -59,23 +58,24 @@ impl<E: Environment> Node<E> {
         saved: &Saved,
         resaved: Option<&Saved>,
         start: &Start,
-        direction: Direction,
+        criteria: Criteria<'_>,
     ) -> Result<Option<String>, Refusal> {
-        if self.versions.model != SwapModel::Draining {
+        let direction = criteria.direction;
+        if self.rules.procedure != Procedure::Draining {
             if direction == Direction::Resume {
                 return Ok(None);
             }
             return self.verify_old(saved, resaved, direction).map_err(Refusal::failure);
         }
-        let reload = |node: &mut Self, plugin: &Plugin, saved: Option<&Saved>| match saved {
-            Some(saved) => node.old_round_trip(plugin, saved),
-            None => node.initial_state(plugin),
+        let reload = |runner: &mut Self, plugin: &Plugin, saved: Option<&Saved>| match saved {
+            Some(saved) => runner.old_round_trip(plugin, saved),
+            None => runner.initial_state(plugin),
         };
         let verification = Verification {
             incoming: plugin,
             saved,
             has_sent: start.has_sent,
-            direction,
+            criteria,
             reload,
             exempt: Default::default(),
         };
@@ -90,9 +90,49 @@ impl<E: Environment> Node<E> {
         Ok(None)
     }
 
+    /// Compares two states. It trusts only a conversion in the forward direction.
+    fn verify_old(
+        &mut self,
+        saved: &Saved,
+        resaved: Option<&Saved>,
+        direction: Direction,
+    ) -> Result<Option<String>, String> {
+        let Some(resaved) = resaved else {
+            return unverified("the plugin is busy directly after `load`", direction);
+        };
+        if resaved.version != saved.version && direction == Direction::Forward {
+            return Ok(None);
+        }
+        let mut found = difference(saved, resaved, false);
+        let outgoing = self.plugin.clone();
+        if direction == Direction::Back
+            && !matches!(found, Difference::None)
+            && let Some(again) = self.old_round_trip(&outgoing, resaved)
+        {
+            found = difference(saved, &again, false);
+        }
+        if matches!(found, Difference::None) {
+            return Ok(None);
+        }
+        let control = self.old_round_trip(&outgoing, saved).map(|control| difference(saved, &control, false));
+        let Difference::Losses(found) = found else {
+            if matches!(control, Some(Difference::None)) && !is_permutation(&saved.bytes, &resaved.bytes) {
+                return Err(change_message(saved, resaved));
+            }
+            return unverified("it is not JSON, and `save` returns other bytes than `load` got", direction);
+        };
+        let resets = control.as_ref().map(Difference::paths).unwrap_or_default();
+        let (lost, reset): (Vec<&Loss>, Vec<&Loss>) =
+            found.iter().partition(|loss| loss.is_rounding || !resets.contains(loss.path.as_str()));
+        if !lost.is_empty() {
+            return Err(loss_message(&lost, direction));
+        }
+        Ok(Some(format!("`load` does not restore all of the state, in either version: {}", list(&reset))))
+    }
+
     /// Loads a state into a temporary instance of `plugin`, and returns what that instance saves as soon as it can.
     pub(super) fn old_round_trip(&mut self, plugin: &Plugin, saved: &Saved) -> Option<Saved> {
-        let may_wait = self.versions.model == SwapModel::Draining;
+        let may_wait = self.rules.procedure == Procedure::Draining;
         self.with_temporary(plugin, Some(saved), |instance| {
             let mut state = save_again(instance, Guest::save_with_headroom).ok()?;
             if state.is_none() && may_wait {
@@ -119,9 +159,9 @@ impl<E: Environment> Node<E> {
         saved: Option<&Saved>,
         inspect: impl FnOnce(&mut Guest<Recorder<E>>) -> Option<T>,
     ) -> Option<T> {
-        let (mut instance, checkpoint) = self.begin_instance(plugin, false, true).ok()?;
+        let (mut instance, checkpoint) = self.begin_instance(plugin, false).ok()?;
         if let Some(tape) = &mut instance.host().tape {
-            tape.is_muted = self.versions.model == SwapModel::Draining;
+            tape.is_muted = self.rules.procedure == Procedure::Draining;
             (tape.ahead_ns, tape.hides_disk) =
                 if saved.is_none() { (INIT_AHEAD_NS, true) } else { (0, false) };
         }
@@ -139,5 +179,12 @@ impl<E: Environment> Node<E> {
 impl Step {
     fn single(saved: Option<&Saved>) -> Step {
         if saved.is_some() { Step::Load } else { Step::Init }
+    }
+}
+
+fn unverified(reason: &str, direction: Direction) -> Result<Option<String>, String> {
+    match direction {
+        Direction::Back => Err(format!("the state cannot be verified, because {reason}")),
+        _ => Ok(Some(format!("the state is not verified, because {reason}"))),
     }
 }

@@ -18,9 +18,9 @@ use glomers_protocol::ErrorCode;
 pub(in crate::node) use self::backoffs::Backoffs;
 use self::drain::Drain;
 use self::unfinished::Findings;
-use super::handover::{Direction, Installation, Refusal};
-use super::saving::{Protection, Readiness};
-use super::{Pending, Request};
+use super::handover::{Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
+use super::saving::Readiness;
+use super::{Pending, Request, SwapModel};
 use crate::guest::{Failure, Guest, Plugin, Saved, Trap};
 use crate::node::Node;
 use crate::node::calls::Identity;
@@ -28,30 +28,7 @@ use crate::node::core::Core;
 use crate::node::environment::Environment;
 use crate::node::event::Event;
 
-/// The rules of a swap. A schedule records their number.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SwapModel {
-    /// Model 1: nothing is verified or rolled back.
-    Unverified,
-    /// Model 2: the state is verified, and a crash is rolled back or ends the node.
-    Verified,
-    /// Model 3: open calls end first, and a node that cannot roll back is degraded.
-    Draining,
-    /// Model 4, which real nodes have: copies that run ahead find the work that a swap would lose.
-    Forecasting,
-}
-
 impl SwapModel {
-    /// How a simulated node survives a failure of `save`.
-    pub fn simulated_protection(self) -> Protection {
-        if self == SwapModel::Unverified { Protection::InProcess } else { Protection::Replay }
-    }
-
-    /// Whether a run reports a crash from which its node has not recovered.
-    pub fn reports_unrecovered_crashes(self) -> bool {
-        self.is_current()
-    }
-
     fn is_current(self) -> bool {
         self == SwapModel::Forecasting
     }
@@ -87,7 +64,10 @@ impl Pending {
     pub(super) fn restart(&mut self, now_ns: u64) {
         match &mut self.old {
             Some(old) => *old = OldWait::new(now_ns),
-            None => (self.drain, self.finding) = (self.drain.restarted(now_ns), None),
+            None => {
+                self.drain.restart(now_ns);
+                self.finding = None;
+            }
         }
     }
 }
@@ -181,10 +161,21 @@ impl<E: Environment> Node<E> {
         direction: Direction,
         accepts_loss: bool,
     ) -> Result<Installation, Refusal> {
+        let initial = match saved {
+            Some(saved) => InitialState::Saved(saved),
+            None if matches!(self.phase, crate::node::Phase::Waiting(_)) => InitialState::BeforeInit,
+            None => InitialState::Fresh,
+        };
+        let criteria = Criteria {
+            direction,
+            on_loss: if accepts_loss { OnLoss::Warn } else { OnLoss::Refuse },
+            fallbacks: self.versions.probation.as_ref().map_or(&[], |it| &it.fallbacks),
+            due_changes: &self.versions.pending.as_ref().expect("a handover ends a wait").changes,
+        };
         if self.versions.model.is_current() {
-            self.replace_guest(plugin, saved, direction, accepts_loss)
+            self.runner.replace_guest(plugin, initial, criteria)
         } else {
-            self.old_hand_over(plugin, saved, direction)
+            self.runner.old_hand_over(plugin, initial, criteria)
         }
     }
 

@@ -3,13 +3,13 @@
 //! Each probe runs a temporary instance whose effects are taken back, so it works for any guest, with or without an SDK.
 
 use crate::guest::{Guest, Plugin, Saved};
-use crate::node::Node;
 use crate::node::calls::Identity;
 use crate::node::calls::{CallKind, Due};
 use crate::node::environment::Environment;
 use crate::node::event::Event;
 use crate::node::recorder::{Kind, Recorder};
 use crate::node::swap::handover::{REPEATED_WRITE, hash};
+use crate::node::swap::runner::Runner;
 
 /// A probe saves the state after each event, so it delivers at most this many.
 const MAX_EVENTS: usize = 256;
@@ -104,7 +104,7 @@ pub(super) fn run_ahead<E: Environment>(
     instance.host().core.now_ns = now_ns;
 }
 
-impl<E: Environment> Node<E> {
+impl<E: Environment> Runner<E> {
     /// The first of these calls that an instance of `plugin` with this state does not make by itself.
     pub(super) fn first_unrepeated(
         &mut self,
@@ -163,7 +163,7 @@ impl<E: Environment> Node<E> {
         start: &Start,
     ) -> Result<(), String> {
         let timers = &start.timers;
-        let outgoing = self.versions.running.clone();
+        let outgoing = self.plugin.clone();
         let is_lost = !timers.is_empty()
             && !start.has_background_work
             && self.drops_timers(&outgoing, saved, timers)

@@ -27,7 +27,7 @@ impl<E: Environment> Node<E> {
     /// Swaps a degraded node's version for itself at an idle moment. Otherwise each further crash would replay more events, and the
     /// one after the recording is full would end the node.
     pub(super) fn restart_recording(&mut self) -> Result<(), Trap> {
-        let Some(recording) = &self.versions.recording else { return Ok(()) };
+        let Some(recording) = &self.runner.recording else { return Ok(()) };
         let size = recording.size();
         let is_idle = !self.core().calls.has_calls()
             && self.versions.pending.as_ref().is_some_and(|pending| !pending.is_holding());
@@ -36,12 +36,12 @@ impl<E: Environment> Node<E> {
         };
         rollback.restart_size = size;
         let Readiness::With(saved) = self.save()? else { return Ok(()) };
-        let running = self.versions.running.clone();
+        let running = self.runner.plugin.clone();
         if self.obstacle_after_save(&running, &saved)?.is_none()
             && self.hand_over(&running, Some(Arc::new(saved)), Direction::Forward, false).is_ok()
         {
             // The new recording does not start from a state of the previous version.
-            self.versions.baseline = None;
+            self.runner.baseline = None;
             self.rollback().expect("it is in progress").restart_size = 0;
         }
         Ok(())
@@ -50,11 +50,11 @@ impl<E: Environment> Node<E> {
     /// Continues after `event` has crashed and was taken back. The rollback exists already.
     pub(super) fn old_contain(&mut self, now_ns: u64, event: Event<'static>) -> Result<(), Trap> {
         let mut is_stuck = false;
-        match event.wakeup().and_then(|wakeup| self.omit_handler(wakeup)) {
+        match event.wakeup().and_then(|wakeup| self.runner.omit_handler(wakeup)) {
             Some(message) => self.defer(message),
             None => {
                 is_stuck = self.redeliver_later(now_ns, event);
-                if let Err(reason) = self.replay() {
+                if let Err(reason) = self.runner.replay() {
                     return self.roll_back_without_replay(now_ns, reason);
                 }
             }
@@ -103,7 +103,7 @@ impl<E: Environment> Node<E> {
             return Ok(known);
         }
         if self.rollback().is_some_and(|rollback| std::mem::take(&mut rollback.needs_replay))
-            && let Err(reason) = self.replay()
+            && let Err(reason) = self.runner.replay()
         {
             return Ok(Err(reason));
         }
@@ -128,7 +128,7 @@ impl<E: Environment> Node<E> {
             return Ok(Some(obstacle));
         }
         let Some(state) = self.current_state()?.transpose() else {
-            let calls = &self.guest.host().core.calls;
+            let calls = &self.runner.core().calls;
             if calls.has_calls() || calls.has_timers() || !self.waits_for_deferred_timer() {
                 return Ok(Some(self.calls_obstacle().unwrap_or(Obstacle::Busy)));
             }

@@ -5,15 +5,10 @@
 
 use glomers_protocol::ErrorCode;
 
-use crate::guest::{Saved, Trap};
+use crate::guest::Trap;
 use crate::node::environment::Environment;
 use crate::node::event::Event;
-use crate::node::swap::comparison::Loss;
-use crate::node::swap::handover::Direction;
 use crate::node::swap::saving::Readiness;
-use crate::node::swap::verification::{
-    Difference, change_message, difference, is_permutation, list, loss_message,
-};
 use crate::node::{Node, calls};
 
 /// How long a guest may be busy.
@@ -26,13 +21,6 @@ fn still_busy(plugin: &str) -> String {
     format!("{plugin} was still busy after {} s", PATIENCE_NS / 1_000_000_000)
 }
 
-fn unverified(reason: &str, direction: Direction) -> Result<Option<String>, String> {
-    match direction {
-        Direction::Back => Err(format!("the state cannot be verified, because {reason}")),
-        _ => Ok(Some(format!("the state is not verified, because {reason}"))),
-    }
-}
-
 impl<E: Environment> Node<E> {
     /// Returns false if the guest is busy.
     pub(super) fn advance_old_swap(&mut self, now_ns: u64) -> Result<bool, Trap> {
@@ -41,7 +29,7 @@ impl<E: Environment> Node<E> {
         if pending.rollback.is_some() {
             return self.advance_old_rollback(now_ns, waited_ns);
         }
-        let before = self.guest.host().core.outbox.mark();
+        let before = self.runner.core().outbox.mark();
         if let Some(request) = pending.request.clone() {
             let installed = match self.readiness(&request.plugin)? {
                 Readiness::Busy if waited_ns < PATIENCE_NS => return Ok(false),
@@ -89,45 +77,5 @@ impl<E: Environment> Node<E> {
         let Some(Event::Reply { call, .. }) = rollback.deferred.pop_if(is_answered) else { return Ok(false) };
         let failure = calls::failure(ErrorCode::TIMEOUT, "the plugin crashed on the reply to this call");
         self.run(Event::Reply { call, outcome: Err(failure) }).map(|()| true)
-    }
-
-    /// Compares two states. It trusts only a conversion in the forward direction.
-    pub(super) fn verify_old(
-        &mut self,
-        saved: &Saved,
-        resaved: Option<&Saved>,
-        direction: Direction,
-    ) -> Result<Option<String>, String> {
-        let Some(resaved) = resaved else {
-            return unverified("the plugin is busy directly after `load`", direction);
-        };
-        if resaved.version != saved.version && direction == Direction::Forward {
-            return Ok(None);
-        }
-        let mut found = difference(saved, resaved, false);
-        let outgoing = self.versions.running.clone();
-        if direction == Direction::Back
-            && !matches!(found, Difference::None)
-            && let Some(again) = self.old_round_trip(&outgoing, resaved)
-        {
-            found = difference(saved, &again, false);
-        }
-        if matches!(found, Difference::None) {
-            return Ok(None);
-        }
-        let control = self.old_round_trip(&outgoing, saved).map(|control| difference(saved, &control, false));
-        let Difference::Losses(found) = found else {
-            if matches!(control, Some(Difference::None)) && !is_permutation(&saved.bytes, &resaved.bytes) {
-                return Err(change_message(saved, resaved));
-            }
-            return unverified("it is not JSON, and `save` returns other bytes than `load` got", direction);
-        };
-        let resets = control.as_ref().map(Difference::paths).unwrap_or_default();
-        let (lost, reset): (Vec<&Loss>, Vec<&Loss>) =
-            found.iter().partition(|loss| loss.is_rounding || !resets.contains(loss.path.as_str()));
-        if !lost.is_empty() {
-            return Err(loss_message(&lost, direction));
-        }
-        Ok(Some(format!("`load` does not restore all of the state, in either version: {}", list(&reset))))
     }
 }

@@ -90,7 +90,7 @@ impl<E: Environment> Node<E> {
     ) -> Result<Option<Obstacle>, Trap> {
         if let Some(obstacle) = self.calls_obstacle() {
             self.findings().ignores_calls = true;
-            if !self.takes_over_calls(plugin, saved) {
+            if !self.runner.takes_over_calls(plugin, saved) {
                 return Ok(Some(obstacle));
             }
         }
@@ -98,9 +98,9 @@ impl<E: Environment> Node<E> {
             return Ok(Some(obstacle));
         }
         // A new version may change its messages. It is enough that the old one finds their data in the state.
-        let (retries, running) = (self.expected_retries(), self.versions.running.clone());
+        let (retries, running) = (self.expected_retries(), self.runner.plugin.clone());
         let unrepeated =
-            if retries.is_empty() { None } else { self.first_unrepeated(&running, saved, retries) };
+            if retries.is_empty() { None } else { self.runner.first_unrepeated(&running, saved, retries) };
         self.findings().unrepeated = unrepeated.map(|call| call.digest);
         Ok(unrepeated.map(|call| self.retry_obstacle(call)))
     }
@@ -110,10 +110,11 @@ impl<E: Environment> Node<E> {
         let tasks = self.tasks()?;
         let Some(names) = names_of(&tasks) else { return Ok(None) };
         let mut restarted = 0;
-        for version in [&self.versions.running.clone(), plugin] {
+        for version in [&self.runner.plugin.clone(), plugin] {
             // If `load` fails, the handover reports that.
-            let count =
-                self.with_temporary(version, Some(saved), |instance| Some(instance.tasks().ok()?.len()));
+            let count = self
+                .runner
+                .with_temporary(version, Some(saved), |instance| Some(instance.tasks().ok()?.len()));
             restarted = restarted.max(count.unwrap_or(usize::MAX));
             if restarted >= tasks.len() {
                 return Ok(None);

@@ -1,0 +1,245 @@
+//! Decides for how long the result of a comparison stays valid.
+//!
+//! A comparison is expensive, and listing the guest's tasks is cheap. A finding therefore holds until that
+//! list or the guest's output gives a sign that the work has ended, or until an interval has passed.
+
+#[cfg(test)]
+mod tests;
+
+use glomers_protocol::json;
+
+use super::super::core::Core;
+use super::super::outbox::Outbox;
+use super::drain::{Occasion, Peers};
+use super::forecast::{Counts, Forecast, number};
+use super::obstacle::{LostWork, Obstacle, summarize};
+
+/// The first interval between comparisons: after a sign that the work has ended, without such a sign, and if
+/// the list of tasks is expected to give one.
+const SHORT_INTERVAL_NS: u64 = 50_000_000;
+const INTERVAL_NS: u64 = 1_000_000_000;
+const LONG_INTERVAL_NS: u64 = 8_000_000_000;
+
+/// Doubles the interval between comparisons each time that one finds lost work.
+#[derive(Clone, Copy)]
+struct Backoff {
+    since_ns: u64,
+    doublings: u32,
+}
+
+impl Backoff {
+    const MAX_DOUBLINGS: u32 = 5;
+    /// Bounds the delay of a swap whose work has ended without any sign.
+    const MAX_INTERVAL_NS: u64 = 32_000_000_000;
+
+    fn new(since_ns: u64) -> Backoff {
+        Backoff { since_ns, doublings: 0 }
+    }
+
+    fn doubled(self, since_ns: u64) -> Backoff {
+        Backoff { since_ns, doublings: Self::MAX_DOUBLINGS.min(self.doublings + 1) }
+    }
+
+    fn has_elapsed(self, first_interval_ns: u64, now_ns: u64) -> bool {
+        now_ns.saturating_sub(self.since_ns) >= Self::MAX_INTERVAL_NS.min(first_interval_ns << self.doublings)
+    }
+}
+
+/// Work that a swap would lose, and what the node has seen of it since the comparison.
+///
+/// In its methods, `peers` refers to the destination of the missing message; see [`LostWork::peers`].
+pub(super) struct Finding {
+    pub work: LostWork,
+    /// The tasks that may hold the work, for the log.
+    names: Option<String>,
+    /// The name of each suspect, with the number of such tasks in the reloaded copy.
+    suspects: Counts,
+    /// How many more of these tasks the running instance had at the comparison.
+    surplus: usize,
+    /// The same number when the tasks were last listed.
+    last_surplus: usize,
+    retries: Retries,
+    prospect: Prospect,
+    /// Whether the guest has sent a message like the missing one, or that message is for an unreachable peer.
+    has_sent: bool,
+    backoff: Backoff,
+    /// When the tasks were last listed, if the peer was unreachable then.
+    unreachable_ns: Option<u64>,
+}
+
+/// Whether the suspects are tasks that retry the missing message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Retries {
+    None,
+    /// There are suspects, and the running copy repeats the message.
+    Likely,
+    /// The number of suspects also varies, so the list of tasks will show when the work has ended.
+    Confirmed,
+}
+
+/// Whether holding requests can let some work end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Prospect {
+    MayEnd,
+    Futile,
+}
+
+/// The evidence that the work has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Sign {
+    None,
+    Weak,
+    Strong,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Validity {
+    Holds,
+    /// Another comparison is due.
+    Outdated,
+}
+
+impl LostWork {
+    /// Whether the destination of a missing message answers. Other work needs no peer.
+    pub fn peers<E>(&self, core: &Core<E>) -> Peers {
+        match self {
+            LostWork::Message { dest, .. } if core.calls.is_unreachable(dest, core.now_ns) => {
+                Peers::Unreachable
+            }
+            _ => Peers::Reachable,
+        }
+    }
+}
+
+impl Finding {
+    /// `tasks` are those of the running instance, and `running` is the forecast of its copy.
+    pub fn new(
+        work: LostWork,
+        suspects: Counts,
+        tasks: &Counts,
+        running: &Forecast,
+        peers: Peers,
+    ) -> Finding {
+        let [first, soon, _] = &running.tasks;
+        let names = first.iter().flat_map(|(name, count)| std::iter::repeat_n(&**name, *count));
+        let is_brief =
+            |(name, count): (&String, &usize)| number(soon, name) <= *count || running.callers.contains(name);
+        let may_end = !matches!(work, LostWork::EndlessTasks) && suspects.iter().all(is_brief);
+        let surplus = surplus(&suspects, tasks);
+        let is_repeated =
+            matches!(&work, LostWork::Message { dest, body } if running.traffic.repeats(dest, body));
+        Finding {
+            names: summarize(names.filter(|name| suspects.is_empty() || suspects.contains_key(*name))),
+            surplus,
+            last_surplus: surplus,
+            retries: if surplus > 0 && is_repeated { Retries::Likely } else { Retries::None },
+            prospect: if may_end { Prospect::MayEnd } else { Prospect::Futile },
+            work,
+            suspects,
+            has_sent: peers == Peers::Unreachable,
+            backoff: Backoff::new(0),
+            unreachable_ns: None,
+        }
+    }
+
+    /// Starts the interval until the next comparison. It is twice that of an `earlier` finding.
+    pub fn valid_from(self, since_ns: u64, earlier: Option<&Finding>) -> Finding {
+        let backoff = earlier.map_or(Backoff::new(since_ns), |earlier| earlier.backoff.doubled(since_ns));
+        Finding { backoff, ..self }
+    }
+
+    pub fn obstacle(&self) -> Obstacle {
+        Obstacle::Lost(self.work.clone(), self.names.clone())
+    }
+
+    pub fn is_retried(&self) -> bool {
+        self.retries != Retries::None
+    }
+
+    /// Whether a hold can help, after an attempt has met `obstacle`.
+    pub fn prospect(&self, obstacle: &Obstacle, peers: Peers, now_ns: u64) -> Prospect {
+        match (obstacle, peers) {
+            // While calls are open, only a hold leads to the next comparison.
+            (Obstacle::Calls(_), _) if self.has_expired(peers, now_ns) => Prospect::MayEnd,
+            (_, Peers::Reachable) => self.prospect,
+            (_, Peers::Unreachable) => Prospect::Futile,
+        }
+    }
+
+    /// Returns true when the guest first sends a message like the missing one. Its batch is empty then.
+    pub fn note_output(&mut self, outbox: &Outbox) -> bool {
+        let LostWork::Message { dest, body } = &self.work else { return false };
+        let is_alike =
+            |(to, sent): (&str, &str)| to == dest && json::field(sent, "type") == json::field(body, "type");
+        let is_new = !self.has_sent && outbox.messages().any(is_alike);
+        self.has_sent |= is_new;
+        is_new
+    }
+
+    /// Whether even listing the tasks would be wasted, because their peer is still unreachable.
+    pub fn is_recent(&self, peers: Peers, now_ns: u64) -> bool {
+        peers == Peers::Unreachable && self.unreachable_ns.is_some_and(|at_ns| now_ns < at_ns + INTERVAL_NS)
+    }
+
+    /// Takes account of a new list of the guest's tasks.
+    pub fn note_tasks(&mut self, tasks: &Counts, peers: Peers, now_ns: u64) {
+        let surplus = surplus(&self.suspects, tasks);
+        // Retries never end in a copy, which has no network. A varying number shows that the real ones do.
+        if surplus != self.surplus && matches!(self.work, LostWork::Message { .. }) {
+            self.prospect = Prospect::MayEnd;
+        }
+        if peers == Peers::Unreachable {
+            self.unreachable_ns = Some(now_ns);
+        } else if self.unreachable_ns.take().is_some() {
+            // The retries need a moment after their peer is back.
+            self.backoff = Backoff::new(now_ns);
+        } else if self.is_retried() && surplus != self.last_surplus {
+            // During an outage, the callbacks of lost calls would change the number too.
+            self.retries = Retries::Confirmed;
+        }
+        self.last_surplus = surplus;
+    }
+
+    pub fn validity(&self, tasks: &Counts, peers: Peers, occasion: Occasion, now_ns: u64) -> Validity {
+        let is_outdated = match self.sign(tasks, peers, occasion) {
+            Sign::Strong => true,
+            Sign::Weak => self.backoff.doublings == 0 || self.backoff.has_elapsed(SHORT_INTERVAL_NS, now_ns),
+            Sign::None => self.has_expired(peers, now_ns),
+        };
+        if is_outdated { Validity::Outdated } else { Validity::Holds }
+    }
+
+    fn sign(&self, tasks: &Counts, peers: Peers, occasion: Occasion) -> Sign {
+        // Without a surplus of tasks, the work is a batch in a loop that both copies have.
+        let is_batch = self.surplus == 0;
+        if !is_batch && surplus(&self.suspects, tasks) == 0 {
+            return Sign::Strong;
+        }
+        if peers == Peers::Unreachable {
+            return Sign::None;
+        }
+        if is_batch && occasion == Occasion::EndOfHold {
+            return Sign::Strong;
+        }
+        if is_batch && self.has_sent {
+            return Sign::Weak;
+        }
+        // Some suspects may be harmless and last, such as the callbacks of lost calls.
+        let has_one_ended = self.suspects.keys().any(|name| !tasks.contains_key(name));
+        if has_one_ended { Sign::Weak } else { Sign::None }
+    }
+
+    fn has_expired(&self, peers: Peers, now_ns: u64) -> bool {
+        let interval_ns = match (self.retries, peers) {
+            (Retries::Confirmed, _) => LONG_INTERVAL_NS,
+            // Tasks that retry are unlikely to end before their peer is back, and the list shows if they do.
+            (_, Peers::Unreachable) if self.surplus > 0 => LONG_INTERVAL_NS,
+            _ => INTERVAL_NS,
+        };
+        self.backoff.has_elapsed(interval_ns, now_ns)
+    }
+}
+
+fn surplus(suspects: &Counts, tasks: &Counts) -> usize {
+    suspects.iter().map(|(name, restarted)| number(tasks, name).saturating_sub(*restarted)).sum()
+}

@@ -1,0 +1,80 @@
+//! The running instance, with everything that is needed to copy it, rebuild it or start its successor.
+
+use std::sync::Arc;
+
+use super::super::core::Core;
+use super::super::environment::Environment;
+use super::super::recorder::Recorder;
+use super::handover::Baseline;
+use super::model::{Rules, SwapModel};
+use super::recording::Recording;
+use super::saving::Protection;
+use super::standby::Standby;
+use super::startup::{InitCalls, Step};
+use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap};
+
+/// Owns a node's instances. It knows nothing of the swap's state, and cannot end the node.
+pub(in crate::node) struct Runner<E: Environment> {
+    pub guest: Guest<Recorder<E>>,
+    pub settings: Vec<(String, String)>,
+    /// The `node_ids` of the `init` message, as JSON.
+    pub node_ids: Arc<str>,
+    /// The version of which the guest is an instance.
+    pub(super) plugin: Plugin,
+    pub(super) rules: Rules,
+    pub(super) protection: Protection,
+    /// The guest's events, while they are needed. Between events, it exists exactly if the guest has a tape.
+    pub(super) recording: Option<Box<Recording>>,
+    pub(super) standby: Standby<E>,
+    pub(super) baseline: Option<Baseline>,
+    pub(super) init_calls: InitCalls,
+}
+
+impl<E: Environment> Runner<E> {
+    pub fn new(
+        plugin: &Plugin,
+        core: Core<E>,
+        limits: Limits,
+        settings: Vec<(String, String)>,
+        model: SwapModel,
+        protection: Protection,
+    ) -> Result<Runner<E>, Trap> {
+        let is_recorded = matches!(protection, Protection::Replay) && plugin.can_migrate();
+        Ok(Runner {
+            guest: Guest::new(plugin, Recorder { core, tape: is_recorded.then(Box::default) }, limits)?,
+            settings,
+            node_ids: "[]".into(),
+            plugin: plugin.clone(),
+            rules: model.rules(),
+            protection,
+            recording: is_recorded.then(|| Box::new(Recording::new(None, vec![Step::Init]))),
+            standby: Standby::default(),
+            baseline: None,
+            init_calls: InitCalls::default(),
+        })
+    }
+
+    #[inline]
+    pub fn core(&mut self) -> &mut Core<E> {
+        &mut self.guest.host().core
+    }
+
+    #[inline]
+    pub fn is_recording(&self) -> bool {
+        self.recording.is_some()
+    }
+
+    pub(super) fn runs(&self, plugin: &Plugin) -> bool {
+        self.plugin.digest == plugin.digest
+    }
+
+    /// The node's position in `node_ids`.
+    pub(super) fn node_index(&mut self) -> u64 {
+        let names: Vec<String> = serde_json::from_str(&self.node_ids).unwrap_or_default();
+        names.iter().position(|name| *name == self.core().id).unwrap_or(0) as u64
+    }
+
+    pub(super) fn log(&mut self, level: Level, text: &str) {
+        self.core().log_line(level, Origin::Host, text);
+    }
+}
