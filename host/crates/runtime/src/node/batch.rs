@@ -53,9 +53,8 @@ impl<E: Environment> Node<E> {
     pub fn gather(&mut self, now_ns: u64, message: &Envelope<'_>) -> bool {
         let Envelope { src, body, fields, .. } = message;
         // A recording needs single events, so that a rollback repeats only the one that crashed.
-        let is_ordinary = matches!(self.phase, Phase::Running)
-            && self.versions.pending.is_none()
-            && !self.runner.is_recording();
+        let is_ordinary =
+            matches!(self.phase, Phase::Running) && !self.swapper.has_wait() && !self.runner.is_recording();
         if !is_ordinary
             || !self.runner.guest.takes_batches()
             || fields.in_reply_to.is_some()
@@ -88,6 +87,7 @@ impl<E: Environment> Node<E> {
         self.batch = batch;
         handled?;
         self.batch.clear();
+        self.check_invariants();
         Ok(())
     }
 

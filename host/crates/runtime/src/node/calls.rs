@@ -8,7 +8,6 @@ use glomers_protocol::{Body, ErrorCode, Names, json, quote, write_error_body};
 use rustc_hash::FxBuildHasher;
 
 use self::links::Link;
-use super::swap::Backoffs;
 use crate::guest::Failure;
 
 /// The limit on outstanding calls, and separately on timers. It far exceeds what an algorithm needs, at little memory.
@@ -107,7 +106,6 @@ pub(super) struct Calls {
     alarms: BTreeSet<(u64, Alarm)>,
     calls_given: u64,
     timers_given: u64,
-    pub backoffs: Backoffs,
 }
 
 /// How many call IDs an incarnation of a node can use before they could collide with those of the next incarnation.

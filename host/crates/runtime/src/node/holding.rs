@@ -15,7 +15,7 @@ use super::calls::is_service;
 use super::environment::Environment;
 use super::event::Event;
 use super::outbox::Outbox;
-use super::{Node, Phase};
+use super::{Node, Phase, swap};
 use crate::guest::Trap;
 
 /// How the Go SDK lists its handler of `init`.
@@ -127,7 +127,7 @@ impl<E: Environment> Node<E> {
         }
         let mark = self.core().begin_event();
         let work = self.runner.guest.work().map_err(|trap| self.die(mark, trap))?;
-        self.record(Event::ListWork);
+        swap::record(self, Event::ListWork);
         Ok(work.iter().any(|work| work.is_calling && work.name.starts_with(INIT_HANDLER)))
     }
 
@@ -140,7 +140,7 @@ impl<E: Environment> Node<E> {
         self.dispatch(&message.src, message.body, message.fields.clone(), now_ns)?;
         self.hold_since(before);
         self.continue_init(now_ns)?;
-        self.continue_swap(now_ns)
+        self.end_input(now_ns)
     }
 
     /// Sends the calls of a postponed `init` once the services are up, and replies to it when it no longer waits for them.

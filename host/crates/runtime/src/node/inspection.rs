@@ -3,7 +3,7 @@
 use glomers_protocol::{json, quote};
 
 use super::event::Event;
-use super::{Environment, Node, Phase};
+use super::{Environment, Node, Phase, swap};
 use crate::guest::Trap;
 
 /// The size limit of an inspected state, in bytes of JSON. A guest may stop serializing once it exceeds the limit.
@@ -35,15 +35,16 @@ impl<E: Environment> Node<E> {
         });
         match state.and_then(checked) {
             Ok(shown) => {
-                self.record(Event::Inspect);
+                swap::record(self, Event::Inspect);
                 self.is_too_large = shown.as_deref() == Some(TOO_LARGE);
+                self.check_invariants();
                 Ok(shown)
             }
             Err(trap) => {
-                self.recover(mark, trap, Event::Inspect)?;
+                swap::recover(self, mark, trap, Event::Inspect)?;
                 self.has_trapped_in_inspect = false;
                 let now_ns = self.core().now_ns;
-                self.continue_swap(now_ns).map(|()| None)
+                self.end_input(now_ns).map(|()| None)
             }
         }
     }

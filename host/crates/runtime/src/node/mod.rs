@@ -38,7 +38,7 @@ use self::recorder::Recorder;
 pub use self::swap::{
     Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped,
 };
-use self::swap::{Runner, Versions};
+use self::swap::{Runner, Swapper};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
 pub use glomers_protocol::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};
 
@@ -49,7 +49,7 @@ pub struct Node<E: Environment> {
     phase: Phase,
     /// Messages to deliver to the guest in one call.
     batch: Batch,
-    versions: Versions,
+    swapper: Swapper,
     /// Whether the guest's state exceeded the size limit of `inspect`. Finding that out is slow, so it is not retried.
     is_too_large: bool,
     has_trapped_in_inspect: bool,
@@ -79,7 +79,7 @@ pub fn new_node<E: Environment>(
         cluster_wait,
         phase: Phase::Waiting(Inbox::default()),
         batch: Batch::default(),
-        versions: Versions::new(model),
+        swapper: Swapper::new(model),
         is_too_large: false,
         has_trapped_in_inspect: false,
     })
@@ -179,13 +179,13 @@ impl<E: Environment> Node<E> {
 
     /// The next time at which [`Node::fire`] has work to do, on the same clock as its `now_ns` argument.
     pub fn next_alarm_ns(&mut self) -> Option<u64> {
-        let with_timers = !self.defers_timers();
+        let with_timers = !swap::defers_timers(self);
         let host = self.runner.core();
         let alarm_ns = match &self.phase {
             Phase::Holding(holding) => Some(holding.next_alarm_ns()),
             _ => host.calls.next_alarm_ns(with_timers).into_iter().chain(host.next_expiry_ns()).min(),
         };
-        self.swap_deadline_ns().into_iter().chain(alarm_ns).min()
+        swap::next_alarm_ns(self).into_iter().chain(alarm_ns).min()
     }
 
     /// Handles one message. After a trap, the outbox holds an error 13 for every pending request, and the node must not
@@ -195,7 +195,9 @@ impl<E: Environment> Node<E> {
         let fields = message.fields.clone();
         match &self.phase {
             Phase::Running => {}
-            Phase::Waiting(_) => return self.receive_early(message, fields),
+            Phase::Waiting(_) => {
+                return self.receive_early(message, fields).map(|()| self.check_invariants());
+            }
             // A second `init` does not show that the cluster is up, because every node receives an `init`.
             Phase::Holding(_) if fields.is("init") => {}
             Phase::Holding(holding) if holding.expects(&message.src) => {
@@ -203,11 +205,12 @@ impl<E: Environment> Node<E> {
             }
             Phase::Holding(_) => self.end_holding(now_ns),
         }
-        if self.hold_back(message, &fields) {
+        if swap::intercept(self, message) {
+            self.check_invariants();
             return Ok(());
         }
         self.dispatch(&message.src, message.body, fields, now_ns)?;
-        self.continue_swap(now_ns)
+        self.end_input(now_ns)
     }
 
     /// Completes this call of `disk.sync`: the writes that preceded it are now durable.
@@ -234,20 +237,34 @@ impl<E: Environment> Node<E> {
         if matches!(self.phase, Phase::Running) {
             self.fire_alarms(now_ns, false)?;
         }
-        self.continue_swap(now_ns)
+        self.end_input(now_ns)
+    }
+
+    /// Lets a swap or a rollback continue, after the node has handled an input.
+    #[inline]
+    fn end_input(&mut self, now_ns: u64) -> Result<(), Trap> {
+        swap::advance(self, now_ns)?;
+        self.check_invariants();
+        Ok(())
+    }
+
+    #[inline]
+    fn check_invariants(&mut self) {
+        #[cfg(test)]
+        swap::invariants::check(self);
     }
 
     /// `ends_window` also fires the timers that a swap has deferred.
     fn fire_alarms(&mut self, now_ns: u64, ends_window: bool) -> Result<(), Trap> {
         loop {
-            let with_timers = ends_window || !self.defers_timers();
+            let with_timers = ends_window || !swap::defers_timers(self);
             let Some(due) = self.core().calls.pop_due(now_ns, with_timers) else { break };
             match due {
                 Due::Timer(timer) => self.run(Event::Timer(timer))?,
                 Due::Synced(call) => self.run(Event::Synced(call))?,
                 Due::Unanswered(call, identity) => {
                     let text = format!("no answer from {} in time", self.core().calls.destination(identity));
-                    self.run_outcome(call, identity, Err(calls::failure(ErrorCode::TIMEOUT, &text)))?;
+                    swap::run_outcome(self, call, identity, Err(calls::failure(ErrorCode::TIMEOUT, &text)))?;
                 }
             }
         }
@@ -339,11 +356,7 @@ impl<E: Environment> Node<E> {
         while let Some(Waiting { src, body, arrived_ns }) = waiting.next() {
             let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
             // An earlier message may have started a rollback.
-            if let Some(pending) = &mut self.versions.pending
-                && pending.is_holding()
-                && fields.in_reply_to.is_none()
-                && pending.held.keep(src, body, *arrived_ns)
-            {
+            if fields.in_reply_to.is_none() && self.swapper.hold(src, body, *arrived_ns) {
                 continue;
             }
             if let Err(trap) = self.dispatch(src, body, fields, *arrived_ns) {
@@ -388,7 +401,7 @@ impl<E: Environment> Node<E> {
             );
             return Ok(());
         };
-        self.run_outcome(call, identity, kind.outcome(body, fields))
+        swap::run_outcome(self, call, identity, kind.outcome(body, fields))
     }
 
     /// Sets the time of the next event. The time does not advance in [`Phase::Holding`].
@@ -441,7 +454,7 @@ impl<E: Environment> Node<E> {
     #[inline]
     fn run(&mut self, event: Event<'_>) -> Result<(), Trap> {
         if self.runner.is_recording() {
-            return self.run_recorded(event);
+            return swap::run_recorded(self, event);
         }
         let mark = self.core().begin_event();
         event.deliver(&mut self.runner.guest).map_err(|trap| self.die(mark, trap))
@@ -461,7 +474,7 @@ impl<E: Environment> Node<E> {
             Phase::Waiting(inbox) => std::mem::take(inbox),
             _ => Inbox::default(),
         };
-        let held = self.versions.pending.take().map(|pending| pending.held).unwrap_or_default();
+        let held = self.swapper.abort();
         self.fail_queued(early.iter().chain(held.iter()), &trap.reason);
         trap
     }

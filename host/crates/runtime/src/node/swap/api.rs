@@ -2,8 +2,10 @@
 
 use super::super::Node;
 use super::super::environment::Environment;
+use super::dispatch;
+use super::handover::OnLoss;
 use super::outcome::{Otherwise, SwapEvent, SwapOptions, Swapped};
-use super::{Request, Versions};
+use super::state::Request;
 use crate::guest::{Level, Plugin, Trap, TrapCause};
 
 impl<E: Environment> Node<E> {
@@ -24,37 +26,36 @@ impl<E: Environment> Node<E> {
         options: SwapOptions,
     ) -> Result<(), Trap> {
         self.set_now(now_ns);
-        if options.is_check && self.versions.pending.as_ref().is_some_and(|it| it.request.is_some()) {
+        if options.is_check && self.swapper.request().is_some() {
             let reason = "another swap is waiting for the plugin to become idle".to_owned();
-            self.versions.report(SwapEvent::Checked { outcome: Err(reason) });
+            self.swapper.reports.push(SwapEvent::Checked { outcome: Err(reason) });
             return Ok(());
         }
-        let accepts_loss = self.versions.named_loss.take() == Some(plugin.digest) && options.is_forced;
+        let accepts_loss = self.swapper.named_loss.take() == Some(plugin.digest) && options.is_forced;
         let otherwise = if options.is_check { Otherwise::Refuse } else { otherwise };
-        self.begin_swap(
-            now_ns,
-            Request { plugin: plugin.clone(), otherwise, options, accepts_loss, was_replayed: false },
-        );
-        self.continue_swap(now_ns)
+        let on_loss = if accepts_loss { OnLoss::Warn } else { OnLoss::Refuse };
+        let request = Request { plugin: plugin.clone(), otherwise, options, on_loss, was_replayed: false };
+        dispatch::begin_swap(self, now_ns, request);
+        self.end_input(now_ns)
     }
 
     /// Logs and reports a refusal like the node's own. Use it for a new file that does not load.
     pub fn refuse_swap(&mut self, reason: String) {
         self.log(Level::Error, &format!("hot swap failed, so the old plugin keeps running: {reason}"));
-        self.versions.report(SwapEvent::Refused(reason.clone()));
-        self.versions.outcome = Some(Err(reason));
+        self.swapper.reports.push(SwapEvent::Refused(reason.clone()));
+        self.swapper.reports.last_swap = Some(Err(reason));
     }
 
     /// Takes the oldest swap, refusal or rollback that the caller has not seen. Any call that runs the plugin
     /// can add events, and the node keeps the last 64.
     #[inline]
     pub fn take_swap_event(&mut self) -> Option<SwapEvent> {
-        self.versions.events.pop_front()
+        self.swapper.reports.events.pop_front()
     }
 
     /// Takes the details of the last swap, or the reason for its refusal. It does not show rollbacks.
     pub fn take_swap(&mut self) -> Option<Result<Swapped, String>> {
-        self.versions.outcome.take()
+        self.swapper.reports.last_swap.take()
     }
 
     /// The [version](Plugin::version) that is running.
@@ -64,35 +65,34 @@ impl<E: Environment> Node<E> {
 
     /// The last version that crashed and was replaced. The node refuses it until another has been swapped in.
     pub fn rejected_version(&self) -> Option<[u8; 32]> {
-        self.versions.rejected.map(Into::into)
+        self.swapper.rejected().map(Into::into)
     }
 
     /// The running version, one that waits to replace it, and those to which the node can roll back.
     pub fn known_versions(&self) -> Vec<[u8; 32]> {
-        let Versions { pending, probation, .. } = &self.versions;
-        let requested = pending.iter().flat_map(|pending| &pending.request).map(|request| &request.plugin);
-        let fallbacks = probation.iter().flat_map(|probation| &probation.fallbacks);
+        let requested = self.swapper.request().map(|request| &request.plugin);
+        let fallbacks = self.swapper.fallbacks();
         [&self.runner.plugin].into_iter().chain(requested).chain(fallbacks).map(Plugin::version).collect()
     }
 
     /// Whether the running version is new, so that a crash would start a rollback instead of ending the node.
     pub fn is_on_probation(&self) -> bool {
-        self.versions.probation.is_some()
+        self.swapper.probation().is_some()
     }
 
     /// Why the node is degraded: its version has crashed during its probation, and it has not rolled back.
     pub fn degradation(&self) -> Option<&str> {
-        self.versions.rollback()?.degradation.as_deref()
+        self.swapper.degradation().map(|degradation| &*degradation.reason)
     }
 
     /// How often the running version has crashed without being replaced.
     pub fn crash_count(&self) -> usize {
-        self.versions.rollback().map_or(0, |rollback| rollback.crashes)
+        self.swapper.recovery().map_or(0, |recovery| recovery.crashes)
     }
 
     /// The first crash of the running version, and the limit that caused it.
     pub fn first_crash(&self) -> Option<(&Trap, Option<TrapCause>)> {
-        self.versions.rollback().map(|rollback| (&rollback.trap, rollback.cause))
+        self.swapper.recovery().map(|recovery| (&recovery.trap, recovery.cause))
     }
 }
 

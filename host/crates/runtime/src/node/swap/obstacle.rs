@@ -1,25 +1,16 @@
-//! The reasons why a guest cannot be replaced yet, and the checks that need no copy of it.
+//! The reasons why a guest cannot be replaced yet, and their wording in the log.
 
 use std::fmt;
 
 use glomers_protocol::quote;
 
-use super::super::Node;
-use super::super::environment::Environment;
-use super::super::event::Event;
-use super::copies::Instance;
-use super::drain::{Occasion, PATIENCE_NS};
-use super::finding::Validity;
-use super::forecast::{Forecast, STEPS, count, count_tasks};
-use super::saving::Readiness;
+use super::drain::{PATIENCE_NS, Polling};
+use super::forecast::count;
 use super::traffic::without_id;
-use crate::guest::{Guest, Trap, Work};
+use crate::guest::Work;
 
 /// The number of tasks that a message names.
 const MAX_NAMED: usize = 3;
-
-/// A peer's request never expires. After this time, its handler is judged like any other task.
-const MAX_REQUEST_AGE_NS: u64 = 5_000_000_000;
 
 const START_HOOK: &str = "start that work in the start hook, which also runs after a swap";
 
@@ -51,6 +42,26 @@ pub(super) enum LostWork {
 }
 
 impl Obstacle {
+    pub fn is_endless(&self) -> bool {
+        matches!(self, Obstacle::Lost(LostWork::EndlessTasks, _))
+    }
+
+    /// Only open calls can be checked without running the guest.
+    pub fn polling(&self) -> Polling {
+        if matches!(self, Obstacle::Calls(_)) { Polling::AfterEachEvent } else { Polling::AtIntervals }
+    }
+
+    /// Describes the obstacle, with the tasks that may cause it.
+    pub fn explain(&self, work: &[Work]) -> String {
+        let relevant = work.iter().filter(|work| !work.is_from_start || work.is_calling);
+        match (self, summarize(relevant.map(|work| &*work.name))) {
+            (Obstacle::Busy, Some(names)) => format!("{self} with {names}"),
+            (Obstacle::Calls(_) | Obstacle::HalfUpdate, Some(names)) => format!("{self}, in {names}"),
+            (Obstacle::Lost(work, None), names) => Obstacle::Lost(work.clone(), names).to_string(),
+            _ => self.to_string(),
+        }
+    }
+
     /// What the plugin's author can do about it.
     pub fn remedy(&self) -> String {
         match self {
@@ -94,92 +105,6 @@ impl fmt::Display for Obstacle {
     }
 }
 
-impl<E: Environment> Node<E> {
-    /// Returns the guest's work, or an obstacle that is known without its state.
-    pub(super) fn work_or_obstacle(
-        &mut self,
-        occasion: Occasion,
-    ) -> Result<Result<Vec<Work>, Obstacle>, Trap> {
-        let core = self.runner.core();
-        let finding = self.versions.pending.as_ref().and_then(|pending| pending.finding.as_ref());
-        if let Some(finding) =
-            finding.filter(|finding| finding.is_recent(finding.work.peers(core), core.now_ns))
-        {
-            return Ok(Err(finding.obstacle()));
-        }
-        let awaited = core.calls.oldest_awaited(core.now_ns, occasion >= Occasion::EndOfHold);
-        if let Some(calls) = awaited.and_then(|(awaited, _)| core.calls.describe(|call| call == awaited)) {
-            return Ok(Err(Obstacle::Calls(calls)));
-        }
-        let work = self.work()?;
-        let core = self.runner.core();
-        if let Some(finding) = self.versions.pending.as_mut().and_then(|pending| pending.finding.as_mut()) {
-            let (tasks, peers) = (count_tasks(&work), finding.work.peers(core));
-            finding.note_tasks(&tasks, peers, core.now_ns);
-            if finding.validity(&tasks, peers, occasion, core.now_ns) == Validity::Holds {
-                return Ok(Err(finding.obstacle()));
-            }
-        }
-        Ok(match self.open_handlers(&work) {
-            Some(names) if !self.hands_over_requests(&work)? => Err(Obstacle::Handlers(names)),
-            _ => Ok(work),
-        })
-    }
-
-    /// Whether the state holds the handlers' requests, so that a reloaded instance answers them. The first "no" stands for the whole swap.
-    fn hands_over_requests(&mut self, work: &[Work]) -> Result<bool, Trap> {
-        let may_ask =
-            self.versions.pending.as_ref().is_some_and(|it| !it.awaits_handlers && it.rollback.is_none());
-        if !may_ask || work.iter().any(|work| work.request.is_some() && work.is_calling) {
-            return Ok(false);
-        }
-        // Unlike `snapshot`, `save` declines at no cost while a handler's stack holds its request.
-        let readiness = self.save_with(Event::Save, Guest::save_with_headroom)?;
-        let (plugin, world) = (self.runner.plugin.clone(), self.core().present());
-        let answers_all = |copy: &mut Instance<E>| {
-            Forecast::new(&plugin).run_until(copy, STEPS);
-            work.iter().filter_map(|work| work.request).all(|it| copy.host().core.requests.get(it).is_none())
-        };
-        let hands_over = match readiness {
-            Readiness::With(saved) => {
-                self.runner.with_reloaded(&plugin, &saved, world, answers_all) == Some(true)
-            }
-            _ => false,
-        };
-        self.pending_since(world.now_ns).awaits_handlers = !hands_over;
-        Ok(hands_over)
-    }
-
-    pub(super) fn work(&mut self) -> Result<Vec<Work>, Trap> {
-        self.list(Event::ListWork, Guest::work)
-    }
-
-    /// Names the handlers whose replies are awaited.
-    pub(super) fn open_handlers(&mut self, work: &[Work]) -> Option<String> {
-        let core = self.core();
-        let is_open = |request| {
-            core.requests
-                .get(request)
-                .is_some_and(|it| core.now_ns.saturating_sub(it.arrived_ns) < MAX_REQUEST_AGE_NS)
-        };
-        summarize(work.iter().filter(|work| work.request.is_some_and(is_open)).map(|work| &*work.name))
-    }
-
-    /// Describes an obstacle, with the tasks that cause it.
-    pub(super) fn explain(&mut self, obstacle: &Obstacle) -> Result<String, Trap> {
-        let work = self.work()?;
-        let names = summarize(
-            work.iter().filter(|work| !work.is_from_start || work.is_calling).map(|work| &*work.name),
-        );
-        Ok(match (obstacle, names) {
-            (Obstacle::Busy, Some(names)) => format!("{obstacle} with {names}"),
-            (Obstacle::Calls(_) | Obstacle::HalfUpdate, Some(names)) => format!("{obstacle}, in {names}"),
-            (Obstacle::Lost(work, None), names) => Obstacle::Lost(work.clone(), names).to_string(),
-            _ => obstacle.to_string(),
-        })
-    }
-}
-
 /// Lists the first few names, if there are any.
 pub(super) fn summarize<'a>(names: impl Iterator<Item = &'a str>) -> Option<String> {
     let counts = count(names);
@@ -190,4 +115,17 @@ pub(super) fn summarize<'a>(names: impl Iterator<Item = &'a str>) -> Option<Stri
     let mut names: Vec<String> = counts.iter().take(MAX_NAMED).map(describe).collect();
     names.extend((counts.len() > MAX_NAMED).then(|| "and more".to_owned()));
     (!names.is_empty()).then(|| names.join(", "))
+}
+
+/// Obstacles for the rows of table tests.
+#[cfg(test)]
+pub(super) mod examples {
+    use super::{LostWork, Obstacle};
+
+    pub const CALLS: Obstacle = Obstacle::Calls(String::new());
+    pub const HANDLERS: Obstacle = Obstacle::Handlers(String::new());
+    pub const MESSAGE: Obstacle =
+        Obstacle::Lost(LostWork::Message { dest: String::new(), body: String::new() }, None);
+    pub const TASKS: Obstacle = Obstacle::Lost(LostWork::Tasks, None);
+    pub const ENDLESS: Obstacle = Obstacle::Lost(LostWork::EndlessTasks, None);
 }

@@ -1,4 +1,4 @@
-//! Asks the running guest for its state, so that a failure of `save` does not end the node.
+//! Asks the running guest for its state or its work, so that a failure does not end the node.
 //!
 //! An instance cannot be used after a trap. A real node therefore saves in a copy of its process, and a simulated one rebuilds the
 //! instance from its recorded events.
@@ -9,7 +9,8 @@ use super::super::Node;
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::recorder::Recorder;
-use crate::guest::{Guest, Saved, Trap};
+use super::probation;
+use crate::guest::{Guest, Saved, Trap, Work};
 
 /// Runs a task in a copy of the process, for at most the given CPU time. Returns the task's output, or why there is none.
 pub type Subprocess = fn(&mut dyn FnMut() -> Vec<u8>, Duration) -> Result<Vec<u8>, String>;
@@ -55,39 +56,50 @@ impl From<SaveResult> for Readiness {
     }
 }
 
-impl<E: Environment> Node<E> {
-    /// Calls `save`, which a replay repeats as `event`. An error ends the node.
-    pub(super) fn save_with(
-        &mut self,
-        event: Event<'_>,
-        save: Query<E, SaveResult>,
-    ) -> Result<Readiness, Trap> {
-        let Protection::Subprocess(subprocess) = self.runner.protection else {
-            return Ok(self.query(event, save)?.unwrap_or_else(|trap| Err(crashed(&trap))).into());
-        };
-        let timeout = self.runner.guest.limits().event_timeout;
-        let mut task = || {
-            self.core().begin_event();
-            encode(save(&mut self.runner.guest).unwrap_or_else(|trap| Err(crashed(&trap))))
-        };
-        Ok(subprocess(&mut task, timeout).and_then(decode).into())
-    }
+/// Calls `save`, which a replay repeats as `event`. An error ends the node.
+pub(super) fn save_with<E: Environment>(
+    node: &mut Node<E>,
+    event: Event<'_>,
+    save: Query<E, SaveResult>,
+) -> Result<Readiness, Trap> {
+    let Protection::Subprocess(subprocess) = node.runner.protection else {
+        return Ok(query(node, event, save)?.unwrap_or_else(|trap| Err(crashed(&trap))).into());
+    };
+    let timeout = node.runner.guest.limits().event_timeout;
+    let mut task = || {
+        node.core().begin_event();
+        encode(save(&mut node.runner.guest).unwrap_or_else(|trap| Err(crashed(&trap))))
+    };
+    Ok(subprocess(&mut task, timeout).and_then(decode).into())
+}
 
-    /// Lists the work of the running guest. An error ends the node.
-    pub(super) fn list<T>(&mut self, event: Event<'_>, list: Query<E, Vec<T>>) -> Result<Vec<T>, Trap> {
-        if !self.runner.guest.lists_tasks() || self.rollback().is_some_and(|rollback| rollback.needs_replay) {
-            return Ok(Vec::new());
-        }
-        Ok(self.query(event, list)?.unwrap_or_default())
-    }
+/// Lists the running guest's unfinished handlers and background tasks.
+pub(super) fn list_work<E: Environment>(node: &mut Node<E>) -> Result<Vec<Work>, Trap> {
+    list(node, Event::ListWork, Guest::work)
+}
 
-    /// The inner error is a trap after which the instance was rebuilt.
-    fn query<T>(&mut self, event: Event<'_>, query: Query<E, T>) -> Result<Result<T, Trap>, Trap> {
-        let mark = self.core().begin_event();
-        match query(&mut self.runner.guest) {
-            Err(trap) if self.runner.restore_instance(mark).is_err() => Err(self.die(mark, trap)),
-            result => Ok(result.inspect(|_| self.record(event))),
-        }
+/// The list is empty if the guest has none, or crashes while it makes it.
+pub(super) fn list<E: Environment, T>(
+    node: &mut Node<E>,
+    event: Event<'_>,
+    list: Query<E, Vec<T>>,
+) -> Result<Vec<T>, Trap> {
+    if !node.runner.guest.lists_tasks() {
+        return Ok(Vec::new());
+    }
+    Ok(query(node, event, list)?.unwrap_or_default())
+}
+
+/// The inner error is a trap after which the instance was rebuilt.
+fn query<E: Environment, T>(
+    node: &mut Node<E>,
+    event: Event<'_>,
+    query: Query<E, T>,
+) -> Result<Result<T, Trap>, Trap> {
+    let mark = node.core().begin_event();
+    match query(&mut node.runner.guest) {
+        Err(trap) if node.runner.restore_instance(mark).is_err() => Err(node.die(mark, trap)),
+        result => Ok(result.inspect(|_| probation::record(node, event))),
     }
 }
 

@@ -2,107 +2,102 @@
 
 use super::drain::{Drain, Occasion};
 use super::unfinished::Obstacle;
+use super::{recovery, unfinished};
 use crate::guest::Trap;
 use crate::node::environment::Environment;
-use crate::node::swap::Request;
+use crate::node::swap::attempt::Next;
 use crate::node::swap::handover::{Harm, Refusal};
 use crate::node::swap::saving::Readiness;
+use crate::node::swap::state::{Goal, Request, Retry};
+use crate::node::swap::{dispatch, hold, readiness, reports, upgrade};
 use crate::node::{Node, Phase};
 
-impl<E: Environment> Node<E> {
-    /// Makes one attempt, if one is due. Returns whether another may follow at once.
-    pub(super) fn old_attempt(&mut self, now_ns: u64) -> Result<bool, Trap> {
-        let Some(pending) = &mut self.versions.pending else { return Ok(false) };
-        let Some(occasion) = pending.old().drain.take_occasion(now_ns) else { return Ok(false) };
-        // A degraded node takes a corrected file instead of rolling back.
-        let is_degraded = pending.rollback.as_ref().is_some_and(|rollback| rollback.degradation.is_some());
-        let request = pending.request.clone().filter(|_| pending.rollback.is_none() || is_degraded);
-        let obstacle = match &request {
-            Some(request) => self.old_attempt_swap(now_ns, request, occasion)?,
-            None => self.old_attempt_rollback(now_ns, occasion)?,
-        };
-        let Some(obstacle) = obstacle else { return Ok(true) };
-        match (occasion, request) {
-            (Occasion::Event, _) => return Ok(self.swap_deadline_ns().is_some_and(|at_ns| at_ns <= now_ns)),
-            (Occasion::EndOfWindow, _) => self.old_end_window(now_ns)?,
-            (Occasion::Deadline, None) => {
-                let reason = format!("it {}", self.describe(&obstacle)?);
-                self.old_give_up_rollback(now_ns, &reason, true)?;
-            }
-            (Occasion::Deadline, Some(_)) => {
-                let reason = self.describe(&obstacle)?;
-                self.refuse_swap(format!("the running plugin {reason}. The node swaps when that has ended"));
-                self.old_end_hold(Drain::retrying(now_ns))?;
-            }
+/// Makes one attempt, if one is due.
+pub(super) fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Next, Trap> {
+    let Some(goal) = node.swapper.goal() else { return Ok(Next::Later) };
+    let Some(occasion) = node.swapper.old_mut().drain.take_occasion(now_ns) else { return Ok(Next::Later) };
+    let request = node.swapper.request().filter(|_| goal == Goal::Swap).cloned();
+    let obstacle = match &request {
+        Some(request) => attempt_swap(node, now_ns, request, occasion)?,
+        None => recovery::attempt_rollback(node, now_ns, occasion)?,
+    };
+    let Some(obstacle) = obstacle else { return Ok(Next::Now) };
+    match (occasion, request) {
+        (Occasion::Event, _) => {
+            let is_due = dispatch::next_alarm_ns(node).is_some_and(|at_ns| at_ns <= now_ns);
+            return Ok(if is_due { Next::Now } else { Next::Later });
         }
-        Ok(true)
+        (Occasion::EndOfWindow, _) => end_window(node, now_ns)?,
+        (Occasion::Deadline, None) => {
+            let reason = format!("it {}", unfinished::describe(node, &obstacle)?);
+            recovery::give_up_rollback(node, now_ns, &reason, Retry::WhenIdle)?;
+        }
+        (Occasion::Deadline, Some(_)) => {
+            let reason = unfinished::describe(node, &obstacle)?;
+            node.refuse_swap(format!("the running plugin {reason}. The node swaps when that has ended"));
+            node.swapper.block_request();
+            end_hold(node, Drain::retrying(now_ns))?;
+        }
     }
+    Ok(Next::Now)
+}
 
-    /// Swaps, refuses for good, or returns what is in the way.
-    fn old_attempt_swap(
-        &mut self,
-        now_ns: u64,
-        request: &Request,
-        occasion: Occasion,
-    ) -> Result<Option<Obstacle>, Trap> {
-        let plugin = &request.plugin;
-        let must_drain = self.runner.guest.can_migrate()
-            && plugin.can_migrate()
-            && self.versions.rejected != Some(plugin.digest);
-        if must_drain && let Some(obstacle) = self.obstacle_before_save(occasion)? {
-            return Ok(Some(obstacle));
-        }
-        let readiness = self.readiness(plugin)?;
-        match &readiness {
-            Readiness::Busy => return Ok(Some(self.calls_obstacle().unwrap_or(Obstacle::Busy))),
-            Readiness::With(saved) if must_drain => {
-                if let Some(obstacle) = self.obstacle_after_save(plugin, saved)? {
-                    return Ok(Some(obstacle));
-                }
+/// Swaps, refuses for good, or returns what is in the way.
+fn attempt_swap<E: Environment>(
+    node: &mut Node<E>,
+    now_ns: u64,
+    request: &Request,
+    occasion: Occasion,
+) -> Result<Option<Obstacle>, Trap> {
+    let plugin = &request.plugin;
+    let must_drain = node.runner.guest.can_migrate()
+        && plugin.can_migrate()
+        && node.swapper.rejected() != Some(plugin.digest);
+    if must_drain && let Some(obstacle) = unfinished::obstacle_before_save(node, occasion)? {
+        return Ok(Some(obstacle));
+    }
+    let readiness = readiness::ignoring_work(node, plugin)?;
+    match &readiness {
+        Readiness::Busy => return Ok(Some(unfinished::calls_obstacle(node).unwrap_or(Obstacle::Busy))),
+        Readiness::With(saved) if must_drain => {
+            if let Some(obstacle) = unfinished::obstacle_after_save(node, plugin, saved)? {
+                return Ok(Some(obstacle));
             }
-            _ => {}
         }
-        let before = self.core().outbox.mark();
-        let installed = self.upgrade(request, readiness);
-        self.hold_since(before);
-        let waited_ns = now_ns.saturating_sub(self.pending_since(now_ns).began_ns);
-        match installed {
-            Ok(installation) => self.report_swap(installation, waited_ns),
-            Err(Refusal { harm: Some(Harm::AbandonedWork), .. }) => {
-                self.findings().drops_timers = true;
-                self.wait_only_for_timers();
-                return Ok(Some(Obstacle::Timers));
-            }
-            Err(refusal) => self.refuse_swap(refusal.reason),
-        }
-        self.pending_since(now_ns).request = None;
-        self.old_end_hold(Drain::retrying(now_ns)).map(|()| None)
+        _ => {}
     }
+    match upgrade::install(node, request, readiness) {
+        Ok(installation) => reports::swap(node, now_ns, installation),
+        Err(Refusal { harm: Some(Harm::AbandonedWork), .. }) => {
+            node.swapper.old_mut().findings.drops_timers = true;
+            unfinished::wait_only_for_timers(node);
+            return Ok(Some(Obstacle::Timers));
+        }
+        Err(refusal) => node.refuse_swap(refusal.reason),
+    }
+    node.swapper.end_request();
+    end_hold(node, Drain::retrying(now_ns)).map(|()| None)
+}
 
-    /// Fires the timers that are due, and delivers the requests of peers.
-    fn old_end_window(&mut self, now_ns: u64) -> Result<(), Trap> {
-        if matches!(self.phase, Phase::Running) {
-            self.fire_alarms(now_ns, true)?;
-        }
-        self.release_peers()
+/// Fires the timers that are due, and delivers the requests of peers.
+fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
+    if matches!(node.phase, Phase::Running) {
+        node.fire_alarms(now_ns, true)?;
     }
+    hold::release_peers(node)
+}
 
-    /// Delivers the requests that have waited. If a swap or a rollback remains, it continues with `next`.
-    pub(super) fn old_end_hold(&mut self, next: Drain) -> Result<(), Trap> {
-        let Some(pending) = &mut self.versions.pending else { return Ok(()) };
-        let held = std::mem::take(&mut pending.held);
-        pending.old().drain = next;
-        if pending.request.is_none() && pending.rollback.is_none() {
-            self.versions.pending = None;
-        }
-        self.deliver(&held)?;
-        self.note_event_for_swap();
-        Ok(())
-    }
+/// Delivers the requests that have waited. If a swap or a rollback remains, it continues with `next`.
+pub(super) fn end_hold<E: Environment>(node: &mut Node<E>, next: Drain) -> Result<(), Trap> {
+    node.swapper.old_mut().drain = next;
+    let held = node.swapper.release_held();
+    node.deliver(&held)?;
+    note_event(node);
+    Ok(())
+}
 
-    pub(super) fn note_event_for_swap(&mut self) {
-        let Some(pending) = &mut self.versions.pending else { return };
-        let can_retry = pending.request.is_some() || pending.rollback.as_ref().is_some_and(|it| it.can_retry);
-        pending.old().drain.note_event(can_retry && !self.runner.core().calls.has_calls());
-    }
+pub(super) fn note_event<E: Environment>(node: &mut Node<E>) {
+    let Some(goal) = node.swapper.goal() else { return };
+    let is_idle = !node.core().calls.has_calls();
+    node.swapper.old_mut().drain.note_event(goal != Goal::Reload && is_idle);
 }

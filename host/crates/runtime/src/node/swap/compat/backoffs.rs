@@ -29,7 +29,7 @@ struct Failure {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(in crate::node) struct Backoffs {
+pub(super) struct Backoffs {
     /// By the digest of the call.
     failures: BTreeMap<u64, Failure>,
     /// The digest of each destination's last call, if that has failed.

@@ -5,10 +5,14 @@
 
 use glomers_protocol::ErrorCode;
 
+use super::recovery;
 use crate::guest::Trap;
 use crate::node::environment::Environment;
 use crate::node::event::Event;
+use crate::node::swap::attempt::Next;
+use crate::node::swap::rollback::CurrentState;
 use crate::node::swap::saving::Readiness;
+use crate::node::swap::{readiness, reports, rollback, upgrade};
 use crate::node::{Node, calls};
 
 /// How long a guest may be busy.
@@ -21,61 +25,66 @@ fn still_busy(plugin: &str) -> String {
     format!("{plugin} was still busy after {} s", PATIENCE_NS / 1_000_000_000)
 }
 
-impl<E: Environment> Node<E> {
-    /// Returns false if the guest is busy.
-    pub(super) fn advance_old_swap(&mut self, now_ns: u64) -> Result<bool, Trap> {
-        let Some(pending) = &self.versions.pending else { return Ok(false) };
-        let waited_ns = now_ns.saturating_sub(pending.began_ns);
-        if pending.rollback.is_some() {
-            return self.advance_old_rollback(now_ns, waited_ns);
-        }
-        let before = self.runner.core().outbox.mark();
-        if let Some(request) = pending.request.clone() {
-            let installed = match self.readiness(&request.plugin)? {
-                Readiness::Busy if waited_ns < PATIENCE_NS => return Ok(false),
-                Readiness::Busy => Err(still_busy("the running plugin")),
-                readiness => self.upgrade(&request, readiness).map_err(|refusal| refusal.reason),
-            };
-            self.hold_since(before);
-            match installed {
-                Ok(installation) => self.report_swap(installation, waited_ns),
-                Err(reason) => self.refuse_swap(reason),
-            }
-        }
-        let held = self.versions.pending.take().map(|pending| pending.held).unwrap_or_default();
-        self.deliver(&held).map(|()| true)
+/// Returns [`Next::Later`] if the guest is busy.
+pub(super) fn advance_swap<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Next, Trap> {
+    if !node.swapper.has_wait() {
+        return Ok(Next::Later);
     }
-
-    /// Continues after `event` has crashed and was taken back.
-    pub(super) fn begin_old_rollback(&mut self, now_ns: u64, event: Event<'static>) -> Result<(), Trap> {
-        let rollback = self.rollback().expect("it is in progress");
-        rollback.deferred.extend(event.is_input().then_some(event));
-        if rollback.crashes > MAX_CRASHES {
-            return Err(self.abandon_rollback(&format!("it crashed {MAX_CRASHES} more times")));
-        }
-        self.advance_old_rollback(now_ns, 0).map(drop)
+    let waited_ns = now_ns.saturating_sub(node.swapper.wait().began_ns);
+    if node.swapper.recovery().is_some() {
+        return advance_rollback(node, now_ns, waited_ns);
     }
-
-    /// Returns false if the version that crashed is still busy.
-    fn advance_old_rollback(&mut self, now_ns: u64, waited_ns: u64) -> Result<bool, Trap> {
-        if self.previous_version().is_none() {
-            return Err(self.abandon_rollback("its probation ended while it was busy"));
-        }
-        let state = match self.current_state()?.transpose() {
-            None if waited_ns < PATIENCE_NS => return self.fail_deferred_call(),
-            state => state.unwrap_or_else(|| Err(still_busy("it"))),
+    if let Some(request) = node.swapper.request().cloned() {
+        let installed = match readiness::ignoring_work(node, &request.plugin)? {
+            Readiness::Busy if waited_ns < PATIENCE_NS => return Ok(Next::Later),
+            Readiness::Busy => Err(still_busy("the running plugin")),
+            readiness => upgrade::install(node, &request, readiness).map_err(|refusal| refusal.reason),
         };
-        let warning = self.install_previous(state).map_err(|reason| self.abandon_rollback(&reason))?;
-        let deferred = self.report_rollback(now_ns, warning);
-        deferred.into_iter().try_for_each(|event| self.run(event)).map(|()| true)
+        node.swapper.end_request();
+        match installed {
+            Ok(installation) => reports::swap(node, now_ns, installation),
+            Err(reason) => node.refuse_swap(reason),
+        }
     }
+    let held = node.swapper.release_held();
+    node.deliver(&held).map(|()| Next::Now)
+}
 
-    /// A version that is busy may be waiting for the reply that crashed it. It gets a timeout instead, which leaves the outcome open.
-    fn fail_deferred_call(&mut self) -> Result<bool, Trap> {
-        let Some(rollback) = self.rollback() else { return Ok(false) };
-        let is_answered = |event: &mut Event<'_>| matches!(event, Event::Reply { outcome: Ok(_), .. });
-        let Some(Event::Reply { call, .. }) = rollback.deferred.pop_if(is_answered) else { return Ok(false) };
-        let failure = calls::failure(ErrorCode::TIMEOUT, "the plugin crashed on the reply to this call");
-        self.run(Event::Reply { call, outcome: Err(failure) }).map(|()| true)
+/// Continues after `event` has crashed and was taken back.
+pub(super) fn begin_rollback<E: Environment>(
+    node: &mut Node<E>,
+    now_ns: u64,
+    event: Event<'static>,
+) -> Result<(), Trap> {
+    node.swapper.old_mut().needs_replay = true;
+    node.swapper.recovery_mut().defer(event);
+    if node.crash_count() > MAX_CRASHES {
+        return Err(rollback::end_node(node, &format!("it crashed {MAX_CRASHES} more times")));
     }
+    advance_rollback(node, now_ns, 0).map(drop)
+}
+
+/// Returns [`Next::Later`] if the version that crashed is still busy.
+fn advance_rollback<E: Environment>(node: &mut Node<E>, now_ns: u64, waited_ns: u64) -> Result<Next, Trap> {
+    if node.swapper.previous_version().is_none() {
+        return Err(rollback::end_node(node, "its probation ended while it was busy"));
+    }
+    let state = match recovery::current_state(node)? {
+        CurrentState::Unsaved if waited_ns < PATIENCE_NS => return fail_deferred_call(node),
+        CurrentState::Unsaved => CurrentState::Lost(still_busy("it")),
+        state => state,
+    };
+    let restored =
+        rollback::install_previous(node, state).map_err(|reason| rollback::end_node(node, &reason))?;
+    let deferred = rollback::end_recovery(node, now_ns, restored);
+    deferred.into_iter().try_for_each(|event| node.run(event)).map(|()| Next::Now)
+}
+
+/// A version that is busy may be waiting for the reply that crashed it. It gets a timeout instead, which leaves the outcome open.
+fn fail_deferred_call<E: Environment>(node: &mut Node<E>) -> Result<Next, Trap> {
+    let deferred = &mut node.swapper.recovery_mut().deferred;
+    let is_answered = |event: &mut Event<'_>| matches!(event, Event::Reply { outcome: Ok(_), .. });
+    let Some(Event::Reply { call, .. }) = deferred.pop_if(is_answered) else { return Ok(Next::Later) };
+    let failure = calls::failure(ErrorCode::TIMEOUT, "the plugin crashed on the reply to this call");
+    node.run(Event::Reply { call, outcome: Err(failure) }).map(|()| Next::Now)
 }

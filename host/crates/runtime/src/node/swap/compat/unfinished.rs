@@ -8,6 +8,7 @@ use std::fmt;
 use glomers_protocol::quote;
 
 use super::drain::{Occasion, PATIENCE_NS};
+use super::recovery;
 use crate::guest::{Guest, Plugin, Saved, Task, Trap};
 use crate::node::Node;
 use crate::node::calls::Identity;
@@ -15,6 +16,7 @@ use crate::node::core::Core;
 use crate::node::environment::Environment;
 use crate::node::event::Event;
 use crate::node::swap::obstacle::summarize;
+use crate::node::swap::saving;
 
 const START_HOOK: &str = "start that work in the start hook, which also runs after a swap";
 
@@ -63,115 +65,111 @@ pub(super) struct Findings {
     restarted_tasks: Option<usize>,
 }
 
-impl<E: Environment> Node<E> {
-    /// An obstacle that is known without the state. Open calls are probed once early, and again at the deadline.
-    pub(super) fn obstacle_before_save(&mut self, occasion: Occasion) -> Result<Option<Obstacle>, Trap> {
-        let Some(pending) = &mut self.versions.pending else { return Ok(None) };
-        let Findings { ignores_calls, drops_timers, unrepeated, restarted_tasks } = pending.old().findings;
-        if drops_timers && self.core().calls.has_timers() {
-            return Ok(Some(Obstacle::Timers));
-        }
-        if let Some(restarted) = restarted_tasks {
-            let tasks = self.tasks()?;
-            if let Some(names) = names_of(&tasks).filter(|_| tasks.len() > restarted) {
-                return Ok(Some(Obstacle::Tasks(names)));
-            }
-        }
-        let may_probe = occasion == Occasion::Deadline || occasion == Occasion::EndOfWindow && !ignores_calls;
-        let retry = self.expected_retries().into_iter().find(|call| Some(call.digest) == unrepeated);
-        Ok(self.calls_obstacle().or(retry.map(|call| self.retry_obstacle(call))).filter(|_| !may_probe))
+/// An obstacle that is known without the state. Open calls are probed once early, and again at the deadline.
+pub(super) fn obstacle_before_save<E: Environment>(
+    node: &mut Node<E>,
+    occasion: Occasion,
+) -> Result<Option<Obstacle>, Trap> {
+    let Findings { ignores_calls, drops_timers, unrepeated, restarted_tasks } =
+        node.swapper.old_mut().findings;
+    if drops_timers && node.core().calls.has_timers() {
+        return Ok(Some(Obstacle::Timers));
     }
-
-    /// The work that `plugin` would not take over with this state.
-    pub(super) fn obstacle_after_save(
-        &mut self,
-        plugin: &Plugin,
-        saved: &Saved,
-    ) -> Result<Option<Obstacle>, Trap> {
-        if let Some(obstacle) = self.calls_obstacle() {
-            self.findings().ignores_calls = true;
-            if !self.runner.takes_over_calls(plugin, saved) {
-                return Ok(Some(obstacle));
-            }
+    if let Some(restarted) = restarted_tasks {
+        let tasks = tasks(node)?;
+        if let Some(names) = names_of(&tasks).filter(|_| tasks.len() > restarted) {
+            return Ok(Some(Obstacle::Tasks(names)));
         }
-        if let Some(obstacle) = self.old_lost_tasks(plugin, saved)? {
+    }
+    let may_probe = occasion == Occasion::Deadline || occasion == Occasion::EndOfWindow && !ignores_calls;
+    let retry = expected_retries(node).into_iter().find(|call| Some(call.digest) == unrepeated);
+    Ok(calls_obstacle(node).or(retry.map(|call| retry_obstacle(node, call))).filter(|_| !may_probe))
+}
+
+/// The work that `plugin` would not take over with this state.
+pub(super) fn obstacle_after_save<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    saved: &Saved,
+) -> Result<Option<Obstacle>, Trap> {
+    if let Some(obstacle) = calls_obstacle(node) {
+        node.swapper.old_mut().findings.ignores_calls = true;
+        if !node.runner.takes_over_calls(plugin, saved) {
             return Ok(Some(obstacle));
         }
-        // A new version may change its messages. It is enough that the old one finds their data in the state.
-        let (retries, running) = (self.expected_retries(), self.runner.plugin.clone());
-        let unrepeated =
-            if retries.is_empty() { None } else { self.runner.first_unrepeated(&running, saved, retries) };
-        self.findings().unrepeated = unrepeated.map(|call| call.digest);
-        Ok(unrepeated.map(|call| self.retry_obstacle(call)))
     }
+    if let Some(obstacle) = lost_tasks(node, plugin, saved)? {
+        return Ok(Some(obstacle));
+    }
+    // A new version may change its messages. It is enough that the old one finds their data in the state.
+    let (retries, running) = (expected_retries(node), node.runner.plugin.clone());
+    let unrepeated =
+        if retries.is_empty() { None } else { node.runner.first_unrepeated(&running, saved, retries) };
+    node.swapper.old_mut().findings.unrepeated = unrepeated.map(|call| call.digest);
+    Ok(unrepeated.map(|call| retry_obstacle(node, call)))
+}
 
-    /// Compares the number of tasks. If the running version does start them all again, the next one drops them on purpose.
-    fn old_lost_tasks(&mut self, plugin: &Plugin, saved: &Saved) -> Result<Option<Obstacle>, Trap> {
-        let tasks = self.tasks()?;
-        let Some(names) = names_of(&tasks) else { return Ok(None) };
-        let mut restarted = 0;
-        for version in [&self.runner.plugin.clone(), plugin] {
-            // If `load` fails, the handover reports that.
-            let count = self
-                .runner
-                .with_temporary(version, Some(saved), |instance| Some(instance.tasks().ok()?.len()));
-            restarted = restarted.max(count.unwrap_or(usize::MAX));
-            if restarted >= tasks.len() {
-                return Ok(None);
-            }
+/// Compares the number of tasks. If the running version does start them all again, the next one drops them on purpose.
+fn lost_tasks<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    saved: &Saved,
+) -> Result<Option<Obstacle>, Trap> {
+    let tasks = tasks(node)?;
+    let Some(names) = names_of(&tasks) else { return Ok(None) };
+    let mut restarted = 0;
+    for version in [&node.runner.plugin.clone(), plugin] {
+        // If `load` fails, the handover reports that.
+        let count =
+            node.runner.with_temporary(version, Some(saved), |instance| Some(instance.tasks().ok()?.len()));
+        restarted = restarted.max(count.unwrap_or(usize::MAX));
+        if restarted >= tasks.len() {
+            return Ok(None);
         }
-        self.findings().restarted_tasks = Some(restarted);
-        self.wait_only_for_timers();
-        Ok(Some(Obstacle::Tasks(names)))
     }
+    node.swapper.old_mut().findings.restarted_tasks = Some(restarted);
+    wait_only_for_timers(node);
+    Ok(Some(Obstacle::Tasks(names)))
+}
 
-    /// Background work may never end, so clients wait only until each pending timer has fired once.
-    pub(super) fn wait_only_for_timers(&mut self) {
-        let now_ns = self.core().now_ns;
-        let last_timer_ns = self.core().calls.last_timer_ns().unwrap_or(now_ns);
-        self.pending_since(now_ns).old().drain.wait_only_until(now_ns, last_timer_ns);
-    }
+/// Background work may never end, so clients wait only until each pending timer has fired once.
+pub(super) fn wait_only_for_timers<E: Environment>(node: &mut Node<E>) {
+    let now_ns = node.core().now_ns;
+    let last_timer_ns = node.core().calls.last_timer_ns().unwrap_or(now_ns);
+    node.swapper.old_mut().drain.wait_only_until(now_ns, last_timer_ns);
+}
 
-    /// Describes an obstacle, with the tasks that keep `save` busy.
-    pub(super) fn describe(&mut self, obstacle: &Obstacle) -> Result<String, Trap> {
-        let names = if matches!(obstacle, Obstacle::Busy | Obstacle::Calls(_)) {
-            names_of(&self.tasks()?)
-        } else {
-            None
-        };
-        Ok(match (names, obstacle) {
-            (Some(names), Obstacle::Busy) => {
-                format!("{obstacle} with {names}; if that never ends, {START_HOOK}")
-            }
-            (Some(names), _) => format!("{obstacle}, in {names}"),
-            (None, _) => obstacle.to_string(),
-        })
-    }
+/// Describes an obstacle, with the tasks that keep `save` busy.
+pub(super) fn describe<E: Environment>(node: &mut Node<E>, obstacle: &Obstacle) -> Result<String, Trap> {
+    let names =
+        if matches!(obstacle, Obstacle::Busy | Obstacle::Calls(_)) { names_of(&tasks(node)?) } else { None };
+    Ok(match (names, obstacle) {
+        (Some(names), Obstacle::Busy) => {
+            format!("{obstacle} with {names}; if that never ends, {START_HOOK}")
+        }
+        (Some(names), _) => format!("{obstacle}, in {names}"),
+        (None, _) => obstacle.to_string(),
+    })
+}
 
-    pub(super) fn calls_obstacle(&mut self) -> Option<Obstacle> {
-        self.core().calls.describe(|_| true).map(Obstacle::Calls)
-    }
+pub(super) fn calls_obstacle<E: Environment>(node: &mut Node<E>) -> Option<Obstacle> {
+    node.core().calls.describe(|_| true).map(Obstacle::Calls)
+}
 
-    fn expected_retries(&mut self) -> Vec<Identity> {
-        let has_crashed_timer = self.waits_for_deferred_timer();
-        let Core { calls, now_ns, .. } = self.core();
-        // The guest's time stands still while a timer is overdue.
-        let guest_ns =
-            calls.first_timer_ns().or(has_crashed_timer.then_some(*now_ns)).map(|it| it.min(*now_ns));
-        guest_ns.map_or(Vec::new(), |guest_ns| calls.backoffs.expected(guest_ns).collect())
-    }
+fn expected_retries<E: Environment>(node: &mut Node<E>) -> Vec<Identity> {
+    let has_crashed_timer = recovery::waits_for_deferred_timer(node);
+    let Core { calls, now_ns, .. } = node.runner.core();
+    // The guest's time stands still while a timer is overdue.
+    let guest_ns = calls.first_timer_ns().or(has_crashed_timer.then_some(*now_ns)).map(|it| it.min(*now_ns));
+    guest_ns.map_or(Vec::new(), |guest_ns| node.swapper.old_mut().backoffs.expected(guest_ns).collect())
+}
 
-    fn retry_obstacle(&mut self, call: Identity) -> Obstacle {
-        Obstacle::Retry(quote(self.core().calls.destination(call)))
-    }
+fn retry_obstacle<E: Environment>(node: &mut Node<E>, call: Identity) -> Obstacle {
+    Obstacle::Retry(quote(node.core().calls.destination(call)))
+}
 
-    pub(super) fn findings(&mut self) -> &mut Findings {
-        &mut self.versions.pending.as_mut().expect("a swap or a rollback waits").old().findings
-    }
-
-    fn tasks(&mut self) -> Result<Vec<Task>, Trap> {
-        self.list(Event::ListTasks, Guest::tasks)
-    }
+fn tasks<E: Environment>(node: &mut Node<E>) -> Result<Vec<Task>, Trap> {
+    saving::list(node, Event::ListTasks, Guest::tasks)
 }
 
 /// Names the tasks that are not from the start hook, if there are any.

@@ -1,0 +1,113 @@
+//! The entry points that depend on the model's [`Procedure`]. No other step calls into `compat`.
+//!
+//! The node calls the inlined ones for every event, so they must cost almost nothing while there is no wait.
+
+use super::super::Node;
+use super::super::calls::Identity;
+use super::super::environment::Environment;
+use super::super::event::Event;
+use super::handover::{Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
+use super::model::Procedure;
+use super::saving::Readiness;
+use super::state::Request;
+use super::{attempt, compat, recovery, request, saving};
+use crate::guest::{Failure, Guest, Plugin, Trap};
+
+/// Starts to wait for a requested version.
+pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, request: Request) {
+    match node.runner.rules.procedure {
+        Procedure::Current => request::begin(node, now_ns, request),
+        _ => compat::begin_swap(node, now_ns, request),
+    }
+}
+
+/// Makes the attempts that are due.
+#[inline]
+pub(in crate::node) fn advance<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
+    if !node.swapper.has_wait() {
+        return Ok(());
+    }
+    match node.runner.rules.procedure {
+        Procedure::Current => attempt::advance(node, now_ns),
+        _ => compat::advance(node, now_ns),
+    }
+}
+
+/// When [`advance`] has something to do without an event.
+#[inline]
+pub(in crate::node) fn next_alarm_ns<E: Environment>(node: &Node<E>) -> Option<u64> {
+    if !node.swapper.has_wait() {
+        return None;
+    }
+    match node.runner.rules.procedure {
+        Procedure::Current => attempt::next_alarm_ns(node),
+        _ => compat::next_alarm_ns(node),
+    }
+}
+
+/// Whether timers wait for the end of a window, so that they start no new calls while the open ones end.
+#[inline]
+pub(in crate::node) fn defers_timers<E: Environment>(node: &mut Node<E>) -> bool {
+    if !node.swapper.is_holding() {
+        return false;
+    }
+    match node.runner.rules.procedure {
+        Procedure::Current => node.core().gate.withheld.is_some(),
+        _ => compat::defers_timers(node),
+    }
+}
+
+/// Delivers the outcome of a call. If `init` made that call, the outcome is kept for later versions.
+pub(in crate::node) fn run_outcome<E: Environment>(
+    node: &mut Node<E>,
+    call: u64,
+    identity: Identity,
+    outcome: Result<&str, Failure>,
+) -> Result<(), Trap> {
+    if node.runner.rules.procedure != Procedure::Current {
+        return compat::run_outcome(node, call, identity, outcome);
+    }
+    let is_kept = node.runner.init_calls.keep(call, identity, &outcome);
+    let newest = node.core().calls.newest_call();
+    node.run(Event::Reply { call, outcome: outcome.map(Into::into) })?;
+    if is_kept {
+        let following = newest + 1..=node.core().calls.newest_call();
+        node.runner.init_calls.add(following);
+    }
+    Ok(())
+}
+
+/// Continues after `event` has crashed during a probation, and its effects were taken back.
+pub(super) fn contain_crash<E: Environment>(
+    node: &mut Node<E>,
+    now_ns: u64,
+    event: Event<'static>,
+) -> Result<(), Trap> {
+    match node.runner.rules.procedure {
+        Procedure::Current => recovery::contain(node, now_ns, event),
+        _ => compat::contain_crash(node, now_ns, event),
+    }
+}
+
+/// Asks the running guest for its state.
+pub(super) fn save<E: Environment>(node: &mut Node<E>) -> Result<Readiness, Trap> {
+    match node.runner.rules.procedure {
+        Procedure::Current => saving::save_with(node, Event::Snapshot, Guest::snapshot),
+        _ => compat::save(node),
+    }
+}
+
+/// Replaces the guest with an instance of `plugin`. The caller makes the transition that follows from it.
+pub(super) fn hand_over<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    initial: InitialState,
+    direction: Direction,
+    on_loss: OnLoss,
+) -> Result<Installation, Refusal> {
+    if node.runner.rules.procedure != Procedure::Current {
+        return compat::hand_over(node, plugin, initial, direction);
+    }
+    let (fallbacks, due_changes) = (node.swapper.fallbacks(), &node.swapper.wait().comparison.changes);
+    node.runner.replace_guest(plugin, initial, Criteria { direction, on_loss, fallbacks, due_changes })
+}

@@ -1,0 +1,226 @@
+//! Holds requests and withholds calls, so that an obstacle can end. `drain` supplies the times.
+
+use glomers_protocol::{Body, Envelope, is_client};
+
+use super::super::Node;
+use super::super::environment::Environment;
+use super::super::inbox::Waiting;
+use super::attempt::Next;
+use super::drain::{Drain, HoldKind, Occasion, Peers};
+use super::finding::Prospect;
+use super::obstacle::Obstacle;
+use super::{readiness, saving};
+use crate::guest::Trap;
+
+/// What the node does after an attempt has met an obstacle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Action {
+    /// Make the deadline due at once, because the work will never end.
+    GiveUp,
+    KeepServing,
+    /// Keep serving until the pause is over, and then start a hold.
+    HoldWhenDue,
+    KeepHolding,
+    /// Keep holding requests, but send the withheld calls, which the work may need.
+    StopWithholding,
+    EndWindow,
+    EndHold,
+}
+
+fn choose_action(drain: &Drain, obstacle: &Obstacle, occasion: Occasion, prospect: Prospect) -> Action {
+    if obstacle.is_endless() && drain.has_deadline() {
+        return Action::GiveUp;
+    }
+    if !drain.is_holding() {
+        return if prospect == Prospect::Futile { Action::KeepServing } else { Action::HoldWhenDue };
+    }
+    match (prospect, occasion, obstacle) {
+        (Prospect::Futile, ..) => Action::EndHold,
+        (_, Occasion::EndOfHold | Occasion::Deadline, _) => Action::EndHold,
+        (_, Occasion::EndOfWindow, _) => Action::EndWindow,
+        (_, Occasion::Event, Obstacle::Calls(_)) => Action::KeepHolding,
+        (_, Occasion::Event, _) => Action::StopWithholding,
+    }
+}
+
+/// Whether a hold can end an obstacle. `found` is the prospect of the last finding, if there is one.
+fn prospect(obstacle: &Obstacle, occasion: Occasion, peers: Peers, found: Option<Prospect>) -> Prospect {
+    match (obstacle, occasion, peers) {
+        // A handler that outlasts a window is probably waiting for the unreachable peer.
+        (Obstacle::Handlers(_) | Obstacle::Busy, Occasion::EndOfWindow, Peers::Unreachable) => {
+            Prospect::Futile
+        }
+        (Obstacle::Handlers(_) | Obstacle::Busy, ..) => Prospect::MayEnd,
+        _ => found.unwrap_or(Prospect::MayEnd),
+    }
+}
+
+/// Starts, continues or ends a hold, after an attempt has met `obstacle`.
+pub(super) fn wait_for<E: Environment>(
+    node: &mut Node<E>,
+    now_ns: u64,
+    obstacle: &Obstacle,
+    occasion: Occasion,
+) -> Result<Next, Trap> {
+    let core = node.runner.core();
+    let peers = if core.calls.has_unreachable(core.now_ns) { Peers::Unreachable } else { Peers::Reachable };
+    let found = node.swapper.finding().map(|it| it.prospect(obstacle, it.work.peers(core), core.now_ns));
+    let drain = &mut node.swapper.wait_mut().drain;
+    let action = choose_action(drain, obstacle, occasion, prospect(obstacle, occasion, peers, found));
+    match action {
+        Action::GiveUp => drain.give_up_at(now_ns),
+        Action::KeepServing => drain.poll_later(now_ns, obstacle.polling()),
+        Action::HoldWhenDue => begin_if_due(node, now_ns, obstacle, peers)?,
+        Action::KeepHolding => {}
+        Action::StopWithholding => core.send_withheld(),
+        Action::EndWindow => end_window(node, now_ns)?,
+        Action::EndHold => end(node, now_ns)?,
+    }
+    Ok(if matches!(action, Action::GiveUp | Action::EndWindow | Action::EndHold) {
+        Next::Now
+    } else {
+        Next::Later
+    })
+}
+
+fn begin_if_due<E: Environment>(
+    node: &mut Node<E>,
+    now_ns: u64,
+    obstacle: &Obstacle,
+    peers: Peers,
+) -> Result<(), Trap> {
+    let (core, drain) = (node.runner.core(), &mut node.swapper.wait_mut().drain);
+    let Some(kind) = drain.begin_hold(now_ns, peers) else {
+        drain.poll_later(now_ns, obstacle.polling());
+        return Ok(());
+    };
+    drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
+    // A turn has no second window in which to withhold.
+    if matches!((kind, obstacle), (HoldKind::Turn, Obstacle::Calls(_))) && may_withhold(node)? {
+        withhold(node);
+    }
+    Ok(())
+}
+
+/// Serves the peers, and starts the next window. That one withholds if loops keep opening new calls.
+fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
+    let (core, drain) = (node.runner.core(), &mut node.swapper.wait_mut().drain);
+    let oldest = core.calls.oldest_awaited(core.now_ns, false);
+    let are_all_new = oldest.is_some_and(|(_, opened_ns)| drain.is_in_window(opened_ns));
+    drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
+    core.send_withheld();
+    let withholds = are_all_new && may_withhold(node)?;
+    release_peers(node)?;
+    if withholds && node.swapper.is_holding() {
+        withhold(node);
+    }
+    Ok(())
+}
+
+/// Handlers need their calls. So does the work of a finding, which gets to make them in every other hold.
+fn may_withhold<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
+    let work = saving::list_work(node)?;
+    if node.swapper.finding().is_some() && !node.swapper.wait().drain.completed_holds().is_multiple_of(2) {
+        return Ok(false);
+    }
+    Ok(readiness::open_handlers(node.core(), &work).is_none())
+}
+
+fn withhold<E: Environment>(node: &mut Node<E>) {
+    debug_assert!(node.swapper.is_holding(), "only the end of a hold sends the withheld calls for certain");
+    node.core().gate.withheld.get_or_insert_default();
+}
+
+/// Ends the hold, if there is one, and delivers its requests. A wait without a goal ends too.
+pub(super) fn end<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
+    if !node.swapper.has_wait() {
+        return Ok(());
+    }
+    let core = node.runner.core();
+    node.swapper.wait_mut().drain.pause(now_ns, core.environment.wall_clock_ns(), core.requests.len());
+    core.send_withheld();
+    core.gate.is_draining &= node.swapper.request().is_some();
+    let held = node.swapper.release_held();
+    node.deliver(&held)
+}
+
+/// Queues a request during a hold, and drops a peer's message on a silent node. Returns false if the message
+/// must be delivered now.
+#[inline]
+pub(in crate::node) fn intercept<E: Environment>(node: &mut Node<E>, message: &Envelope<'_>) -> bool {
+    if !node.swapper.has_wait() || message.fields.in_reply_to.is_some() {
+        return false;
+    }
+    if node.core().gate.silenced.contains(&*message.src) {
+        return true;
+    }
+    if message.fields.msg_id.is_none() || !node.swapper.is_holding() {
+        return false;
+    }
+    if !is_client(&message.src) {
+        node.swapper.wait_mut().drain.note_held_peer();
+    }
+    node.swapper.hold(&message.src, message.body, node.runner.core().now_ns)
+}
+
+/// Delivers the held requests of peers.
+pub(super) fn release_peers<E: Environment>(node: &mut Node<E>) -> Result<(), Trap> {
+    if !node.swapper.has_wait() {
+        return Ok(());
+    }
+    let released = node.swapper.wait_mut().held.extract(|message| !is_client(&message.src));
+    let mut messages = released.iter();
+    while let Some(Waiting { src, body, arrived_ns }) = messages.next() {
+        let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
+        if let Err(trap) = node.dispatch(src, body, fields, *arrived_ns) {
+            node.fail_queued(messages, &trap.reason);
+            return Err(trap);
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::obstacle::examples::{CALLS, ENDLESS, HANDLERS, TASKS};
+    use super::Occasion::{Deadline, EndOfHold, EndOfWindow, Event};
+    use super::Prospect::{Futile, MayEnd};
+    use super::*;
+
+    #[test]
+    fn requests_are_held_only_while_that_can_end_the_obstacle() {
+        let [holding, mut paused, mut overdue] = [(); 3].map(|()| Drain::new(0, 0));
+        paused.pause(0, 0, 0);
+        overdue.take_occasion(u64::MAX);
+        for (drain, obstacle, occasion, prospect, expected) in [
+            (&holding, CALLS, Event, MayEnd, Action::KeepHolding),
+            (&holding, HANDLERS, Event, MayEnd, Action::StopWithholding),
+            (&holding, CALLS, EndOfWindow, MayEnd, Action::EndWindow),
+            (&holding, CALLS, EndOfHold, MayEnd, Action::EndHold),
+            (&holding, TASKS, Event, Futile, Action::EndHold),
+            (&holding, ENDLESS, Event, Futile, Action::GiveUp),
+            (&paused, ENDLESS, Event, Futile, Action::GiveUp),
+            (&paused, TASKS, Event, Futile, Action::KeepServing),
+            (&paused, TASKS, Event, MayEnd, Action::HoldWhenDue),
+            (&overdue, ENDLESS, Deadline, Futile, Action::EndHold),
+            (&overdue, CALLS, Deadline, MayEnd, Action::EndHold),
+        ] {
+            let action = choose_action(drain, &obstacle, occasion, prospect);
+            assert_eq!(action, expected, "{obstacle}, {occasion:?}, {prospect:?}");
+        }
+    }
+
+    #[test]
+    fn handlers_get_one_window_during_an_outage_and_other_work_follows_its_finding() {
+        for (obstacle, occasion, peers, found, expected) in [
+            (HANDLERS, Event, Peers::Unreachable, None, MayEnd),
+            (HANDLERS, EndOfWindow, Peers::Unreachable, None, Futile),
+            (Obstacle::Busy, EndOfWindow, Peers::Unreachable, None, Futile),
+            (HANDLERS, EndOfWindow, Peers::Reachable, Some(Futile), MayEnd),
+            (CALLS, EndOfWindow, Peers::Unreachable, None, MayEnd),
+            (CALLS, Event, Peers::Reachable, Some(Futile), Futile),
+        ] {
+            assert_eq!(prospect(&obstacle, occasion, peers, found), expected, "{obstacle}, {occasion:?}");
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Begins and ends the probation of a new version, and records the events that a rollback would replay.
+
+use super::super::environment::Environment;
+use super::super::event::Event;
+use super::super::{Node, Phase};
+use super::model::Procedure;
+use super::recording::Capacity;
+use super::recovery;
+use crate::guest::{Level, Plugin, Trap};
+
+/// A probation lasts for at least this time and this many events, unless its recording is full earlier. The
+/// second condition protects an idle node, whose first message can come much later.
+const PROBATION_NS: u64 = 60_000_000_000;
+const PROBATION_EVENTS: usize = 1000;
+
+/// Starts the probation of the requested version, which has just replaced `previous`.
+pub(super) fn begin<E: Environment>(node: &mut Node<E>, previous: Plugin) {
+    node.swapper.swap_in(node.runner.core().now_ns, previous);
+    apply_to_guest(node);
+}
+
+/// Makes the probation, the recording and the guest agree, after the running version has changed.
+pub(super) fn apply_to_guest<E: Environment>(node: &mut Node<E>) {
+    if !node.runner.is_recording() || matches!(node.phase, Phase::Waiting(_)) {
+        node.swapper.end_probation();
+    }
+    if node.swapper.probation().is_none() {
+        node.runner.release_recording();
+    }
+    announce(node);
+}
+
+/// Tells the guest whether it is on probation.
+pub(super) fn announce<E: Environment>(node: &mut Node<E>) {
+    if node.runner.rules.procedure != Procedure::Current || matches!(node.phase, Phase::Waiting(_)) {
+        return;
+    }
+    let event = Event::Probation(node.swapper.probation().is_some());
+    // After a trap here, the next event fails too, and handles it.
+    if event.deliver(&mut node.runner.guest).is_ok() {
+        record(node, event);
+    }
+}
+
+/// Delivers and records an event. If it traps, the node recovers or ends.
+#[inline(never)]
+pub(in crate::node) fn run_recorded<E: Environment>(
+    node: &mut Node<E>,
+    event: Event<'_>,
+) -> Result<(), Trap> {
+    let has_crashed = node.swapper.recovery().is_some();
+    if has_crashed && node.swapper.recovery_mut().tasks.iter_mut().any(|task| task.keep_outcome(&event)) {
+        return Ok(());
+    }
+    let began_ns = node.swapper.probation().is_some().then(|| node.environment().now_ns());
+    let mark = node.core().begin_event();
+    if let Err(trap) = event.deliver(&mut node.runner.guest) {
+        return recovery::recover(node, mark, trap, event);
+    }
+    record(node, event);
+    if let (Some(began_ns), Some(recording)) = (began_ns, &mut node.runner.recording) {
+        recording.work_ns += node.runner.guest.host().core.environment.now_ns().saturating_sub(began_ns);
+        // After a crash, the recording is about to end or to restart.
+        if !has_crashed {
+            node.runner.advance_standby();
+        }
+    }
+    Ok(())
+}
+
+/// Records an event that the guest has handled, and ends the probation if it is over.
+pub(in crate::node) fn record<E: Environment>(node: &mut Node<E>, event: Event<'_>) {
+    let is_input = event.is_input();
+    match node.runner.append(event) {
+        Capacity::Exhausted => node.runner.stop_recording(),
+        Capacity::Available if is_input && is_over(node) => node.runner.release_recording(),
+        Capacity::Available => return,
+    }
+    if node.swapper.probation().is_some() {
+        node.swapper.end_probation();
+        node.log(Level::Debug, "the new plugin has passed its probation");
+        announce(node);
+    }
+}
+
+fn is_over<E: Environment>(node: &mut Node<E>) -> bool {
+    let (Some(probation), Some(recording)) = (node.swapper.probation(), &node.runner.recording) else {
+        return false;
+    };
+    !node.swapper.has_wait()
+        && recording.inputs >= PROBATION_EVENTS
+        && node.runner.core().now_ns.saturating_sub(probation.began_ns) >= PROBATION_NS
+}

@@ -1,0 +1,148 @@
+//! Finds out whether the guest can be replaced now. The checks run from the cheapest to the most expensive.
+
+use super::super::core::Core;
+use super::super::environment::Environment;
+use super::super::event::Event;
+use super::super::{Node, Phase};
+use super::copies::Instance;
+use super::drain::Occasion;
+use super::finding::{Finding, Validity};
+use super::forecast::{Forecast, STEPS, count_tasks};
+use super::obstacle::{Obstacle, summarize};
+use super::saving::Readiness;
+use super::{dispatch, saving};
+use crate::guest::{Guest, Plugin, Saved, Trap, Work};
+
+/// A peer's request never expires. After this time, its handler is judged like any other task.
+const MAX_REQUEST_AGE_NS: u64 = 5_000_000_000;
+
+pub(super) enum Assessment {
+    /// There is nothing to wait for.
+    Clear(Readiness),
+    Obstructed(Obstacle),
+}
+
+/// Whether `plugin` can take over without losing work.
+pub(super) fn assess<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    occasion: Occasion,
+) -> Result<Assessment, Trap> {
+    if let Some(readiness) = without_saving(node, plugin) {
+        return Ok(Assessment::Clear(readiness));
+    }
+    if let Some(obstacle) = known_obstacle(node.runner.core(), node.swapper.finding(), occasion) {
+        return Ok(Assessment::Obstructed(obstacle));
+    }
+    let work = saving::list_work(node)?;
+    if let Some(obstacle) = listed_obstacle(node, &work, occasion)? {
+        return Ok(Assessment::Obstructed(obstacle));
+    }
+    Ok(match dispatch::save(node)? {
+        Readiness::Busy => {
+            let core = node.core();
+            core.calls.expire_lost(core.now_ns);
+            Assessment::Obstructed(Obstacle::Busy)
+        }
+        Readiness::With(saved) => compare_copies(node, plugin, saved, work),
+        other => Assessment::Clear(other),
+    })
+}
+
+/// Whether `plugin` can get the state, whatever work that would lose.
+pub(super) fn ignoring_work<E: Environment>(node: &mut Node<E>, plugin: &Plugin) -> Result<Readiness, Trap> {
+    without_saving(node, plugin).map_or_else(|| dispatch::save(node), Ok)
+}
+
+/// The readiness, if no state can pass to `plugin`.
+fn without_saving<E: Environment>(node: &Node<E>, plugin: &Plugin) -> Option<Readiness> {
+    if node.swapper.rejected() == Some(plugin.digest) {
+        return Some(Readiness::Rejected);
+    }
+    if matches!(node.phase, Phase::Waiting(_)) {
+        return Some(Readiness::Without);
+    }
+    if node.runner.guest.can_migrate() && plugin.can_migrate() {
+        return None;
+    }
+    let which = if node.runner.guest.can_migrate() { "new" } else { "running" };
+    Some(Readiness::Never(format!("the {which} plugin does not export `migrate`")))
+}
+
+/// An obstacle that is known without a call into the guest.
+fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>, occasion: Occasion) -> Option<Obstacle> {
+    if let Some(finding) = finding.filter(|it| it.is_recent(it.work.peers(core), core.now_ns)) {
+        return Some(finding.obstacle());
+    }
+    let (awaited, _) = core.calls.oldest_awaited(core.now_ns, occasion >= Occasion::EndOfHold)?;
+    core.calls.describe(|call| call == awaited).map(Obstacle::Calls)
+}
+
+/// An obstacle that the list of the guest's work shows.
+fn listed_obstacle<E: Environment>(
+    node: &mut Node<E>,
+    work: &[Work],
+    occasion: Occasion,
+) -> Result<Option<Obstacle>, Trap> {
+    let core = node.runner.core();
+    if let Some(finding) = &mut node.swapper.wait_mut().comparison.finding {
+        let (tasks, peers) = (count_tasks(work), finding.work.peers(core));
+        finding.note_tasks(&tasks, peers, core.now_ns);
+        if finding.validity(&tasks, peers, occasion, core.now_ns) == Validity::Holds {
+            return Ok(Some(finding.obstacle()));
+        }
+    }
+    let Some(names) = open_handlers(core, work) else { return Ok(None) };
+    Ok(if hands_over_requests(node, work)? { None } else { Some(Obstacle::Handlers(names)) })
+}
+
+/// Names the handlers whose replies are awaited.
+pub(super) fn open_handlers<E>(core: &Core<E>, work: &[Work]) -> Option<String> {
+    let is_open = |request| {
+        core.requests
+            .get(request)
+            .is_some_and(|it| core.now_ns.saturating_sub(it.arrived_ns) < MAX_REQUEST_AGE_NS)
+    };
+    summarize(work.iter().filter(|work| work.request.is_some_and(is_open)).map(|work| &*work.name))
+}
+
+/// Whether the state holds the handlers' requests, so that a reloaded copy replies to them. Once a copy has
+/// failed to, the wait tries no other.
+fn hands_over_requests<E: Environment>(node: &mut Node<E>, work: &[Work]) -> Result<bool, Trap> {
+    if node.swapper.wait().awaits_handlers || node.swapper.recovery().is_some() {
+        return Ok(false);
+    }
+    if work.iter().any(|work| work.request.is_some() && work.is_calling) {
+        return Ok(false);
+    }
+    // Unlike `snapshot`, `save` declines at no cost while a handler's stack holds its request.
+    let readiness = saving::save_with(node, Event::Save, Guest::save_with_headroom)?;
+    let (plugin, world) = (node.runner.plugin.clone(), node.core().present());
+    let answers_all = |copy: &mut Instance<E>| {
+        Forecast::new(&plugin).run_until(copy, STEPS);
+        work.iter().filter_map(|work| work.request).all(|it| copy.host().core.requests.get(it).is_none())
+    };
+    let hands_over = match readiness {
+        Readiness::With(saved) => {
+            node.runner.with_reloaded(&plugin, &saved, world, answers_all) == Some(true)
+        }
+        _ => false,
+    };
+    node.swapper.wait_mut().awaits_handlers = !hands_over;
+    Ok(hands_over)
+}
+
+fn compare_copies<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    saved: Saved,
+    work: Vec<Work>,
+) -> Assessment {
+    let Node { swapper, runner, .. } = node;
+    swapper.wait_mut().comparison =
+        runner.compare_copies(plugin, &saved, work, swapper.crashed_tasks(), swapper.finding());
+    match swapper.finding() {
+        Some(finding) => Assessment::Obstructed(finding.obstacle()),
+        None => Assessment::Clear(Readiness::With(saved)),
+    }
+}

@@ -1,0 +1,114 @@
+//! Logs the outcomes of swaps and crashes, and keeps them for the driver.
+
+use std::collections::VecDeque;
+
+use super::super::Node;
+use super::super::environment::Environment;
+use super::handover::{Harm, Installation, OnLoss, Refusal};
+use super::obstacle::summarize;
+use super::outcome::{SwapEvent, SwapOptions, Swapped};
+use super::saving::Protection;
+use super::state::Request;
+use crate::guest::{Level, Trap, TrapCause, Work};
+
+/// The number of events that are kept for a driver that does not take them.
+const MAX_EVENTS: usize = 64;
+
+/// The outcomes that the driver has not taken.
+#[derive(Default)]
+pub(super) struct Reports {
+    pub events: VecDeque<SwapEvent>,
+    pub last_swap: Option<Result<Swapped, String>>,
+}
+
+impl Reports {
+    pub fn push(&mut self, event: SwapEvent) {
+        if self.events.len() == MAX_EVENTS {
+            self.events.pop_front();
+        }
+        self.events.push_back(event);
+    }
+}
+
+pub(super) fn swap<E: Environment>(node: &mut Node<E>, now_ns: u64, installation: Installation) {
+    let (Installation { state, warning, remark }, wait) = (installation, node.swapper.wait());
+    let swapped = Swapped { waited_ns: now_ns.saturating_sub(wait.began_ns), held: wait.held.len(), state };
+    let level = if warning.is_some() || remark.is_some() { Level::Warn } else { Level::Info };
+    let text = format!("{swapped}{}", remark.map(|it| format!("; {it}")).unwrap_or_default());
+    let doubt = warning.as_ref().map(|it| format!("; but {it}")).unwrap_or_default();
+    node.log(level, &format!("swapped the plugin {text}{doubt}"));
+    node.swapper.reports.push(SwapEvent::Swapped { text, warning });
+    node.swapper.reports.last_swap = Some(Ok(swapped));
+}
+
+pub(super) fn passed_check<E: Environment>(node: &mut Node<E>, now_ns: u64, installation: Installation) {
+    let Installation { state, warning, remark } = installation;
+    let waited_ns = now_ns.saturating_sub(node.swapper.wait().began_ns);
+    let doubt = warning.or(remark).map(|warning| format!("; but {warning}")).unwrap_or_default();
+    let text = format!("it can be swapped {}{doubt}", Swapped { waited_ns, held: 0, state });
+    node.swapper.reports.push(SwapEvent::Checked { outcome: Ok(text) });
+}
+
+/// Also notes whether the operator has now seen a loss of state, so that force may accept it.
+pub(super) fn refusal<E: Environment>(node: &mut Node<E>, request: &Request, refusal: Refusal) {
+    let Refusal { mut reason, harm } = refusal;
+    if let Some(harm) = harm {
+        let is_named = request.on_loss == OnLoss::Warn || harm == Harm::LostState;
+        node.swapper.named_loss = is_named.then_some(request.plugin.digest);
+        // Only a node in its own process has an operator.
+        if matches!(node.runner.protection, Protection::Subprocess(_)) {
+            let how =
+                if request.options.is_single_attempt { "pass --force" } else { "send SIGUSR2 to the node" };
+            reason += &format!(". To swap anyway, {how}");
+        }
+    }
+    if request.options.is_check {
+        node.swapper.reports.push(SwapEvent::Checked { outcome: Err(reason) });
+    } else {
+        node.refuse_swap(reason);
+    }
+}
+
+/// The warning of a swap that has overruled the obstacle that `cause` describes.
+pub(super) fn abandoned_work(options: SwapOptions, work: &[Work], cause: &str) -> String {
+    let names = summarize(work.iter().filter(|work| !work.is_from_start).map(|work| &*work.name));
+    let names = names.filter(|names| !cause.contains(names));
+    let how = if options.is_forced { "it was forced, and" } else { "it" };
+    format!("{how} abandoned {}: the old plugin {cause}", names.as_deref().unwrap_or("work"))
+}
+
+pub(super) fn rollback<E: Environment>(
+    node: &mut Node<E>,
+    trap: Trap,
+    cause: Option<TrapCause>,
+    warning: Option<String>,
+) {
+    log_crash(
+        node,
+        "the new plugin crashed, so the node rolled back and the old plugin keeps running",
+        &trap,
+    );
+    if let Some(warning) = warning {
+        node.log(Level::Warn, &format!("in the rollback, {warning}"));
+    }
+    node.swapper.reports.push(SwapEvent::RolledBack { trap, cause });
+}
+
+pub(super) fn degradation<E: Environment>(node: &mut Node<E>, trap: Trap, cause: Option<TrapCause>) {
+    log_crash(node, "the new plugin crashed, and the node is degraded until it gets a corrected file", &trap);
+    node.swapper.reports.push(SwapEvent::Degraded { trap, cause });
+}
+
+/// Logs only the 2nd, 4th, 8th and so on, because a degraded node may crash on each request.
+pub(super) fn further_crash<E: Environment>(node: &mut Node<E>, count: usize, trap: &Trap) {
+    if count.is_power_of_two() {
+        node.log(Level::Error, &format!("the degraded plugin has crashed {count} times: {}", trap.reason));
+    }
+}
+
+fn log_crash<E: Environment>(node: &mut Node<E>, summary: &str, trap: &Trap) {
+    node.log(Level::Error, &format!("{summary}: {}", trap.reason));
+    for frame in &trap.frames {
+        node.log(Level::Error, &format!("    at {frame}"));
+    }
+}

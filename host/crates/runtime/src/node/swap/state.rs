@@ -1,0 +1,472 @@
+//! The states of a swap, and the transitions between them. The parent module has the diagram.
+//!
+//! Nothing here calls a guest, reads a clock or logs. `invariants` lists what holds between two events.
+
+#[cfg(test)]
+mod tests;
+
+use std::mem::take;
+
+use super::super::event::Event;
+use super::super::inbox::Inbox;
+use super::compat::OldState;
+use super::crashed::CrashedTask;
+use super::drain::Drain;
+use super::finding::Finding;
+use super::handover::OnLoss;
+use super::lost_work::Comparison;
+use super::model::{Procedure, SwapModel};
+use super::outcome::{Otherwise, SwapOptions};
+use super::reports::Reports;
+use crate::guest::{Plugin, Trap, TrapCause};
+
+/// A node has several fallbacks if versions replace each other during their probation.
+pub(super) const MAX_FALLBACKS: usize = 4;
+
+/// The state machine of a node's swaps and rollbacks.
+pub(in crate::node) struct Swapper {
+    health: Health,
+    request: RequestState,
+    /// Between events, it exists exactly if there is a request or a [`Recovery`].
+    wait: Option<Box<Wait>>,
+    /// The last version that crashed and was replaced. It is never the running one.
+    rejected: Option<blake3::Hash>,
+    /// The last requested version, if its refusal has named a loss of state. Force then accepts that loss.
+    pub(super) named_loss: Option<blake3::Hash>,
+    pub(super) reports: Reports,
+    /// Present in models 1 to 3, where it takes the place of the wait's drain and finding.
+    pub(super) old: Option<Box<OldState>>,
+}
+
+/// How far the node trusts the running version.
+#[derive(Default)]
+pub(super) enum Health {
+    /// There is no fallback, so a crash ends the node.
+    #[default]
+    Stable,
+    /// The version is new, so a crash starts a rollback.
+    Probation(Probation),
+    /// The version has crashed, and the node waits until the previous one can take its state.
+    RollingBack(Box<Recovery>),
+    /// The version has crashed, and keeps serving because a rollback is not safe.
+    Degraded(Box<Recovery>, Degradation),
+}
+
+/// The progress of the swap that the driver has requested.
+#[derive(Default)]
+pub(super) enum RequestState {
+    #[default]
+    None,
+    /// It gets an outcome by the deadline.
+    Waiting(Box<Request>),
+    /// It was refused at the deadline, but still succeeds if its obstacle ends.
+    Blocked(Box<Request>),
+}
+
+/// What a node is trying to run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Goal {
+    /// The requested version.
+    Swap,
+    /// The previous version, after a crash.
+    Rollback,
+    /// A new instance of the version that crashed, which has no crashed tasks and an empty recording.
+    Reload,
+}
+
+#[derive(Clone)]
+pub(super) struct Request {
+    pub plugin: Plugin,
+    pub otherwise: Otherwise,
+    pub options: SwapOptions,
+    pub on_loss: OnLoss,
+    /// Whether the recording of a degraded node has been tried in this version.
+    pub was_replayed: bool,
+}
+
+pub(super) struct Probation {
+    /// Oldest first. There are 1 to [`MAX_FALLBACKS`], and the running version is not among them.
+    pub fallbacks: Vec<Plugin>,
+    /// Whether the last fallback saved the state that the running instance loaded.
+    pub is_direct: bool,
+    /// What a rollback does if the fallback cannot get the state.
+    pub otherwise: Otherwise,
+    pub began_ns: u64,
+}
+
+/// The crashes of the running version, and the work that they have interrupted.
+pub(super) struct Recovery {
+    /// `None` once the recording is full. The next crash then ends the node.
+    probation: Option<Probation>,
+    /// The first crash.
+    pub trap: Trap,
+    pub cause: Option<TrapCause>,
+    pub crashes: usize,
+    /// How many of the crashes happened outside the requests of clients.
+    pub background_crashes: usize,
+    /// The events that crashed, which the previous version gets. A degraded node keeps none.
+    pub deferred: Vec<Event<'static>>,
+    pub tasks: Vec<CrashedTask>,
+    /// When to fail the requests that may be waiting for those tasks.
+    pub abandon_at_ns: Option<u64>,
+}
+
+pub(super) struct Degradation {
+    /// The crash, and why the node has not rolled back.
+    pub reason: String,
+    pub retry: Retry,
+    pub contact: Contact,
+    /// The size of the recording after the last attempt to reload.
+    pub size_at_reload: u64,
+    /// The number of crashed tasks after that attempt.
+    pub tasks_at_reload: usize,
+}
+
+/// Whether a degraded node keeps trying to roll back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Retry {
+    /// Only unfinished work is in the way.
+    WhenIdle,
+    Never,
+}
+
+/// Whether a degraded node talks to its peers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Contact {
+    Talking,
+    Silent,
+}
+
+/// The progress towards the goal. A request and a rollback share it, so held requests keep their order.
+pub(super) struct Wait {
+    /// The start of the waiting time that the log reports.
+    pub began_ns: u64,
+    /// The requests that have arrived during the current hold.
+    pub held: Inbox,
+    pub drain: Drain,
+    /// Whether a handler was found whose request is not in the state.
+    pub awaits_handlers: bool,
+    /// The last comparison of copies.
+    pub comparison: Comparison,
+    /// The crashed tasks of a replaced version, from [`Swapper::swap_in`] to [`Swapper::end_request`].
+    pub inherited: Vec<CrashedTask>,
+}
+
+impl Health {
+    fn without_crash(probation: Option<Probation>) -> Health {
+        probation.filter(|it| !it.fallbacks.is_empty()).map_or(Health::Stable, Health::Probation)
+    }
+
+    fn into_parts(self) -> (Option<Probation>, Option<Box<Recovery>>) {
+        match self {
+            Health::Stable => (None, None),
+            Health::Probation(probation) => (Some(probation), None),
+            Health::RollingBack(mut recovery) | Health::Degraded(mut recovery, _) => {
+                (recovery.probation.take(), Some(recovery))
+            }
+        }
+    }
+}
+
+impl Recovery {
+    /// Keeps an event that crashed for the previous version, unless it only reads the guest.
+    pub fn defer(&mut self, event: Event<'static>) {
+        if event.is_input() {
+            self.deferred.push(event);
+        }
+    }
+
+    /// The first crash, with the reason why the node cannot roll back.
+    pub fn failure(&self, reason: &str) -> Trap {
+        let reason = format!("{}; the node cannot roll back: {reason}", self.trap.reason);
+        Trap { reason, frames: self.trap.frames.clone() }
+    }
+}
+
+/// Transitions.
+impl Swapper {
+    pub fn new(model: SwapModel) -> Swapper {
+        Swapper {
+            health: Health::Stable,
+            request: RequestState::None,
+            wait: None,
+            rejected: None,
+            named_loss: None,
+            reports: Reports::default(),
+            old: (model.rules().procedure != Procedure::Current).then(|| Box::new(OldState::new())),
+        }
+    }
+
+    /// Accepts a request in any state. Returns the one that it replaces.
+    pub(super) fn set_request(&mut self, now_ns: u64, node_index: u64, request: Request) -> RequestState {
+        self.begin_wait(now_ns, node_index);
+        std::mem::replace(&mut self.request, RequestState::Waiting(Box::new(request)))
+    }
+
+    /// Keeps a request that has been refused at its deadline.
+    pub(super) fn block_request(&mut self) {
+        let RequestState::Waiting(request) = take(&mut self.request) else {
+            unreachable!("only a waiting request has a deadline");
+        };
+        self.request = RequestState::Blocked(request);
+    }
+
+    /// Forgets a request that has its final outcome. Returns the crashed tasks that the new version inherits.
+    pub(super) fn end_request(&mut self) -> Vec<CrashedTask> {
+        debug_assert!(self.request().is_some(), "a request ends only once");
+        self.request = RequestState::None;
+        let wait = self.wait_mut();
+        wait.comparison.finding = None;
+        take(&mut wait.inherited)
+    }
+
+    /// Notes that the requested version has replaced `previous`.
+    pub(super) fn swap_in(&mut self, now_ns: u64, previous: Plugin) {
+        debug_assert_eq!(self.goal(), Some(Goal::Swap));
+        let request = self.request().expect("a swap has a request");
+        let (running, otherwise) = (request.plugin.digest, request.otherwise);
+        let (probation, recovery) = take(&mut self.health).into_parts();
+        let is_direct = previous.digest != running && recovery.is_none();
+        if previous.digest != running {
+            self.rejected = recovery.is_some().then_some(previous.digest);
+        }
+        let mut fallbacks = probation.map(|earlier| earlier.fallbacks).unwrap_or_default();
+        match recovery {
+            // The node must not return to a version that has crashed.
+            Some(recovery) => self.wait_mut().inherited = recovery.tasks,
+            None => fallbacks.push(previous),
+        }
+        fallbacks.retain(|fallback| fallback.digest != running);
+        if fallbacks.len() > MAX_FALLBACKS {
+            // The oldest stays, because it is the last version that was stable.
+            fallbacks.remove(1);
+        }
+        self.health =
+            Health::without_crash(Some(Probation { fallbacks, is_direct, otherwise, began_ns: now_ns }));
+    }
+
+    /// Forgets the fallbacks. A version that has crashed does not become stable by that.
+    pub(super) fn end_probation(&mut self) {
+        match &mut self.health {
+            Health::Stable | Health::Probation(_) => self.health = Health::Stable,
+            Health::RollingBack(recovery) | Health::Degraded(recovery, _) => recovery.probation = None,
+        }
+    }
+
+    /// Counts a crash. The first one starts a rollback.
+    pub(super) fn crash(&mut self, now_ns: u64, node_index: u64, trap: Trap, cause: Option<TrapCause>) {
+        debug_assert!(self.probation().is_some(), "a crash without a fallback ends the node");
+        self.health = match take(&mut self.health) {
+            Health::Probation(probation) => {
+                self.begin_wait(now_ns, node_index);
+                self.wait_mut().began_ns = now_ns;
+                Health::RollingBack(Box::new(Recovery {
+                    probation: Some(probation),
+                    trap,
+                    cause,
+                    crashes: 0,
+                    background_crashes: 0,
+                    deferred: Vec::new(),
+                    tasks: Vec::new(),
+                    abandon_at_ns: None,
+                }))
+            }
+            crashed => crashed,
+        };
+        self.recovery_mut().crashes += 1;
+    }
+
+    /// Gives up the rollback. A node that is degraded already gets the new reason.
+    pub(super) fn degrade(&mut self, reason: String, retry: Retry) {
+        self.health = match take(&mut self.health) {
+            Health::RollingBack(recovery) => {
+                let contact = Contact::Talking;
+                let first = Degradation { reason, retry, contact, size_at_reload: 0, tasks_at_reload: 0 };
+                Health::Degraded(recovery, first)
+            }
+            Health::Degraded(recovery, earlier) => {
+                Health::Degraded(recovery, Degradation { reason, retry, ..earlier })
+            }
+            Health::Stable | Health::Probation(_) => unreachable!("only a crash degrades a node"),
+        };
+    }
+
+    /// Notes that the last fallback has replaced the version with the hash `failed`.
+    pub(super) fn roll_back(&mut self, now_ns: u64, failed: blake3::Hash) -> Recovery {
+        let (mut probation, recovery) = take(&mut self.health).into_parts();
+        if let Some(probation) = &mut probation {
+            probation.fallbacks.pop();
+            (probation.is_direct, probation.began_ns) = (false, now_ns);
+        }
+        self.health = Health::without_crash(probation);
+        self.rejected = Some(failed);
+        *recovery.expect("only a crash is rolled back")
+    }
+
+    /// Starts a wait with its first hold, unless one is in progress.
+    fn begin_wait(&mut self, now_ns: u64, node_index: u64) {
+        if self.wait.is_some() {
+            return;
+        }
+        self.wait = Some(Box::new(Wait {
+            began_ns: now_ns,
+            held: Inbox::default(),
+            drain: Drain::new(now_ns, node_index),
+            awaits_handlers: false,
+            comparison: Comparison::default(),
+            inherited: Vec::new(),
+        }));
+        if let Some(old) = &mut self.old {
+            old.restart(now_ns);
+        }
+    }
+
+    /// Gives the wait a hold and a new deadline, because its goal has changed.
+    pub(super) fn restart_wait(&mut self, now_ns: u64) {
+        if let RequestState::Waiting(request) | RequestState::Blocked(request) = take(&mut self.request) {
+            self.request = RequestState::Waiting(request);
+        }
+        if let Some(old) = &mut self.old {
+            return old.restart(now_ns);
+        }
+        let wait = self.wait_mut();
+        wait.drain.restart(now_ns);
+        wait.comparison.finding = None;
+    }
+
+    /// Queues a message. Returns false if there is no hold, or no room.
+    pub fn hold(&mut self, src: &str, body: &str, arrived_ns: u64) -> bool {
+        self.is_holding() && self.wait_mut().held.keep(src, body, arrived_ns)
+    }
+
+    /// Returns the held requests, and ends the wait if it has no goal left.
+    pub(super) fn release_held(&mut self) -> Inbox {
+        let held = take(&mut self.wait_mut().held);
+        if self.goal().is_none() {
+            self.wait = None;
+        }
+        held
+    }
+
+    /// Drops the request and the recovery, because the node has ended. Returns the held requests.
+    pub fn abort(&mut self) -> Inbox {
+        let (probation, _) = take(&mut self.health).into_parts();
+        self.health = Health::without_crash(probation);
+        self.request = RequestState::None;
+        self.wait.take().map(|wait| wait.held).unwrap_or_default()
+    }
+}
+
+/// Access to the states. A method that ends in `_mut` panics if the current state lacks its data.
+impl Swapper {
+    /// A rollback precedes a requested swap, but a degraded node prefers the swap.
+    pub(super) fn goal(&self) -> Option<Goal> {
+        match (&self.health, self.request()) {
+            (Health::RollingBack(_), _) => Some(Goal::Rollback),
+            (_, Some(_)) => Some(Goal::Swap),
+            (Health::Degraded(_, Degradation { retry: Retry::WhenIdle, .. }), None) => Some(Goal::Rollback),
+            (Health::Degraded(_, Degradation { retry: Retry::Never, .. }), None) => Some(Goal::Reload),
+            (Health::Stable | Health::Probation(_), None) => None,
+        }
+    }
+
+    pub(super) fn health(&self) -> &Health {
+        &self.health
+    }
+
+    pub(super) fn request_state(&self) -> &RequestState {
+        &self.request
+    }
+
+    pub(super) fn request(&self) -> Option<&Request> {
+        match &self.request {
+            RequestState::None => None,
+            RequestState::Waiting(request) | RequestState::Blocked(request) => Some(request),
+        }
+    }
+
+    pub(super) fn request_mut(&mut self) -> &mut Request {
+        match &mut self.request {
+            RequestState::None => unreachable!("no swap is requested"),
+            RequestState::Waiting(request) | RequestState::Blocked(request) => request,
+        }
+    }
+
+    /// A probation continues after a crash.
+    #[inline]
+    pub(super) fn probation(&self) -> Option<&Probation> {
+        match &self.health {
+            Health::Stable => None,
+            Health::Probation(probation) => Some(probation),
+            Health::RollingBack(recovery) | Health::Degraded(recovery, _) => recovery.probation.as_ref(),
+        }
+    }
+
+    pub(super) fn fallbacks(&self) -> &[Plugin] {
+        self.probation().map_or(&[], |probation| &probation.fallbacks)
+    }
+
+    /// The version to which the node would roll back.
+    pub(super) fn previous_version(&self) -> Option<Plugin> {
+        self.fallbacks().last().cloned()
+    }
+
+    pub(super) fn rejected(&self) -> Option<blake3::Hash> {
+        self.rejected
+    }
+
+    #[inline]
+    pub(super) fn recovery(&self) -> Option<&Recovery> {
+        match &self.health {
+            Health::Stable | Health::Probation(_) => None,
+            Health::RollingBack(recovery) | Health::Degraded(recovery, _) => Some(recovery),
+        }
+    }
+
+    pub(super) fn recovery_mut(&mut self) -> &mut Recovery {
+        match &mut self.health {
+            Health::Stable | Health::Probation(_) => unreachable!("the running version has not crashed"),
+            Health::RollingBack(recovery) | Health::Degraded(recovery, _) => recovery,
+        }
+    }
+
+    pub(super) fn crashed_tasks(&self) -> &[CrashedTask] {
+        self.recovery().map_or(&[], |recovery| &recovery.tasks)
+    }
+
+    pub(super) fn degradation(&self) -> Option<&Degradation> {
+        if let Health::Degraded(_, degradation) = &self.health { Some(degradation) } else { None }
+    }
+
+    pub(super) fn degradation_mut(&mut self) -> &mut Degradation {
+        let Health::Degraded(_, degradation) = &mut self.health else { unreachable!("it is not degraded") };
+        degradation
+    }
+
+    #[inline]
+    pub fn has_wait(&self) -> bool {
+        self.wait.is_some()
+    }
+
+    /// Panics if there is no wait.
+    pub(super) fn wait(&self) -> &Wait {
+        self.wait.as_ref().expect("a swap or a rollback waits")
+    }
+
+    pub(super) fn wait_mut(&mut self) -> &mut Wait {
+        self.wait.as_mut().expect("a swap or a rollback waits")
+    }
+
+    pub(super) fn finding(&self) -> Option<&Finding> {
+        self.wait.as_ref()?.comparison.finding.as_ref()
+    }
+
+    #[inline]
+    pub(super) fn is_holding(&self) -> bool {
+        match (&self.wait, &self.old) {
+            (None, _) => false,
+            (Some(wait), None) => wait.drain.is_holding(),
+            (Some(_), Some(old)) => old.is_holding(),
+        }
+    }
+}

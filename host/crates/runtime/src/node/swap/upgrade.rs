@@ -1,0 +1,89 @@
+//! Installs a requested version when the wait is over: with the state, without it, or by a replay.
+
+use std::sync::Arc;
+
+use super::super::environment::Environment;
+use super::super::{Node, Phase};
+use super::handover::{Direction, Harm, InitialState, Installation, OnLoss, Refusal, migrated};
+use super::outcome::{Handover, Otherwise};
+use super::saving::Readiness;
+use super::state::Request;
+use super::{dispatch, probation, recovery};
+use crate::guest::{Level, Plugin, Trap};
+
+/// Installs the version and starts its probation. A check only finds out whether that would succeed.
+pub(super) fn install<E: Environment>(
+    node: &mut Node<E>,
+    request: &Request,
+    readiness: Readiness,
+) -> Result<Installation, Refusal> {
+    let (previous, before) = (node.runner.plugin.clone(), node.core().outbox.mark());
+    let installed = replace_guest(node, request, readiness);
+    if installed.is_ok() && !request.options.is_check {
+        probation::begin(node, previous);
+    }
+    node.hold_since(before);
+    installed
+}
+
+fn replace_guest<E: Environment>(
+    node: &mut Node<E>,
+    request: &Request,
+    readiness: Readiness,
+) -> Result<Installation, Refusal> {
+    let Request { ref plugin, otherwise, options, on_loss, .. } = *request;
+    let direction = if options.is_check { Direction::Check } else { Direction::Forward };
+    let failure = |reason: &str| Err(Refusal::failure(reason));
+    match readiness {
+        Readiness::Busy => failure("the running plugin is busy"),
+        Readiness::Rejected => {
+            failure("this file crashed and was rolled back; fix the plugin and build it again")
+        }
+        Readiness::Without if options.is_check => {
+            Ok(Installation { state: Handover::Nothing, warning: None, remark: None })
+        }
+        Readiness::Without => dispatch::hand_over(node, plugin, InitialState::BeforeInit, direction, on_loss),
+        Readiness::Never(reason) if otherwise == Otherwise::Refuse => {
+            failure(&format!("{reason}; pass --swap-fresh to start the new plugin without the state"))
+        }
+        Readiness::Never(reason) => start_cold(node, plugin, &reason),
+        Readiness::With(saved) => {
+            let initial = InitialState::Saved(Arc::new(saved));
+            match dispatch::hand_over(node, plugin, initial, direction, on_loss) {
+                Err(refusal) if refusal.harm == Some(Harm::AbandonedWork) => Err(refusal),
+                Err(refusal) if otherwise == Otherwise::StartCold => {
+                    start_cold(node, plugin, &refusal.reason)
+                }
+                outcome => outcome,
+            }
+        }
+    }
+}
+
+/// Installs a plugin without the state, which cannot be handed over for this reason.
+pub(super) fn start_cold<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    reason: &str,
+) -> Result<Installation, Refusal> {
+    debug_assert!(!matches!(node.phase, Phase::Waiting(_)), "only an initialised node has a state");
+    node.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
+    dispatch::hand_over(node, plugin, InitialState::Fresh, Direction::Forward, OnLoss::Refuse)
+}
+
+/// Tries, once for each request, to install the version so that it can finish the crashed tasks.
+pub(super) fn install_by_replay<E: Environment>(
+    node: &mut Node<E>,
+    request: &Request,
+) -> Result<Option<Installation>, Trap> {
+    if request.was_replayed || node.swapper.crashed_tasks().is_empty() || node.runner.runs(&request.plugin) {
+        return Ok(None);
+    }
+    node.swapper.request_mut().was_replayed = true;
+    let Some(replayed) = recovery::replay_in(node, &request.plugin)? else { return Ok(None) };
+    if !request.options.is_check {
+        let failed = node.runner.continue_with(&request.plugin, replayed.replica);
+        probation::begin(node, failed);
+    }
+    Ok(Some(Installation { state: migrated(&replayed.saved), warning: None, remark: None }))
+}
