@@ -1,7 +1,8 @@
 //! Finds the parts of one JSON state that another one lacks.
 //!
-//! The second state may add fields, reorder arrays (sets have no order), and move a value to a new key. `null`, `[]` and `{}` are
-//! alike, because languages disagree about empty containers. Numbers are compared as they are written, so that rounding is visible.
+//! The second state may add fields, reorder arrays (sets have no order), and move a value to a new key.
+//! `null`, `[]` and `{}` are alike, because languages disagree about empty containers. Numbers are compared
+//! as they are written, so that rounding is visible.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -17,7 +18,8 @@ pub(super) const CHANGES: char = '~';
 /// Deeper values must be equal as text. This bounds the recursion.
 const MAX_DEPTH: usize = 128;
 
-/// The number of comparisons for which one array searches the counterparts of elements that have changed and moved.
+/// The number of comparisons for which one array searches the counterparts of elements that have changed and
+/// moved.
 const MAX_SEARCH: usize = 1 << 18;
 
 /// A part of the first state that the second one lacks.
@@ -53,8 +55,9 @@ impl fmt::Display for Loss {
     }
 }
 
-/// What `after` lacks of `before`, or `None` if one of them is not JSON. `uses_shapes` is false only for stored schedules of swap
-/// model 2, which compares every field, and cannot match more than about a thousand records that have both moved and gained one.
+/// What `after` lacks of `before`, or `None` if one of them is not JSON. `uses_shapes` is false only for
+/// stored schedules of swap model 2, which compares every field, and cannot match more than about a thousand
+/// records that have both moved and gained one.
 pub(super) fn losses(before: &[u8], after: &[u8], uses_shapes: bool) -> Option<Vec<Loss>> {
     let parse = |bytes| serde_json::from_slice::<&RawValue>(bytes).ok().map(RawValue::get);
     Some(Comparison::of(parse(before)?, parse(after)?, 0, uses_shapes))
@@ -126,7 +129,8 @@ impl Shape {
     }
 }
 
-/// A hash that is the same for equal values, whatever their order and spelling. It leaves out the keys that `shape` lacks.
+/// A hash that is the same for equal values, whatever their order and spelling. It leaves out the keys that
+/// `shape` lacks.
 fn fingerprint(text: &str, depth: usize, shape: Option<&Shape>) -> blake3::Hash {
     let (tag, mut parts): (u8, Vec<[u8; 32]>) = match Json::parse(text, depth) {
         Json::Empty => (0, Vec::new()),
@@ -150,7 +154,8 @@ fn fingerprint(text: &str, depth: usize, shape: Option<&Shape>) -> blake3::Hash 
     blake3::keyed_hash(&[if parts.is_empty() { 0 } else { tag }; 32], parts.as_flattened())
 }
 
-/// Removes the pairs with equal fingerprints from two sets of indexes, which select from `items` and from `others`.
+/// Removes the pairs with equal fingerprints from two sets of indexes, which select from `items` and from
+/// `others`.
 fn remove_pairs<'a, F: Eq + Hash>(
     (items, unmatched): (&[&'a str], &mut Vec<usize>),
     (others, unused): (&[&'a str], &mut BTreeSet<usize>),
@@ -166,7 +171,8 @@ fn remove_pairs<'a, F: Eq + Hash>(
     });
 }
 
-/// Calls `visit` with the hash of each scalar and empty container. With `keys`, it also gets the keys of objects.
+/// Calls `visit` with the hash of each scalar and empty container. With `keys`, it also gets the keys of
+/// objects.
 fn leaves(text: &str, depth: usize, keys: bool, visit: &mut dyn FnMut(u64)) {
     match Json::parse(text, depth) {
         Json::Empty => visit(0),

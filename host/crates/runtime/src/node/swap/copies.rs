@@ -1,4 +1,5 @@
-//! Temporary instances: a copy of the running one, or a new one with a given state. Nothing that they do leaves a trace in the node.
+//! Temporary instances: a copy of the running one, or a new one with a given state. Nothing that they do
+//! leaves a trace in the node.
 
 use super::super::calls::CallKind;
 use super::super::core::{Gate, ScratchDisk, VirtualWorld};
@@ -12,7 +13,8 @@ use super::saving::Protection;
 use super::startup::{Startup, Step};
 use crate::guest::{Guest, Plugin, Saved};
 
-/// How far the clocks of a temporary instance that runs `init` are ahead, so that its values from a clock match no others.
+/// How far the clocks of a temporary instance that runs `init` are ahead, so that its values from a clock
+/// match no others.
 pub(super) const INIT_AHEAD_NS: u64 = 3_723_456_789_012;
 
 pub(super) type Instance<E> = Guest<Recorder<E>>;
@@ -87,7 +89,8 @@ impl<E: Environment> Runner<E> {
         })
     }
 
-    /// What an instance of `plugin` saves as soon as it can, after it has started with a state or without one.
+    /// What an instance of `plugin` saves as soon as it can, after it has started with a state or without
+    /// one.
     pub(super) fn started_state(&mut self, plugin: &Plugin, saved: Option<&Saved>) -> Option<Saved> {
         let Some(saved) = saved else { return self.with_fresh(plugin, snapshot) };
         let world = self.core().present();
@@ -136,7 +139,8 @@ impl<E: Environment> Runner<E> {
         self.with_replica(replica, world, snapshot)
     }
 
-    /// The last resort of force, for a guest that declines to save while a crashed task waits: its calls fail in a copy, which has no effects.
+    /// The last resort of force, for a guest that declines to save while a crashed task waits: its calls fail
+    /// in a copy, which has no effects.
     pub(super) fn state_without_calls(&mut self, crashed: &[CrashedTask]) -> Option<Saved> {
         let mut calls: Vec<_> = crashed.iter().flat_map(CrashedTask::undelivered_calls).collect();
         calls.first()?;

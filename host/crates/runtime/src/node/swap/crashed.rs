@@ -1,6 +1,8 @@
-//! Stops a task that has crashed on the outcome of a call or on a timer, and judges what dropping it would risk.
+//! Stops a task that has crashed on the outcome of a call or on a timer, and judges what dropping it would
+//! risk.
 //!
-//! The rebuilt instance still waits for that event, but never gets it, nor a substitute: retry code would repeat what has happened.
+//! The rebuilt instance still waits for that event, but never gets it, nor a substitute: retry code would
+//! repeat what has happened.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -17,7 +19,8 @@ use super::runner::Runner;
 use super::standby::{Replica, Standby};
 use crate::guest::{Plugin, Work};
 
-/// The timer with which older Go SDKs let the runtime check its own timers. Newer ones use [`Kind::WAKEUP_MARK`].
+/// The timer with which older Go SDKs let the runtime check its own timers. Newer ones use
+/// [`Kind::WAKEUP_MARK`].
 const POLL_MS: u32 = 10;
 
 /// The number of a task's events around which the state is saved. With more, it is assumed to have changed.
@@ -28,9 +31,11 @@ const MAX_EVENTS: usize = 32;
 pub(super) enum Risk {
     /// It has done nothing that matters, or only what its failed request may have done.
     None,
-    /// It may hold unsent data, or the next version may repeat its call to a peer. The node drops it only for a new file.
+    /// It may hold unsent data, or the next version may repeat its call to a peer. The node drops it only for
+    /// a new file.
     LostWork,
-    /// It has changed the state without replying, or has written to a service without noting that. Dropping it needs force.
+    /// It has changed the state without replying, or has written to a service without noting that. Dropping
+    /// it needs force.
     HalfUpdate,
 }
 
@@ -251,7 +256,8 @@ impl<E: Environment> Runner<E> {
         may_change
     }
 
-    /// Sets the timers of crashed tasks again, and returns their events, for another version. It ignores the IDs that it does not know.
+    /// Sets the timers of crashed tasks again, and returns their events, for another version. It ignores the
+    /// IDs that it does not know.
     pub(super) fn pass_on(&mut self, tasks: Vec<CrashedTask>) -> Vec<Event<'static>> {
         for (timer, deadline_ns) in tasks.iter().flat_map(|task| &task.timers) {
             self.core().calls.put_timer(*timer, *deadline_ns);

@@ -1,4 +1,5 @@
-//! Runs a temporary instance ahead, and notes what it does. Its timers fire, its syncs complete, and its calls time out.
+//! Runs a temporary instance ahead, and notes what it does. Its timers fire, its syncs complete, and its
+//! calls time out.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,8 @@ use super::traffic::Traffic;
 use super::verification::is_permutation;
 use crate::guest::{Plugin, Saved, Work};
 
-/// The number of steps of the running copy. They grow fourfold, so that short deadlines and long leases both show.
+/// The number of steps of the running copy. They grow fourfold, so that short deadlines and long leases both
+/// show.
 pub(super) const STEPS: u32 = 12;
 const FIRST_STEP_NS: u64 = 250_000_000;
 const MAX_STEP_NS: u64 = 3_600_000_000_000;

@@ -89,7 +89,8 @@ pub(super) struct Installation {
     pub remark: Option<String>,
 }
 
-/// Present if the running instance loaded a state and sent nothing while it did, so that this state was still current afterwards.
+/// Present if the running instance loaded a state and sent nothing while it did, so that this state was still
+/// current afterwards.
 pub(super) struct Baseline {
     /// The hash of what the instance saved directly after `load`.
     pub hash: Option<blake3::Hash>,
@@ -122,7 +123,8 @@ impl<E: Environment> Runner<E> {
                 .restore(&mut successor, saved, &mut startup)
                 .and_then(|()| self.start(&mut successor, saved, &mut startup))
                 .and_then(|()| save_again(&mut successor, Guest::snapshot));
-            // The checks start further instances, which need the host. The old guest's instance holds it meanwhile.
+            // The checks start further instances, which need the host. The old guest's instance holds it
+            // meanwhile.
             let successor = successor.lend_host(&mut self.guest);
             if let (true, Ok(Some(resaved))) = (startup.with_init, &resaved) {
                 startup.init_problem = self.revived_by_init(plugin, saved, resaved);
@@ -215,7 +217,8 @@ impl<E: Environment> Runner<E> {
         std::mem::replace(&mut self.plugin, plugin.clone())
     }
 
-    /// Creates an instance that takes the guest's host, with a tape of its own. A cold one inherits no requests, calls or timers.
+    /// Creates an instance that takes the guest's host, with a tape of its own. A cold one inherits no
+    /// requests, calls or timers.
     pub(super) fn begin_instance(
         &mut self,
         plugin: &Plugin,

@@ -12,7 +12,8 @@ use super::obstacle::LostWork;
 use super::runner::Runner;
 use crate::guest::{Plugin, Saved, Work};
 
-/// A reloaded copy may be in another phase of its loops, so it runs longer. Its control runs longer still, which shows counters.
+/// A reloaded copy may be in another phase of its loops, so it runs longer. Its control runs longer still,
+/// which shows counters.
 const RELOADED_STEPS: u32 = 32;
 const CONTROL_STEPS: u32 = 40;
 
@@ -59,7 +60,8 @@ impl<E: Environment> Runner<E> {
         });
         let work = &work[..];
         let has_timers = self.core().calls.has_timers();
-        // Without `handover`, a runtime's own timers are not listed, and `load` may repeat `init` with its calls.
+        // Without `handover`, a runtime's own timers are not listed, and `load` may repeat `init` with its
+        // calls.
         let is_opaque = !outgoing.has_handover();
         let can_act = has_timers
             || self.core().calls.has_calls()
@@ -103,7 +105,8 @@ impl<E: Environment> Runner<E> {
         if !erased.is_empty()
             && let Some(started) = self.started_state(plugin, Some(running.saved))
         {
-            // The verification judges what `load` and the start hook change at once. A task that has crashed changes nothing any more.
+            // The verification judges what `load` and the start hook change at once. A task that has crashed
+            // changes nothing any more.
             let at_once = changes(running.saved, &started);
             erased.retain(|path, _| !at_once.contains_key(path) && running.crashed.is_empty());
         }
@@ -152,7 +155,8 @@ impl<E: Environment> Runner<E> {
         let is_caller = |name: &&String| {
             crashed.is_empty() && (own.callers.contains(*name) || reloaded.callers.contains(*name))
         };
-        // The start hook may restart a task under another name, so only the totals of the unmatched tasks count.
+        // The start hook may restart a task under another name, so only the totals of the unmatched tasks
+        // count.
         let has_more = |unmatched: &dyn Fn(&Forecast, &Forecast, &str) -> usize| {
             let lost: usize = running
                 .own_tasks()
@@ -187,7 +191,8 @@ impl Running<'_> {
         count(self.work.iter().filter(|work| !work.is_from_start).map(|work| &*work.name))
     }
 
-    /// Runs a reloaded copy for as long as that may explain something. Also returns the values that only it erases after a call.
+    /// Runs a reloaded copy for as long as that may explain something. Also returns the values that only it
+    /// erases after a call.
     fn run_reloaded<E: Environment>(
         &self,
         plugin: &Plugin,

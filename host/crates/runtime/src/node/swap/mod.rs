@@ -62,7 +62,8 @@
 //!
 //! There are three parts. The [`Swapper`] holds the states, and never calls a guest. The [`Runner`] holds the
 //! instances, and never sees the states. The steps are functions on the node that connect the two: they
-//! collect facts, leave the choice to a pure function, and apply its result. Read `state` and `attempt` first.
+//! collect facts, leave the choice to a pure function, and apply its result. Read `state` and `attempt`
+//! first.
 //!
 //! | part | job | files |
 //! |---|---|---|

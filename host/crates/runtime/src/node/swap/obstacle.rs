@@ -15,7 +15,8 @@ const MAX_NAMED: usize = 3;
 const START_HOOK: &str = "start that work in the start hook, which also runs after a swap";
 
 pub(super) enum Obstacle {
-    /// A write, a sync or a call to a reachable peer is open. Its effect may have happened, and the state does not show that yet.
+    /// A write, a sync or a call to a reachable peer is open. Its effect may have happened, and the state
+    /// does not show that yet.
     Calls(String),
     /// These handlers have not replied.
     Handlers(String),

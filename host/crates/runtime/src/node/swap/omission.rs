@@ -1,7 +1,9 @@
-//! Rebuilds an instance as if some requests had never arrived, so that their half-finished handlers leave no trace in its state.
+//! Rebuilds an instance as if some requests had never arrived, so that their half-finished handlers leave no
+//! trace in its state.
 //!
-//! A handler consists of a request, the outcomes of the calls and timers that it started, and so on. The node replays the other
-//! events. If one of them depended on the handler, its imports differ from the recorded ones, and the omission fails.
+//! A handler consists of a request, the outcomes of the calls and timers that it started, and so on. The node
+//! replays the other events. If one of them depended on the handler, its imports differ from the recorded
+//! ones, and the omission fails.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -54,7 +56,8 @@ impl<'a> Handlers<'a> {
         events.flat_map(|(handler, imports)| imports.iter().map(move |import| (handler, import.kind)))
     }
 
-    /// The handlers that wait for one of these wakeups, and have changed nothing but the guest's memory and their own timers.
+    /// The handlers that wait for one of these wakeups, and have changed nothing but the guest's memory and
+    /// their own timers.
     fn without_effects(&self, wakeups: &[Wakeup]) -> BTreeSet<usize> {
         let mut handlers: BTreeSet<_> =
             wakeups.iter().filter_map(|it| self.of_wakeups.get(it).copied()).collect();
@@ -106,7 +109,8 @@ impl<E: Environment> Runner<E> {
         self.handlers(first)?.without_effects(&open).pop_first()
     }
 
-    /// Omits the handler that waited for `wakeup`, if it has had no effect. Returns its message, which can be delivered again.
+    /// Omits the handler that waited for `wakeup`, if it has had no effect. Returns its message, which can be
+    /// delivered again.
     pub(super) fn omit_handler(&mut self, wakeup: Wakeup) -> Option<Event<'static>> {
         let handlers = self.handlers(0)?;
         let crashed = Some(handlers.without_effects(&[wakeup])).filter(|it| !it.is_empty())?;
@@ -114,8 +118,8 @@ impl<E: Environment> Runner<E> {
         self.omit(omission)?.pop()
     }
 
-    /// Every handler that is waiting or has crashed, and has not replied, whatever its effects. `with_blocked` adds those of clients that
-    /// wait for no call or timer, but perhaps for a lock.
+    /// Every handler that is waiting or has crashed, and has not replied, whatever its effects.
+    /// `with_blocked` adds those of clients that wait for no call or timer, but perhaps for a lock.
     fn unanswered_handlers(&mut self, crashed: &[CrashedTask], with_blocked: bool) -> Option<Omission> {
         let mut open = self.core().calls.wakeups();
         open.extend(crashed.iter().filter_map(|task| task.event.wakeup()));

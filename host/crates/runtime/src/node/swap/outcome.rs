@@ -6,8 +6,9 @@ use crate::guest::{Trap, TrapCause};
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
-/// The fallback policy of a hot swap: what to do if the state cannot be migrated, because one of the two plugins does
-/// not export `migrate`, or saving or loading the state fails. `--swap-fresh` selects [`Otherwise::StartCold`].
+/// The fallback policy of a hot swap: what to do if the state cannot be migrated, because one of the two
+/// plugins does not export `migrate`, or saving or loading the state fails. `--swap-fresh` selects
+/// [`Otherwise::StartCold`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Otherwise {
     /// Refuse the swap. The current guest keeps running.

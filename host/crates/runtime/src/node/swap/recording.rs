@@ -16,7 +16,8 @@ use crate::guest::{Guest, Plugin, Saved};
 /// A recording ends when it takes this much memory, not counting the state that it starts from.
 const MAX_BYTES: usize = 64 << 20;
 
-/// Inspections do not count towards [`MAX_BYTES`], because a run must not depend on them. This limit includes them.
+/// Inspections do not count towards [`MAX_BYTES`], because a run must not depend on them. This limit includes
+/// them.
 const MAX_BYTES_WITH_INSPECTIONS: usize = 4 * MAX_BYTES;
 
 /// How an instance started, and its events since. The recorder's tape has the results of its imports.
@@ -152,7 +153,8 @@ impl<E: Environment> Runner<E> {
         replica
     }
 
-    /// Repeats the events before the index `end`, in the standby or else in a new instance. The result has the guest's host.
+    /// Repeats the events before the index `end`, in the standby or else in a new instance. The result has
+    /// the guest's host.
     pub(super) fn replay_until(&mut self, end: usize) -> Result<Replica<E>, String> {
         let (Some(recording), Some(tape)) = (&self.recording, &mut self.guest.host().tape) else {
             return Err("its events were not recorded".to_owned());

@@ -1,7 +1,7 @@
 //! Asks the running guest for its state or its work, so that a failure does not end the node.
 //!
-//! An instance cannot be used after a trap. A real node therefore saves in a copy of its process, and a simulated one rebuilds the
-//! instance from its recorded events.
+//! An instance cannot be used after a trap. A real node therefore saves in a copy of its process, and a
+//! simulated one rebuilds the instance from its recorded events.
 
 use std::time::Duration;
 
@@ -12,7 +12,8 @@ use super::super::recorder::Recorder;
 use super::probation;
 use crate::guest::{Guest, Saved, Trap, Work};
 
-/// Runs a task in a copy of the process, for at most the given CPU time. Returns the task's output, or why there is none.
+/// Runs a task in a copy of the process, for at most the given CPU time. Returns the task's output, or why
+/// there is none.
 pub type Subprocess = fn(&mut dyn FnMut() -> Vec<u8>, Duration) -> Result<Vec<u8>, String>;
 
 /// How a node survives a failure of `save`.

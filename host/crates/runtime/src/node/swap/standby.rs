@@ -1,7 +1,8 @@
 //! Keeps the cost of a rollback independent of the time on probation.
 //!
-//! A replay repeats all work since the swap. Once that is much, a second instance replays the recording while the node runs, and a
-//! crash leaves it only the last events. It has no effects, so no guest and no simulation can tell whether it exists.
+//! A replay repeats all work since the swap. Once that is much, a second instance replays the recording while
+//! the node runs, and a crash leaves it only the last events. It has no effects, so no guest and no
+//! simulation can tell whether it exists.
 
 use super::super::environment::Environment;
 use super::super::recorder::Recorder;

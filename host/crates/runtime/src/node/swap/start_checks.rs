@@ -26,7 +26,8 @@ fn lost_paths(before: &Saved, after: &Saved) -> FxHashSet<String> {
 }
 
 impl<E: Environment> Runner<E> {
-    /// Checks an instance that has started with `saved`, and then saved `resaved`. Returns a warning if there is a doubt.
+    /// Checks an instance that has started with `saved`, and then saved `resaved`. Returns a warning if there
+    /// is a doubt.
     pub(super) fn check_start(
         &mut self,
         incoming: &Plugin,
@@ -75,7 +76,8 @@ impl<E: Environment> Runner<E> {
                 self.restored_state(incoming, saved, startup.with_init).map(|it| lost_paths(saved, &it));
             found.retain(|loss| by_load.as_ref().is_some_and(|paths| !paths.contains(&loss.path)));
         } else {
-            // Its `load` includes the start hook. A change that the old version makes too is not caused by the edit.
+            // Its `load` includes the start hook. A change that the old version makes too is not caused by
+            // the edit.
             let of_both =
                 self.started_state(&self.plugin.clone(), Some(saved)).map(|it| lost_paths(saved, &it));
             found.retain(|loss| of_both.as_ref().is_some_and(|paths| paths.contains(&loss.path)));
@@ -98,7 +100,8 @@ impl<E: Environment> Runner<E> {
             let is_due = by_running.is_some_and(|it| it.is_erasure);
             let is_early =
                 !loss.is_erasure && by_running.is_some_and(|it| it.description == loss.to_string());
-            // The first tick of a loop has taken it from a queue, as the next tick of the running version would.
+            // The first tick of a loop has taken it from a queue, as the next tick of the running version
+            // would.
             let is_processed = is_due && (has_passed_on || has_expired.is_none());
             let has_advanced = incoming.has_handover()
                 && loss.is_replacement()
@@ -108,7 +111,8 @@ impl<E: Environment> Runner<E> {
         found.into_iter().filter(is_harmless).map(|loss| loss.path).collect()
     }
 
-    /// Why `init` must not run before `load`, if a `load` that merges would bring back what the node has removed since.
+    /// Why `init` must not run before `load`, if a `load` that merges would bring back what the node has
+    /// removed since.
     pub(super) fn revived_by_init(
         &mut self,
         incoming: &Plugin,
@@ -164,7 +168,8 @@ impl<E: Environment> Runner<E> {
         if kept.iter().any(|value| !value.was_blank) {
             return None;
         }
-        // Clocks, random IDs and the counters of a protocol differ even on a node without data. Beside them, only collections count.
+        // Clocks, random IDs and the counters of a protocol differ even on a node without data. Beside them,
+        // only collections count.
         let (initial, later) = self.with_fresh(&outgoing, |instance| {
             let initial = snapshot(instance)?;
             Forecast::new(&outgoing).run_until(instance, STEPS);

@@ -145,7 +145,8 @@ impl<E: Environment> Runner<E> {
         })
     }
 
-    /// Runs the start hook, and sends the calls. A write that `init` has made before would undo later writes, so it only seems to succeed.
+    /// Runs the start hook, and sends the calls. A write that `init` has made before would undo later writes,
+    /// so it only seems to succeed.
     pub(super) fn start(
         &self,
         instance: &mut Guest<Recorder<E>>,

@@ -1,6 +1,7 @@
 //! Finds a message of one copy whose data another copy never sends.
 //!
-//! A message is split into facts, so that the other copy may send them in any order, in other batches, and with more data.
+//! A message is split into facts, so that the other copy may send them in any order, in other batches, and
+//! with more data.
 
 #[cfg(test)]
 mod tests;
@@ -61,8 +62,9 @@ impl Traffic {
         );
     }
 
-    /// The destination and the body of the earliest message with a fact that `reloaded` lacks. `control` is a second reloaded copy with
-    /// other clocks and random numbers, which has run for more than the `steps` of the first.
+    /// The destination and the body of the earliest message with a fact that `reloaded` lacks. `control` is a
+    /// second reloaded copy with other clocks and random numbers, which has run for more than the `steps` of
+    /// the first.
     pub fn first_missing(
         &self,
         reloaded: &Traffic,
@@ -81,7 +83,8 @@ impl Traffic {
             let is_any_dest = noise.contains(&destination(dest, body).field);
             facts_of(body).iter().any(|(fact, is_element)| {
                 let is_known = known.get(fact).is_some_and(|dests| is_any_dest || dests.contains_key(dest));
-                // A value that later calls repeat may identify a retry. The elements of random samples also recur by chance.
+                // A value that later calls repeat may identify a retry. The elements of random samples also
+                // recur by chance.
                 let is_retried =
                     body.ends_with(CALL_END) && running[fact][dest].count_ones() > 1 + u32::from(*is_element);
                 !is_known && (is_retried || !noise.contains(&fact.field))
@@ -121,10 +124,12 @@ pub(super) fn without_id(body: &str) -> String {
         .map_or_else(|| body.to_owned(), |start| format!("{}}}", start.trim_end_matches(',')))
 }
 
-/// The fields whose values do not come from the state: those from a clock or a random source, and counters that are not saved.
+/// The fields whose values do not come from the state: those from a clock or a random source, and counters
+/// that are not saved.
 fn noise(running: &Facts<'_>, reloaded: &Facts<'_>, control: &Facts<'_>, steps: u32) -> FxHashSet<u64> {
     let steps_of = |dests: &FxHashMap<&str, u64>| dests.values().fold(0, |all, steps| all | steps);
-    // A queue in the state also yields new values for as long as a copy runs, but the running copy ends with values that are known.
+    // A queue in the state also yields new values for as long as a copy runs, but the running copy ends with
+    // values that are known.
     let mut last = FxHashMap::<u64, (u32, bool)>::default();
     for (fact, dests) in running {
         let latest = last.entry(fact.field).or_default();

@@ -1,9 +1,11 @@
-//! Decides whether a state arrived whole, by comparing it with the state that the new instance saves directly after `load`.
+//! Decides whether a state arrived whole, by comparing it with the state that the new instance saves directly
+//! after `load`.
 //!
-//! A difference need not be a loss: `load` may advance a clock, or start background work that counts its messages. The outgoing
-//! version therefore loads its own state too, as a control. A difference that the control also shows is harmless unless it erases a
-//! value or resets it to its initial one. So is dropping a field that the outgoing version can restore, if the field is blank or the
-//! node returns to an earlier version.
+//! A difference need not be a loss: `load` may advance a clock, or start background work that counts its
+//! messages. The outgoing version therefore loads its own state too, as a control. A difference that the
+//! control also shows is harmless unless it erases a value or resets it to its initial one. So is dropping a
+//! field that the outgoing version can restore, if the field is blank or the node returns to an earlier
+//! version.
 
 use rustc_hash::FxHashSet;
 
@@ -73,8 +75,8 @@ pub(super) struct Verification<'a, E: Environment> {
 }
 
 impl<E: Environment> Runner<E> {
-    /// Compares the state that the running version saved with the one that the incoming version saved after loading it, unless it
-    /// was busy. Returns an error if the handover must be refused.
+    /// Compares the state that the running version saved with the one that the incoming version saved after
+    /// loading it, unless it was busy. Returns an error if the handover must be refused.
     pub(super) fn verify(&mut self, it: &Verification<'_, E>, resaved: Option<&Saved>) -> Result<(), String> {
         if it.criteria.direction == Direction::Resume {
             return Ok(());
@@ -117,7 +119,8 @@ impl<E: Environment> Runner<E> {
             Difference::Losses(found) => control.judge_losses(found, after, has_sent, criteria.direction),
             Difference::Bytes => control.judge_bytes(saved, after),
         };
-        // A new version that renames a field would otherwise replace an unchanged initial value, such as a balance, with zero.
+        // A new version that renames a field would otherwise replace an unchanged initial value, such as a
+        // balance, with zero.
         let of_both = control.paths();
         let is_dispensable = |loss: &Loss| loss.was_blank || of_both.contains(loss.path.as_str());
         let may_drop_defaults = criteria.fallbacks.iter().any(|plugin| plugin.digest == incoming.digest)
@@ -139,8 +142,8 @@ impl Control {
         self.difference.as_ref().map(Difference::paths).unwrap_or_default()
     }
 
-    /// A state that is not JSON may change its order. If the control changes it too, it may also change in place or grow, unless it
-    /// becomes the initial state or the changed bytes become zero.
+    /// A state that is not JSON may change its order. If the control changes it too, it may also change in
+    /// place or grow, unless it becomes the initial state or the changed bytes become zero.
     fn judge_bytes(&self, saved: &Saved, resaved: &Saved) -> Result<(), String> {
         let (before, after) = (&saved.bytes, &resaved.bytes);
         let is_erased = after.len() < before.len()
@@ -174,7 +177,8 @@ impl Control {
             let mut enclosing = path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([path]);
             changed.as_ref().is_some_and(|changed| !enclosing.any(|it| changed.contains(it)))
         };
-        // A loop that sends in its first tick also counts that, and clears the flag or the time that made it due.
+        // A loop that sends in its first tick also counts that, and clears the flag or the time that made it
+        // due.
         let is_first_tick =
             |loss: &Loss| has_sent && (loss.clears_mark || loss.was_blank && !loss.is_erasure);
         erased.retain(|loss| (loss.is_erasure || is_initial(&loss.path)) && !is_first_tick(loss));

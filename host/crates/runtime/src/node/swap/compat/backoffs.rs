@@ -1,7 +1,8 @@
 //! Remembers the failed calls that a guest may be about to repeat.
 //!
-//! A loop that sleeps between two attempts has no open call, but it may hold the only copy of the call's data. The host cannot see
-//! that, so a swap waits for such a call unless the next instance makes it too. Calls are identified by a hash of their arguments.
+//! A loop that sleeps between two attempts has no open call, but it may hold the only copy of the call's
+//! data. The host cannot see that, so a swap waits for such a call unless the next instance makes it too.
+//! Calls are identified by a hash of their arguments.
 
 use std::collections::BTreeMap;
 
@@ -46,7 +47,8 @@ impl Backoffs {
         }
     }
 
-    /// Notes a failure after which the guest has sent nothing. `wakes_ns` is the last timer that it has set instead.
+    /// Notes a failure after which the guest has sent nothing. `wakes_ns` is the last timer that it has set
+    /// instead.
     pub fn fail(&mut self, Identity { dest, digest }: Identity, now_ns: u64, wakes_ns: Option<u64>) {
         self.failures
             .retain(|_, failure| failure.until_ns.max(failure.at_ns).saturating_add(MEMORY_NS) > now_ns);

@@ -1,12 +1,13 @@
 //! Decides which inputs wait while a swap or a rollback waits for the guest to become idle.
 //!
-//! Clients wait until the end. Peers and timers wait only for a window, which doubles each time: two nodes that swap together
-//! need each other's replies, but a node that always serves its peers may never be idle. If the guest stays busy, the node serves
-//! again, and retries at idle moments.
+//! Clients wait until the end. Peers and timers wait only for a window, which doubles each time: two nodes
+//! that swap together need each other's replies, but a node that always serves its peers may never be idle.
+//! If the guest stays busy, the node serves again, and retries at idle moments.
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
-/// How long clients wait at most. It is less than their timeout of 5 s, so that their requests can still be served.
+/// How long clients wait at most. It is less than their timeout of 5 s, so that their requests can still be
+/// served.
 pub(super) const PATIENCE_NS: u64 = 4000 * NANOS_PER_MILLI;
 
 const FIRST_WINDOW_NS: u64 = 50 * NANOS_PER_MILLI;

@@ -130,7 +130,8 @@ impl<E: Environment> Runner<E> {
         Ok(Some(format!("`load` does not restore all of the state, in either version: {}", list(&reset))))
     }
 
-    /// Loads a state into a temporary instance of `plugin`, and returns what that instance saves as soon as it can.
+    /// Loads a state into a temporary instance of `plugin`, and returns what that instance saves as soon as
+    /// it can.
     pub(super) fn old_round_trip(&mut self, plugin: &Plugin, saved: &Saved) -> Option<Saved> {
         let may_wait = self.rules.procedure == Procedure::Draining;
         self.with_temporary(plugin, Some(saved), |instance| {
@@ -152,7 +153,8 @@ impl<E: Environment> Runner<E> {
         })
     }
 
-    /// Passes an instance of `plugin` that has loaded `saved`, or has run `init` on a new node, to `inspect`. It leaves no effects.
+    /// Passes an instance of `plugin` that has loaded `saved`, or has run `init` on a new node, to `inspect`.
+    /// It leaves no effects.
     pub(super) fn with_temporary<T>(
         &mut self,
         plugin: &Plugin,

@@ -1,6 +1,8 @@
-//! Finds out what a version would do with the work around its state: open calls, timers, and the effects of `init`.
+//! Finds out what a version would do with the work around its state: open calls, timers, and the effects of
+//! `init`.
 //!
-//! Each probe runs a temporary instance whose effects are taken back, so it works for any guest, with or without an SDK.
+//! Each probe runs a temporary instance whose effects are taken back, so it works for any guest, with or
+//! without an SDK.
 
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::calls::Identity;
@@ -14,7 +16,8 @@ use crate::node::swap::runner::Runner;
 /// A probe saves the state after each event, so it delivers at most this many.
 const MAX_EVENTS: usize = 256;
 
-/// The least time that passes with each event of an instance that runs ahead. Go checks its sleeps with a much shorter timer.
+/// The least time that passes with each event of an instance that runs ahead. Go checks its sleeps with a
+/// much shorter timer.
 const MIN_STEP_NS: u64 = 50_000_000;
 
 /// An ID that no call has, and that every language can hold.
@@ -50,7 +53,8 @@ struct Probe<'a, E: Environment> {
 }
 
 impl<'a, E: Environment> Probe<'a, E> {
-    /// `unknown` is an event that concerns nothing. It lets the instance finish its start, and shows whether its state is stable.
+    /// `unknown` is an event that concerns nothing. It lets the instance finish its start, and shows whether
+    /// its state is stable.
     fn new(instance: &'a mut Guest<Recorder<E>>, unknown: &Event<'_>) -> Option<Self> {
         let mut probe = Probe { instance, state: None };
         let mut states = [None; 2];
@@ -79,7 +83,8 @@ impl<'a, E: Environment> Probe<'a, E> {
     }
 }
 
-/// Lets time pass for a temporary instance until `is_done`: its timers fire, its syncs complete, and its calls time out.
+/// Lets time pass for a temporary instance until `is_done`: its timers fire, its syncs complete, and its
+/// calls time out.
 pub(super) fn run_ahead<E: Environment>(
     instance: &mut Guest<Recorder<E>>,
     mut is_done: impl FnMut(&mut Guest<Recorder<E>>) -> bool,
@@ -140,7 +145,8 @@ impl<E: Environment> Runner<E> {
         outcomes.len() <= MAX_EVENTS && self.with_temporary(plugin, Some(saved), reacts_to_all) == Some(true)
     }
 
-    /// Whether an instance of `plugin` with this state starts no background work, and ignores all of these timers.
+    /// Whether an instance of `plugin` with this state starts no background work, and ignores all of these
+    /// timers.
     fn drops_timers(&mut self, plugin: &Plugin, saved: &Saved, timers: &[u64]) -> bool {
         let ignores_all = |instance: &mut Guest<Recorder<E>>| {
             if Start::of(instance, Vec::new()).has_background_work {
@@ -154,8 +160,8 @@ impl<E: Environment> Runner<E> {
         self.with_temporary(plugin, Some(saved), ignores_all) == Some(true)
     }
 
-    /// Refuses a swap that would end the background work of the running version. If that version does resume it after `load`, the new
-    /// one has dropped it on purpose.
+    /// Refuses a swap that would end the background work of the running version. If that version does resume
+    /// it after `load`, the new one has dropped it on purpose.
     pub(super) fn check_timers(
         &mut self,
         plugin: &Plugin,

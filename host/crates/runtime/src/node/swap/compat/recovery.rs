@@ -1,8 +1,9 @@
 //! Keeps a node serving after a crash during probation.
 //!
-//! The node takes back the event that crashed, and rebuilds the instance from its recording. When that instance is idle, it hands its
-//! state to the previous version, which also gets the request that crashed. If that is not safe, the node is degraded: the rebuilt
-//! instance keeps serving, each request that crashes it fails, and a corrected file can take over its state.
+//! The node takes back the event that crashed, and rebuilds the instance from its recording. When that
+//! instance is idle, it hands its state to the previous version, which also gets the request that crashed. If
+//! that is not safe, the node is degraded: the rebuilt instance keeps serving, each request that crashes it
+//! fails, and a corrected file can take over its state.
 
 use std::sync::Arc;
 
@@ -22,11 +23,12 @@ use crate::node::swap::saving::Readiness;
 use crate::node::swap::state::Retry;
 use crate::node::swap::{degraded, dispatch, rollback};
 
-/// The delay before a timer or an outcome that crashed is delivered again. It doubles with each crash, up to 64 times this.
+/// The delay before a timer or an outcome that crashed is delivered again. It doubles with each crash, up to
+/// 64 times this.
 const BACKOFF_NS: u64 = 1_000_000_000;
 
-/// Swaps a degraded node's version for itself at an idle moment. Otherwise each further crash would replay more events, and the
-/// one after the recording is full would end the node.
+/// Swaps a degraded node's version for itself at an idle moment. Otherwise each further crash would replay
+/// more events, and the one after the recording is full would end the node.
 pub(super) fn restart_recording<E: Environment>(node: &mut Node<E>) -> Result<(), Trap> {
     let (Some(size), Some(degradation)) = (node.runner.recording_size(), node.swapper.degradation()) else {
         return Ok(());
@@ -85,8 +87,8 @@ pub(super) fn contain<E: Environment>(
     dispatch::advance(node, now_ns)
 }
 
-/// The instance still waits for an event that crashed it. A reply becomes a timeout, as if the network had lost it. Returns true if
-/// there is no such substitute, so that the same event has to come again.
+/// The instance still waits for an event that crashed it. A reply becomes a timeout, as if the network had
+/// lost it. Returns true if there is no such substitute, so that the same event has to come again.
 fn redeliver_later<E: Environment>(node: &mut Node<E>, now_ns: u64, event: Event<'static>) -> bool {
     let later_ns = after_backoff_ns(node, now_ns);
     let (call, kind, at_ns) = match event {

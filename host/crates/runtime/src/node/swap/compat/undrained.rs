@@ -1,7 +1,7 @@
 //! The swaps of models 1 and 2, with which stored schedules replay.
 //!
-//! They hold back the requests of peers too, do not wait for open calls, and are not tried again. A crash ends the node unless it
-//! rolls back, and a difference that both versions show is only a warning.
+//! They hold back the requests of peers too, do not wait for open calls, and are not tried again. A crash
+//! ends the node unless it rolls back, and a difference that both versions show is only a warning.
 
 use glomers_protocol::ErrorCode;
 
@@ -80,7 +80,8 @@ fn advance_rollback<E: Environment>(node: &mut Node<E>, now_ns: u64, waited_ns: 
     deferred.into_iter().try_for_each(|event| node.run(event)).map(|()| Next::Now)
 }
 
-/// A version that is busy may be waiting for the reply that crashed it. It gets a timeout instead, which leaves the outcome open.
+/// A version that is busy may be waiting for the reply that crashed it. It gets a timeout instead, which
+/// leaves the outcome open.
 fn fail_deferred_call<E: Environment>(node: &mut Node<E>) -> Result<Next, Trap> {
     let deferred = &mut node.swapper.recovery_mut().deferred;
     let is_answered = |event: &mut Event<'_>| matches!(event, Event::Reply { outcome: Ok(_), .. });

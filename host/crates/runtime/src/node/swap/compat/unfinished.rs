@@ -1,7 +1,7 @@
 //! Finds the unfinished work that a swap would end although `save` is ready: open calls, retries and tasks.
 //!
-//! Each is harmless if the next instance takes it over. Finding that out costs a `load`, so the node remembers a negative result and
-//! then only watches for that work to end.
+//! Each is harmless if the next instance takes it over. Finding that out costs a `load`, so the node
+//! remembers a negative result and then only watches for that work to end.
 
 use std::fmt;
 
@@ -109,7 +109,8 @@ pub(super) fn obstacle_after_save<E: Environment>(
     Ok(unrepeated.map(|call| retry_obstacle(node, call)))
 }
 
-/// Compares the number of tasks. If the running version does start them all again, the next one drops them on purpose.
+/// Compares the number of tasks. If the running version does start them all again, the next one drops them on
+/// purpose.
 fn lost_tasks<E: Environment>(
     node: &mut Node<E>,
     plugin: &Plugin,
