@@ -53,10 +53,13 @@ impl<E: Environment> Node<E> {
     pub fn gather(&mut self, now_ns: u64, message: &Envelope<'_>) -> bool {
         let Envelope { src, body, fields, .. } = message;
         // A recording needs single events, so that a rollback repeats only the one that crashed.
-        let is_ordinary = matches!(self.phase, Phase::Running)
-            && self.versions.pending.is_none()
-            && self.versions.recording.is_none();
-        if !is_ordinary || !self.guest.takes_batches() || fields.in_reply_to.is_some() || fields.is("init") {
+        let is_ordinary =
+            matches!(self.phase, Phase::Running) && !self.swapper.has_wait() && !self.runner.is_recording();
+        if !is_ordinary
+            || !self.runner.guest.takes_batches()
+            || fields.in_reply_to.is_some()
+            || fields.is("init")
+        {
             return false;
         }
         self.set_now(now_ns);
@@ -84,6 +87,7 @@ impl<E: Environment> Node<E> {
         self.batch = batch;
         handled?;
         self.batch.clear();
+        self.check_invariants();
         Ok(())
     }
 

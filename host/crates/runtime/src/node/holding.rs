@@ -15,7 +15,7 @@ use super::calls::is_service;
 use super::environment::Environment;
 use super::event::Event;
 use super::outbox::Outbox;
-use super::{Node, Phase};
+use super::{Node, Phase, swap};
 use crate::guest::Trap;
 
 /// How the Go SDK lists its handler of `init`.
@@ -122,12 +122,12 @@ impl<E: Environment> Node<E> {
     }
 
     fn is_init_calling(&mut self) -> Result<bool, Trap> {
-        if !self.guest.has_handover() {
+        if !self.runner.guest.has_handover() {
             return Ok(false);
         }
         let mark = self.core().begin_event();
-        let work = self.guest.work().map_err(|trap| self.die(mark, trap))?;
-        self.record(Event::ListWork);
+        let work = self.runner.guest.work().map_err(|trap| self.die(mark, trap))?;
+        swap::record(self, Event::ListWork);
         Ok(work.iter().any(|work| work.is_calling && work.name.starts_with(INIT_HANDLER)))
     }
 
@@ -140,7 +140,7 @@ impl<E: Environment> Node<E> {
         self.dispatch(&message.src, message.body, message.fields.clone(), now_ns)?;
         self.hold_since(before);
         self.continue_init(now_ns)?;
-        self.continue_swap(now_ns)
+        self.end_input(now_ns)
     }
 
     /// Sends the calls of a postponed `init` once the services are up, and replies to it when it no longer waits for them.
@@ -155,7 +155,7 @@ impl<E: Environment> Node<E> {
         let is_waiting = has_calls && now_ns < postponed.deadline_ns && self.is_init_calling()?;
         match &mut self.phase {
             Phase::Holding(holding) if is_waiting => {
-                holding.release_for_services(&mut self.guest.host().core.outbox);
+                holding.release_for_services(&mut self.runner.core().outbox);
             }
             _ => self.finish_postponed_init(),
         }

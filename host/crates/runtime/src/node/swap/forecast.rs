@@ -1,4 +1,5 @@
-//! Runs a temporary instance ahead, and notes what it does. Its timers fire, its syncs complete, and its calls time out.
+//! Runs a temporary instance ahead, and notes what it does. Its timers fire, its syncs complete, and its
+//! calls time out.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,8 @@ use super::traffic::Traffic;
 use super::verification::is_permutation;
 use crate::guest::{Plugin, Saved, Work};
 
-/// The number of steps of the running copy. They grow fourfold, so that short deadlines and long leases both show.
+/// The number of steps of the running copy. They grow fourfold, so that short deadlines and long leases both
+/// show.
 pub(super) const STEPS: u32 = 12;
 const FIRST_STEP_NS: u64 = 250_000_000;
 const MAX_STEP_NS: u64 = 3_600_000_000_000;
@@ -146,7 +148,7 @@ impl Forecast {
 
     /// The sample also stands for the later ones, in case the copy stops before them.
     fn note_work(&mut self, sample: usize, work: &[Work]) {
-        self.tasks[sample..].fill(count(work.iter().map(|work| &*work.name)));
+        self.tasks[sample..].fill(count_tasks(work));
         self.callers.extend(work.iter().filter(|work| work.is_calling).map(|work| work.name.clone()));
     }
 }
@@ -155,6 +157,14 @@ pub(super) fn count<'a>(names: impl Iterator<Item = &'a str>) -> Counts {
     let mut counts = Counts::new();
     names.for_each(|name| *counts.entry(name.to_owned()).or_default() += 1);
     counts
+}
+
+pub(super) fn count_tasks(work: &[Work]) -> Counts {
+    count(work.iter().map(|work| &*work.name))
+}
+
+pub(super) fn number(counts: &Counts, name: &str) -> usize {
+    counts.get(name).copied().unwrap_or(0)
 }
 
 /// A change inside an array counts as a change of the array, and a new entry as a change of its map.

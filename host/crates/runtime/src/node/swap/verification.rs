@@ -1,16 +1,18 @@
-//! Decides whether a state arrived whole, by comparing it with the state that the new instance saves directly after `load`.
+//! Decides whether a state arrived whole, by comparing it with the state that the new instance saves directly
+//! after `load`.
 //!
-//! A difference need not be a loss: `load` may advance a clock, or start background work that counts its messages. The outgoing
-//! version therefore loads its own state too, as a control. A difference that the control also shows is harmless unless it erases a
-//! value or resets it to its initial one. So is dropping a field that the outgoing version can restore, if the field is blank or the
-//! node returns to an earlier version.
+//! A difference need not be a loss: `load` may advance a clock, or start background work that counts its
+//! messages. The outgoing version therefore loads its own state too, as a control. A difference that the
+//! control also shows is harmless unless it erases a value or resets it to its initial one. So is dropping a
+//! field that the outgoing version can restore, if the field is blank or the node returns to an earlier
+//! version.
 
 use rustc_hash::FxHashSet;
 
-use super::super::Node;
 use super::super::environment::Environment;
 use super::comparison::{CHANGES, Loss, losses};
-use super::handover::Direction;
+use super::handover::{Criteria, Direction};
+use super::runner::Runner;
 use crate::guest::{Level, Plugin, Saved};
 
 /// The number of differences that a message names.
@@ -65,25 +67,25 @@ pub(super) struct Verification<'a, E: Environment> {
     pub saved: &'a Saved,
     /// Whether the new instance has sent or written something while it started.
     pub has_sent: bool,
-    pub direction: Direction,
+    pub criteria: Criteria<'a>,
     /// Returns what a temporary instance saves after it has loaded a state, or after `init`.
-    pub reload: fn(&mut Node<E>, &Plugin, Option<&Saved>) -> Option<Saved>,
+    pub reload: fn(&mut Runner<E>, &Plugin, Option<&Saved>) -> Option<Saved>,
     /// The paths whose changes are known to be harmless.
     pub exempt: FxHashSet<String>,
 }
 
-impl<E: Environment> Node<E> {
-    /// Compares the state that the running version saved with the one that the incoming version saved after loading it, unless it
-    /// was busy. Returns an error if the handover must be refused.
+impl<E: Environment> Runner<E> {
+    /// Compares the state that the running version saved with the one that the incoming version saved after
+    /// loading it, unless it was busy. Returns an error if the handover must be refused.
     pub(super) fn verify(&mut self, it: &Verification<'_, E>, resaved: Option<&Saved>) -> Result<(), String> {
-        if it.direction == Direction::Resume {
+        if it.criteria.direction == Direction::Resume {
             return Ok(());
         }
         let later = if resaved.is_none() { (it.reload)(self, it.incoming, Some(it.saved)) } else { None };
         match resaved.or(later.as_ref()) {
             Some(resaved) => self.compare(it, resaved)?,
             // A rollback needs certainty, because no operator watches it.
-            None if it.direction == Direction::Back => {
+            None if it.criteria.direction == Direction::Back => {
                 return Err(format!("the state cannot be verified, because {BUSY}"));
             }
             None => self.log(Level::Info, &format!("the two states are not compared, because {BUSY}")),
@@ -92,7 +94,7 @@ impl<E: Environment> Node<E> {
     }
 
     fn compare(&mut self, verification: &Verification<'_, E>, resaved: &Saved) -> Result<(), String> {
-        let Verification { incoming, saved, has_sent, direction, reload, ref exempt } = *verification;
+        let Verification { incoming, saved, has_sent, criteria, reload, ref exempt } = *verification;
         let difference = |after: &Saved| match difference(saved, after, true) {
             Difference::Losses(found) => {
                 Difference::Losses(found.into_iter().filter(|loss| !exempt.contains(&loss.path)).collect())
@@ -107,21 +109,21 @@ impl<E: Environment> Node<E> {
         if matches!(found, Difference::None) {
             return Ok(());
         }
-        let outgoing = self.versions.running.clone();
+        let outgoing = self.plugin.clone();
         let control = Control {
             difference: reload(self, &outgoing, Some(saved)).map(|control| difference(&control)),
             initial: reload(self, &outgoing, None),
         };
         let judge = |found: &Difference, after: &Saved| match found {
             Difference::None => Ok(()),
-            Difference::Losses(found) => control.judge_losses(found, after, has_sent, direction),
+            Difference::Losses(found) => control.judge_losses(found, after, has_sent, criteria.direction),
             Difference::Bytes => control.judge_bytes(saved, after),
         };
-        // A new version that renames a field would otherwise replace an unchanged initial value, such as a balance, with zero.
-        let mut earlier = self.versions.probation.iter().flat_map(|probation| &probation.fallbacks);
+        // A new version that renames a field would otherwise replace an unchanged initial value, such as a
+        // balance, with zero.
         let of_both = control.paths();
         let is_dispensable = |loss: &Loss| loss.was_blank || of_both.contains(loss.path.as_str());
-        let may_drop_defaults = earlier.any(|plugin| plugin.digest == incoming.digest)
+        let may_drop_defaults = criteria.fallbacks.iter().any(|plugin| plugin.digest == incoming.digest)
             || matches!(&found, Difference::Losses(found) if found.iter().all(is_dispensable));
         let is_restorable = |again: Saved| judge(&difference(&again), &again).is_ok();
         match judge(&found, resaved) {
@@ -140,8 +142,8 @@ impl Control {
         self.difference.as_ref().map(Difference::paths).unwrap_or_default()
     }
 
-    /// A state that is not JSON may change its order. If the control changes it too, it may also change in place or grow, unless it
-    /// becomes the initial state or the changed bytes become zero.
+    /// A state that is not JSON may change its order. If the control changes it too, it may also change in
+    /// place or grow, unless it becomes the initial state or the changed bytes become zero.
     fn judge_bytes(&self, saved: &Saved, resaved: &Saved) -> Result<(), String> {
         let (before, after) = (&saved.bytes, &resaved.bytes);
         let is_erased = after.len() < before.len()
@@ -175,7 +177,8 @@ impl Control {
             let mut enclosing = path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([path]);
             changed.as_ref().is_some_and(|changed| !enclosing.any(|it| changed.contains(it)))
         };
-        // A loop that sends in its first tick also counts that, and clears the flag or the time that made it due.
+        // A loop that sends in its first tick also counts that, and clears the flag or the time that made it
+        // due.
         let is_first_tick =
             |loss: &Loss| has_sent && (loss.clears_mark || loss.was_blank && !loss.is_erasure);
         erased.retain(|loss| (loss.is_erasure || is_initial(&loss.path)) && !is_first_tick(loss));
