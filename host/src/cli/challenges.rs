@@ -25,7 +25,7 @@ pub(super) use self::output::{print_grades, print_remarks, total};
 use super::advice::value_of;
 use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS};
-use super::terminal::{note, print_line, print_verbatim, shows_progress, with_spinner};
+use super::terminal::{note, note_details, print_line, print_verbatim, shows_progress, with_spinner};
 use super::{host_test, junit};
 
 /// The name of the JUnit test suite.
@@ -214,7 +214,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         note(format_args!("wrote these solutions to {}", project_file::NAME));
     }
     if !arguments.json {
-        print_line(&total(summary.rows()))?;
+        // On standard output, a script could take this line for a row of the table.
+        note_details(&total(summary.rows()));
     }
     Ok(if summary.has_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -232,7 +232,8 @@ pub(super) fn known() -> BTreeSet<String> {
 /// The names of the components and bundled plugins in the directory of `wasm`, in alphabetical order.
 fn names_beside(wasm: &Path) -> Vec<String> {
     let entries = wasm.parent().and_then(|dir| std::fs::read_dir(dir).ok()).into_iter().flatten().flatten();
-    let plugins = entries.map(|entry| entry.path()).filter(|path| {
+    let paths = entries.map(|entry| entry.path()).filter(|path| !glomers_toolchains::is_editor_file(path));
+    let plugins = paths.filter(|path| {
         path.extension().is_some_and(|end| end == "wasm") || bundled::Source::at(path).is_some()
     });
     let mut names: Vec<_> =

@@ -80,8 +80,9 @@ fn a_cluster_answers_is_seen_and_ends_in_good_order() {
             file.to_str().unwrap(),
         ]));
         assert!(
-            String::from_utf8_lossy(&namesake.stderr)
-                .contains("node n1 of the cluster glomers is already running in another process; stop process ")
+            String::from_utf8_lossy(&namesake.stderr).contains(
+                "node n1 of the cluster glomers is already running in another process; stop process "
+            )
         );
 
         let [first, ..] = nodes;

@@ -48,7 +48,7 @@ fn every_run_says_where_its_report_is() {
     let run = test("-w echo --plugin echo --node-count 1 --time-limit 1 --seed 1");
     let path = run.stdout().lines().find_map(|line| Some(line.trim().strip_prefix("report: ")?.to_owned()));
     let path = path.expect("a line with the path of the report");
-    assert!(fs::read_to_string(path).unwrap().starts_with("<!doctype html>"));
+    assert!(fs::read_to_string(run.store.path().join(path)).unwrap().starts_with("<!doctype html>"));
 }
 
 #[test]

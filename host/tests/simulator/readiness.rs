@@ -26,7 +26,7 @@ fn cannot_begin(run: &Finished, reason: &str, details: &[&str]) {
     assert!(run.file("journal.jsonl").contains(r#""type":"init""#));
     assert_eq!(run.file("history.jsonl"), "");
     assert!(run.file("report.html").starts_with("<!doctype html>"));
-    let latest = std::fs::canonicalize(run.store.path().join("latest")).unwrap();
+    let latest = std::fs::read_link(run.store.path().join("latest")).unwrap();
     for line in [format!("files: {}", latest.display()), format!("report: {}/report.html", latest.display())]
     {
         assert!(stderr.contains(&line), "{line}\n{stderr}");

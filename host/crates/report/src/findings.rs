@@ -2,16 +2,15 @@
 //! counterexamples and `check` all print findings through this module.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use glomers_checker::checker::verdict::{Finding, Involved, plain_seconds};
-use glomers_checker::checker::{Anomaly, Problem};
 use glomers_checker::history::{History, Kind, Op, notation};
 use glomers_protocol::{excerpt, without_numbers};
 use glomers_simulator::rejection::is_protocol_violation;
 use glomers_simulator::results::Results;
 
-/// How many [`leads`] are printed; `results.json` has the rest.
+/// How many [`leads`] are printed, and how many variants of a warning; `results.json` has the rest.
 const MAX_LEADS: usize = 5;
 /// How many operations of a finding are printed.
 const MAX_OPERATIONS: usize = 12;
@@ -35,12 +34,12 @@ pub struct Groups<'a> {
 impl Groups<'_> {
     /// The first finding of each kind in each group, and the number of the others. With a history, violations list their operations.
     pub fn describe(&self, history: Option<&History>) -> String {
-        let mut text = group(self.violations, "", |finding| violation("  ", finding, history));
+        let mut text = group(self.violations, "", 1, |finding| violation("  ", finding, history));
         text.extend(self.summary.map(|summary| line("  ", summary)));
         for (label, findings) in
             [("inconclusive: ", self.unjudged), ("errors: ", self.errors), ("warning: ", self.warnings)]
         {
-            text += &group(findings, label, |finding| {
+            text += &group(findings, label, MAX_LEADS, |finding| {
                 line("  ", &format!("{label}{}", finding.text)) + &evidence(finding, None)
             });
         }
@@ -48,14 +47,21 @@ impl Groups<'_> {
     }
 }
 
-fn group(findings: &[Finding], label: &str, describe: impl Fn(&Finding) -> String) -> String {
-    let (mut text, mut kinds, mut omitted) = (String::new(), BTreeSet::new(), 0);
+/// One kind of warning can cover unrelated facts, so up to `max_variants` are printed if they differ in more than their numbers.
+fn group(
+    findings: &[Finding],
+    label: &str,
+    max_variants: usize,
+    describe: impl Fn(&Finding) -> String,
+) -> String {
+    let (mut text, mut kinds, mut omitted) = (String::new(), BTreeMap::new(), 0);
     for (place, finding) in findings.iter().enumerate() {
         // A transaction that reads the same bad value twice has two findings with one text.
         if place > 0 && findings[place - 1].text == finding.text {
             continue;
         }
-        if kinds.insert(kind_of(finding)) {
+        let variants: &mut BTreeSet<_> = kinds.entry(finding.problem()).or_default();
+        if variants.len() < max_variants && variants.insert(without_numbers(&finding.text)) {
             text += &describe(finding);
         } else {
             omitted += 1;
@@ -66,13 +72,6 @@ fn group(findings: &[Finding], label: &str, describe: impl Fn(&Finding) -> Strin
         text += &line("  ", &format!("{label}… and {omitted} more"));
     }
     text
-}
-
-/// What repeats of a finding have in common. A few anomalies cover unrelated facts, which only their texts distinguish.
-fn kind_of(finding: &Finding) -> (Problem, Option<String>) {
-    let is_general =
-        matches!(finding.kind, Anomaly::NothingJudged | Anomaly::UnhandledException | Anomaly::ErrorReply);
-    (finding.problem(), is_general.then(|| without_numbers(&finding.text)))
 }
 
 /// A violation's headline at this indentation, followed by its evidence.
@@ -179,6 +178,8 @@ pub fn line(indent: &str, text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use glomers_checker::checker::Anomaly;
+
     use super::*;
 
     #[test]
@@ -198,7 +199,8 @@ mod tests {
             (Anomaly::NothingJudged, "no read"),
         ];
         let findings = findings.map(|(kind, text)| Finding::overall(kind, text.to_owned()));
-        let text = group(&findings, "", |finding| line("", &finding.text));
-        assert_eq!(text, "lost 1\ntwice\nno crash on n1\nno read\n  … and 2 more\n");
+        let text = |max_variants| group(&findings, "", max_variants, |finding| line("", &finding.text));
+        assert_eq!(text(1), "lost 1\ntwice\nno crash on n1\n  … and 3 more\n");
+        assert_eq!(text(5), "lost 1\ntwice\nno crash on n1\nno read\n  … and 2 more\n");
     }
 }

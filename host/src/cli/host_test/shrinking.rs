@@ -92,13 +92,13 @@ pub(in crate::cli) struct Failure {
 
 impl Failure {
     pub fn of(trial: &Trial, small: &Counterexample) -> Failure {
-        let events: String = small.story.iter().map(|event| findings::line("  ", event)).collect();
+        let events: String = small.story.iter().map(|event| findings::line("    ", event)).collect();
         let mut next_steps = format!("{}  replay: {}\n", report_path(&small.kept), replay(&small.schedule()));
         if trial.subject.is_deterministic() {
             next_steps += &next_step("debug", &small.kept.folder);
         }
         Failure {
-            timeline: if events.is_empty() { events } else { format!("timeline:\n{events}") },
+            timeline: if events.is_empty() { events } else { format!("  timeline:\n{events}") },
             finding: format!("INVALID: {}", small.text),
             next_steps,
         }

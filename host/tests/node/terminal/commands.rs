@@ -202,13 +202,14 @@ fn setting_up() {
 #[test]
 #[ignore = "suite: nats"]
 fn running_a_cluster() {
-    let Some(program) = tools::nats() else { return };
-    let server = Servers::start(program, 1);
-    let _nodes = ["n1", "n2", "n3"].map(|name| server.node(name, &plugin("broadcast"), &[]));
-    check_all(WITH_NATS, |terminal| {
-        for (name, value) in server.host(&[]).get_envs() {
-            terminal.export(name.to_str().unwrap(), value.unwrap());
-        }
+    tools::with_nats(|program| {
+        let server = Servers::start(program, 1);
+        let _nodes = ["n1", "n2", "n3"].map(|name| server.node(name, &plugin("broadcast"), &[]));
+        check_all(WITH_NATS, |terminal| {
+            for (name, value) in server.host(&[]).get_envs() {
+                terminal.export(name.to_str().unwrap(), value.unwrap());
+            }
+        });
     });
 }
 
