@@ -182,11 +182,13 @@ fn hunt(
         let any_run = format!("  replay any run: {}", one_run(flags, "N"));
         if hunt.findings.is_empty() {
             mark_answer(&summary, &any_run);
+            print_line(format!("{summary}\n{coverage}").trim_end())?;
+            print_next_steps(&any_run)?;
+        } else {
+            print_line(&format!("{summary}\n{coverage}{any_run}"))?;
+            let steps = next_steps.iter().map(|(problem, step)| format!("INVALID: {problem}\n{step}"));
+            print_next_steps(&steps.collect::<String>())?;
         }
-        print_line(format!("{summary}\n{coverage}").trim_end())?;
-        // A finding has its own replay command, which differs only in the seed.
-        let steps = next_steps.iter().map(|(problem, step)| format!("INVALID: {problem}\n{step}"));
-        print_next_steps(&if hunt.findings.is_empty() { any_run } else { steps.collect() })?;
     }
     arguments.test.hint_at_workload(hunt.verdict());
     Ok(status::of_verdict(hunt.verdict()))

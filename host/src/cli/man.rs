@@ -9,7 +9,6 @@ use clap::Args;
 use glomers_protocol::HOST;
 
 use super::command_name;
-use super::terminal::print_line;
 
 /// Write a man page for every command
 ///
@@ -25,7 +24,6 @@ pub(super) struct Arguments {
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let dir = &arguments.dir;
     install(dir).with_context(|| format!("cannot write man pages to {}", dir.display()))?;
-    print_line(&format!("wrote the man pages to {}", dir.display()))?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -78,7 +78,7 @@ fn each_lost_value_names_the_message_that_carried_it() {
                  brought {value} to n2"
             );
             assert_eq!(results["violations"][place]["details"], json!([cause]));
-            assert!(output.contains(&cause), "{output}");
+            assert!(output.contains(if place == 0 { &cause } else { "… and 1 more" }), "{output}");
         }
     });
 }

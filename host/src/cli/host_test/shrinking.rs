@@ -79,6 +79,10 @@ fn print_result(trial: &Trial, small: &Counterexample, from: Size, wall: Duratio
              {needed} of {of} attempts"
         ))?;
     }
+    // A setting that a hunt has varied may be the cause.
+    if let Some(recording) = &small.kept.recording {
+        print_line(&format!("  flags: {}", recording.about.flags))?;
+    }
     Failure::of(trial, small).print()
 }
 
