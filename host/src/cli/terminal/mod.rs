@@ -95,7 +95,7 @@ impl Stream {
 /// Takes over the output of the library crates. Call it before any signal handler is installed.
 pub(super) fn init() {
     // A Windows console interprets escape sequences only after this call.
-    drop(AutoStream::always(io::stderr()));
+    let _ = AutoStream::always(io::stderr());
     #[cfg(unix)]
     if shows_progress() {
         signals::erase_progress_on_signals();

@@ -197,7 +197,7 @@ impl RunResult {
             schedule?;
             // This file comes last, so that an interrupted command leaves nothing that is listed as a run.
             about.replay = replay(folder);
-            Ok(about.write(folder)?)
+            about.write(folder)
         };
         let folder = store::keep(&keeping.store, test.workload.name(), fill)
             .with_context(|| format!("cannot write to {}", keeping.store.display()))?;
