@@ -1,5 +1,5 @@
 //! Runs the tools of a build. A tool never inherits the terminal: its messages are captured as plain text, and its progress and
-//! its waits go to [`diagnostics`]. A tool that a signal ended is [`Interrupted`], which is not a compile error.
+//! its waits go to [`diagnostics`]. A tool that a signal ended is `Interrupted`, which is not a compile error.
 
 use std::io::{self, BufRead, BufReader, Read};
 use std::process::{Command, ExitStatus, Stdio};
