@@ -201,7 +201,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     if arguments.json {
         print_verbatim(&serde_json::to_string_pretty(summary.rows())?)?;
     } else {
-        output::print_rows(summary.rows())?;
+        output::print_rows(summary.rows(), &total(&summary))?;
         if summary.rows().iter().any(|row| row.cached) {
             note("the cached rows passed before, with the same code and flags; --no-cache runs them again");
         }
@@ -215,7 +215,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     }
     if !arguments.json {
         // On standard output, a script could take this line for a row of the table.
-        note_details(&total(summary.rows()));
+        note_details(&total(&summary));
     }
     Ok(if summary.has_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -101,7 +101,8 @@ fn each_program_gets_the_challenges_of_its_name_or_of_its_requests() {
         assert_eq!(table.matches("| not started |").count(), 11, "{table}");
         // Any command may be the one that optimizes the shared interpreter.
         let others = notes.lines().filter(|line| !line.contains("MB of WebAssembly"));
-        assert_eq!((others.count(), notes.matches("): pass").count()), (3, 3), "{notes}");
+        assert_eq!((others.count(), notes.matches("): pass").count()), (4, 3), "{notes}");
+        assert!(notes.ends_with("\n3 of 3 pass\n"), "{notes}");
         assert!(
             fs::read_to_string(repository.path().join("report.xml"))
                 .unwrap()
@@ -115,6 +116,7 @@ fn each_program_gets_the_challenges_of_its_name_or_of_its_requests() {
             table.contains("| not started |") && notes.contains("host new --challenge 4"),
             "{table}{notes}"
         );
+        assert!(notes.ends_with("\n1 of 2 pass; not passed: 4\n"), "{notes}");
 
         repository.write("docs/notes.md", "");
         assert!(repository.run_in("docs", "1", 0).0.contains("first.js"));

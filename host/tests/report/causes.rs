@@ -25,7 +25,8 @@ fn the_card_of_a_lost_element_lists_only_the_message_that_carried_it() {
         browser.eval(&format!("showFinding({card})"));
         let cause = browser.text(".finding[aria-current=true] .proof");
         assert!(
-            cause.contains(&format!("carried {value} from n1 to n2")) && run.stdout().contains(&cause),
+            cause.contains(&format!("carried {value} from n1 to n2"))
+                && run.stdout().contains(&cause) == (card == 0),
             "{cause}"
         );
         assert_eq!(browser.count(".finding[aria-current=true] .lost"), 1);

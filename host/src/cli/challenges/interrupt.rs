@@ -36,7 +36,7 @@ impl FinishedRows {
             }
             rows.sort_by(|a, b| (a.challenge, &a.plugin).cmp(&(b.challenge, &b.plugin)));
             // Ignore a write error, because the same signal may have ended the process that reads the output.
-            let _ = output::print_rows(&rows);
+            let _ = output::print_rows(&rows, "");
             note(format_args!("interrupted by {signal}; the table has only the rows that were finished"));
         })?)
     }

@@ -6,14 +6,14 @@ use glomers_grading::{Grade, Row, Solution, Summary};
 use crate::cli::junit::{Case, Problem};
 use crate::cli::terminal::{Cell, Table, Tone, mark_answer, print_either_table, print_line};
 
-/// Prints the table, and the reason for each failure.
-pub(super) fn print_rows(rows: &[Row]) -> Result<()> {
+/// Prints the table, and the reason for each failure. `total` ends the answer if that must be repeated.
+pub(super) fn print_rows(rows: &[Row], total: &str) -> Result<()> {
     print_grades(rows)?;
-    print_remarks(rows, Row::remarks_of(rows))
+    print_remarks(Row::remarks_of(rows), total)
 }
 
 /// Prints the warnings, and then the failures. The first failure is the command's answer.
-pub(in crate::cli) fn print_remarks(rows: &[Row], remarks: Vec<(&Row, String)>) -> Result<()> {
+pub(in crate::cli) fn print_remarks(remarks: Vec<(&Row, String)>, total: &str) -> Result<()> {
     let (failures, warnings): (Vec<_>, Vec<_>) =
         remarks.into_iter().partition(|(row, _)| row.reason.is_some());
     warnings.iter().try_for_each(|(_, text)| print_line(text))?;
@@ -21,7 +21,7 @@ pub(in crate::cli) fn print_remarks(rows: &[Row], remarks: Vec<(&Row, String)>) 
         let (reason, evidence) = (row.reason.as_deref().unwrap_or_default(), row.evidence.join("\n"));
         let replay = if row.has_run() { format!("  replay: {}\n", row.replay) } else { String::new() };
         let finding = format!("challenge {} ({}): {reason}\n{evidence}", row.challenge, label(row.verdict).0);
-        mark_answer(&finding, &(replay + &total(rows)));
+        mark_answer(&finding, &(replay + total));
     }
     failures.iter().try_for_each(|(_, text)| print_line(text))
 }
@@ -31,20 +31,20 @@ pub(in crate::cli) fn print_grades(rows: &[Row]) -> Result<()> {
     if rows.is_empty() { Ok(()) } else { print_either_table(&table(rows), &brief_table(rows)) }
 }
 
-/// The last line: how many of the tested solutions pass, and which do not.
-pub(in crate::cli) fn total(rows: &[Row]) -> String {
-    let tested = rows.iter().filter(|row| row.verdict.is_graded()).count();
-    let passed = rows.iter().filter(|row| row.verdict == Grade::Pass).count();
-    match challenges(rows, |grade| grade > Grade::Pass) {
+/// The last line: how many of the rows that decide the exit status pass, and which do not.
+pub(in crate::cli) fn total(summary: &Summary) -> String {
+    let tested = summary.counted().count();
+    let passed = summary.counted().filter(|row| row.verdict == Grade::Pass).count();
+    match challenges(summary.counted().filter(|row| row.verdict != Grade::Pass)) {
         _ if tested == 0 => "no challenge was tested".to_owned(),
         Some(others) => format!("{passed} of {tested} pass; not passed: {others}"),
         None => format!("{passed} of {tested} pass"),
     }
 }
 
-/// Lists the challenges with such a grade, if there are any.
-fn challenges(rows: &[Row], is_wanted: impl Fn(Grade) -> bool) -> Option<String> {
-    let mut ids: Vec<_> = rows.iter().filter(|row| is_wanted(row.verdict)).map(|row| row.challenge).collect();
+/// Lists the challenges of these rows, if there are any.
+fn challenges<'r>(rows: impl Iterator<Item = &'r Row>) -> Option<String> {
+    let mut ids: Vec<_> = rows.map(|row| row.challenge).collect();
     ids.dedup();
     (!ids.is_empty()).then(|| ids.join(", "))
 }
@@ -146,7 +146,7 @@ fn brief_table(rows: &[Row]) -> Table {
         table.add_row([grade_cell(row.verdict), row.challenge.into(), text.into()]);
     }
     for grade in [Grade::Skipped, Grade::NotStarted] {
-        if let Some(ids) = challenges(rows, |other| other == grade) {
+        if let Some(ids) = challenges(rows.iter().filter(|row| row.verdict == grade)) {
             table.add_row([grade_cell(grade), "".into(), ids.into()]);
         }
     }

@@ -59,9 +59,9 @@ fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()>
     // Omit the original failure's details if a shrunk run follows, since they would repeat it with different
     // numbers.
     let is_shrunk = shown.as_ref().is_some_and(|(_, is_invalid)| *is_invalid);
-    let (rows, total) = (summary.rows(), challenges::total(summary.rows()));
+    let (rows, total) = (summary.rows(), challenges::total(&summary));
     let remarks = if is_shrunk { summary.remarks_before_shrunk_run() } else { Row::remarks_of(rows) };
-    challenges::print_remarks(rows, remarks)?;
+    challenges::print_remarks(remarks, &total)?;
     summary.notes().iter().for_each(note);
     let mut recording = None;
     if let Some((flags, _)) = shown {
