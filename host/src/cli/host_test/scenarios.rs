@@ -26,7 +26,7 @@ use super::flags::RunOptions;
 use super::replay::replay;
 use super::{Arguments, output};
 use crate::cli::junit::{self, Case, Report};
-use crate::cli::terminal::{mark_answer, note, print_line, print_verbatim};
+use crate::cli::terminal::{mark_answer, note, print_line, print_next_steps, print_verbatim};
 use crate::cli::{divergence, status};
 
 /// The maximum number of unused schedule entries to list.
@@ -166,7 +166,8 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
     )?;
     let next_steps = format!("  files: {}\n  replay: {command}", from_here(&kept.folder));
     mark_answer(&text, &next_steps);
-    print_line(&(text + &next_steps))
+    print_line(text.trim_end())?;
+    print_next_steps(&next_steps)
 }
 
 /// Prints the violation that a scenario expects, if it expects one.
