@@ -1,5 +1,6 @@
 //! Hot swaps of hard designs in JavaScript and Python. Each language has one source, and the setting `design` selects a part of it.
 
+mod loops;
 mod probation;
 mod rig;
 

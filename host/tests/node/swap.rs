@@ -119,7 +119,7 @@ fn a_state_that_cannot_be_handed_over_is_given_up_only_when_that_is_allowed() {
     let mut watched = Watched::start("puppet", &[]);
     watched.replace("saboteur");
     watched.node.expect_logged(
-        "the new plugin does not export `migrate`; pass --swap-fresh to start the new plugin without the state",
+        "the new plugin does not export `migrate`; a node with --swap-fresh would swap anyway, but that discards the state",
     );
     watched.expect_alive();
 

@@ -73,7 +73,7 @@ impl Subject {
                 plugin: Plugin::clone(plugin),
                 successor: successor.as_deref().cloned(),
                 setup: setup.clone(),
-                swap_model: glomers_runtime::node::SwapModel::Forecasting,
+                swap_model: glomers_runtime::node::SwapModel::CURRENT,
                 optimizer: None,
             }),
             Subject::Program(program) => Arc::new(ProcessSubject { program: program.clone(), plugin: None }),

@@ -55,7 +55,7 @@ fn sweep(language: &Language, has_handover: bool) {
                     true => without_handover(scenario, expected),
                     false => expected,
                 };
-                let Report { outcome, violations, log } = scenario.run(&builds, SwapModel::Forecasting);
+                let Report { outcome, violations, log } = scenario.run(&builds, SwapModel::CURRENT);
                 // Without `handover`, force needs a replay that leaves out handlers. Go's runtime does not always repeat its other events then.
                 let is_known_limit = language.name == "go"
                     && !has_handover
@@ -89,7 +89,7 @@ fn the_redelivery_of_model_3_fails_the_sweep(language: &'static Language) {
 fn only_repeated_crashes_outside_client_requests_silence_a_node(language: &'static Language) {
     let builds = Builds::of(language, true);
     let scenario = Scenario { idiom: "transfer", point: "after-write", diverges: true, concurrency: 1 };
-    let mut rig = scenario.start(&builds, SwapModel::Forecasting);
+    let mut rig = scenario.start(&builds, SwapModel::CURRENT);
     let mut notes = vec![rig.request("c1", "note")];
     rig.swap(&builds.bad, false).unwrap();
     notes.push(rig.request("c1", "note"));

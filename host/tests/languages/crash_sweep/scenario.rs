@@ -26,7 +26,7 @@ pub struct Report {
 impl Scenario {
     /// A node that runs the good build.
     pub fn start(self, builds: &Builds, model: SwapModel) -> Rig {
-        let uses_handover = builds.has_handover && model == SwapModel::Forecasting;
+        let uses_handover = builds.has_handover && model == SwapModel::CURRENT;
         let settings = [
             ("idiom", self.idiom),
             ("point", self.point),

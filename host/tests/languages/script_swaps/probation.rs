@@ -5,7 +5,7 @@ use glomers_test_support::tools::with_language;
 use serde_json::json;
 
 use super::assert_contains;
-use super::rig::{Rig, Versions, start};
+use super::rig::{Rig, Versions, start, start_with};
 
 /// Each design, and the milliseconds from its request to its exception.
 const DEFECTS: [(&str, u64); 7] = [
@@ -53,6 +53,7 @@ fn an_uncaught_exception_is_a_crash_only_during_probation() {
             rig.pass_ms(61_000);
             assert_eq!(crash(&mut rig), None);
 
+            let mut rig = start_with(&versions.old, &[("design", design), ("typo", "new")]);
             assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
             rig.request(json!({"type": "fail"}));
             rig.pass_ms(delay_ms);
@@ -92,5 +93,33 @@ fn error_replies_cancellations_and_caught_exceptions_are_not_crashes() {
             assert_eq!((crash(&mut rig), rig.reply_to(request)["code"].as_u64()), (None, code));
             assert_eq!(rig.ask("read")["release"], 2);
         }
+    });
+}
+
+#[test]
+#[ignore = "suite: python"]
+fn an_exception_that_the_previous_version_raises_too_undoes_no_edit() {
+    with_language("python", |language| {
+        let versions = Versions::build(language, "");
+        for (design, _) in DEFECTS {
+            let mut rig = start(&versions.old, design);
+            let fail = |rig: &mut Rig| {
+                let request = rig.request(json!({"type": "fail"}));
+                rig.pass_ms(61_000);
+                rig.reply_to(request)["code"].clone()
+            };
+            let code = fail(&mut rig);
+            assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
+            for _ in 0..10 {
+                assert_eq!((fail(&mut rig), crash(&mut rig)), (code.clone(), None));
+            }
+            assert_eq!(rig.ask("read")["release"], 2);
+            assert_eq!(rig.log().matches("the previous version fails there too").count(), 8);
+        }
+
+        let mut rig = start(&versions.old, "in-handler");
+        assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
+        assert_eq!(rig.ask("fail")["code"], 13);
+        assert_eq!(rig.ask("regress")["type"], "regress_ok", "a new exception is still rolled back");
     });
 }

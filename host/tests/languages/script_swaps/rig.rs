@@ -58,8 +58,12 @@ pub type Rig = Driver<Neighbours>;
 
 /// Starts a design, and adds 3 and 4. In its cache, only the 3 has expired.
 pub fn start(plugin: &Plugin, design: &str) -> Rig {
-    println!("{design}");
-    let mut rig = Rig::started(plugin, &[("design", design)]);
+    start_with(plugin, &[("design", design)])
+}
+
+pub fn start_with(plugin: &Plugin, settings: &[(&str, &str)]) -> Rig {
+    println!("{settings:?}");
+    let mut rig = Rig::started(plugin, settings);
     rig.pass_ms(300);
     rig.request(json!({"type": "add", "value": 3, "ttl": 100}));
     rig.request(json!({"type": "add", "value": 4, "ttl": 3_600_000}));

@@ -37,7 +37,7 @@ fn reruns_are_accepted_up_to_their_bound() {
 fn problems_of(name: &str, plugin: &Path, flags: &str, has_partitions: bool) -> Vec<String> {
     let mut problems = Vec::new();
     for nemesis in ["", "with partitions"].into_iter().take(1 + usize::from(has_partitions)) {
-        let sweep = Sweep::new(plugin, flags, SwapModel::Forecasting);
+        let sweep = Sweep::new(plugin, flags, SwapModel::CURRENT);
         let sweep = if nemesis.is_empty() { sweep } else { sweep.with_partitions() };
         let (swaps, crashes) = (sweep.swap_at_every_event(), sweep.crash_at_every_event());
         let report = format!("{name} {nemesis}\n  swaps: {swaps}\n  crashes: {crashes}");

@@ -73,7 +73,8 @@ impl Source for PluginSource {
             Some(1) => SwapModel::Unverified,
             Some(2) => SwapModel::Verified,
             Some(3) => SwapModel::Draining,
-            _ => SwapModel::Forecasting,
+            Some(4) => SwapModel::Forecasting,
+            _ => SwapModel::CURRENT,
         };
         let subject = PluginSubject { name, plugin, successor, setup, swap_model, optimizer: None };
         Ok(Arc::new(subject.with_optimizer(test)))

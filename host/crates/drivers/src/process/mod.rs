@@ -53,7 +53,7 @@ pub enum End {
 pub(crate) fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload)> {
     options.reload.files().take_if(|_| options.data.directory.is_none());
     let process = Process::new(options.log, options.data);
-    let swaps = (SwapModel::Forecasting, Protection::Subprocess(subprocess::run));
+    let swaps = (SwapModel::CURRENT, Protection::Subprocess(subprocess::run));
     match new_node(plugin, process, options.limits, options.timeouts, options.settings, swaps) {
         Ok(node) => Some((node, options.reload)),
         Err(trap) => {

@@ -31,7 +31,8 @@ pub fn warn_unless_swappable(plugin: &Plugin, options: &Options) {
 fn obstacle(plugin: &Plugin, options: &Options) -> Option<String> {
     if !plugin.can_migrate() {
         return Some(
-            "it does not export `migrate`; pass --swap-fresh to swap it without the state".to_owned(),
+            "it does not export `migrate`; pass --swap-fresh to swap anyway, but that discards the state"
+                .to_owned(),
         );
     }
     let environment = Isolated { disk: Memory::new(options.data.limits), random: 0 };

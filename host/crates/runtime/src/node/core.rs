@@ -12,7 +12,7 @@ use glomers_protocol::json::SyntaxError;
 use glomers_protocol::{ErrorCode, MsgId, Stamp, is_client};
 use smol_str::SmolStr;
 
-pub(super) use self::gate::Gate;
+pub(super) use self::gate::{Gate, StoppedClock};
 pub(super) use self::isolation::{ScratchDisk, VirtualWorld};
 use super::calls::{self, Calls};
 use super::environment::Environment;
@@ -61,6 +61,8 @@ pub(super) struct Core<E> {
     /// A reusable buffer for the bodies that the host builds.
     scratch: String,
     pub(super) gate: Gate,
+    /// Whether the hash of a key-value call includes its service. The swap model decides that.
+    pub(super) hashes_service: bool,
     /// While it is present, disk writes go only here.
     pub(super) scratch_disk: Option<ScratchDisk>,
     /// Present while a temporary instance runs.
@@ -100,6 +102,7 @@ impl<E: Environment> Core<E> {
             inspection_random: 0,
             scratch: String::new(),
             gate: Gate::default(),
+            hashes_service: true,
             scratch_disk: None,
             world: None,
             abandoned: BTreeSet::new(),

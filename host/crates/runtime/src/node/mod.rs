@@ -98,14 +98,7 @@ impl<E: Environment> Node<E> {
         settings: Vec<(String, String)>,
     ) -> Result<Node<E>, Trap> {
         // A swap compares a copy of the running instance, and a library must not fork its caller to get one.
-        new_node(
-            plugin,
-            environment,
-            limits,
-            timeouts,
-            settings,
-            (SwapModel::Forecasting, Protection::Replay),
-        )
+        new_node(plugin, environment, limits, timeouts, settings, (SwapModel::CURRENT, Protection::Replay))
     }
 
     fn core(&mut self) -> &mut Core<E> {

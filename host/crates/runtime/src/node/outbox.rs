@@ -98,6 +98,19 @@ impl Outbox {
         self.bytes.len() - mark.bytes
     }
 
+    pub(super) fn count_since(&self, mark: Mark) -> usize {
+        self.sent.len() - mark.sent
+    }
+
+    /// Each message in an outbox of its own.
+    pub(super) fn separate(&self) -> impl Iterator<Item = Outbox> {
+        self.lines().map(|(sent, dest, line)| Outbox {
+            bytes: line.into(),
+            names: dest.into(),
+            sent: vec![sent],
+        })
+    }
+
     /// Removes and returns the messages that were added since the mark.
     pub(super) fn split_off(&mut self, mark: Mark) -> Outbox {
         Outbox {

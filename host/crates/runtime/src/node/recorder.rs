@@ -260,6 +260,11 @@ impl<E: Environment> Recorder<E> {
         self.tape.as_ref().map_or(0, |tape| tape.ahead_ns)
     }
 
+    /// The part of a call's hash that names its service.
+    fn service(&self, store: Store) -> &'static str {
+        if self.core.hashes_service { store.service() } else { "" }
+    }
+
     fn hides_disk(&self) -> bool {
         self.tape.as_ref().is_some_and(|tape| tape.hides_disk)
     }
@@ -344,13 +349,18 @@ impl<E: Environment> Host for Recorder<E> {
     }
 
     fn kv_read(&mut self, store: Store, key: &str, timeout_ms: u32) -> Result<u64> {
-        self.open_call(Kind::Query, ("kv-read", key), timeout_ms, |core| core.kv_read(store, key, timeout_ms))
+        self.open_call(Kind::Query, ("kv-read", self.service(store), key), timeout_ms, |core| {
+            core.kv_read(store, key, timeout_ms)
+        })
     }
 
     fn kv_write(&mut self, store: Store, key: &str, value: &str, timeout_ms: u32) -> Result<u64> {
-        self.open_call(Kind::ServiceWrite, ("kv-write", key, value), timeout_ms, |core| {
-            core.kv_write(store, key, value, timeout_ms)
-        })
+        self.open_call(
+            Kind::ServiceWrite,
+            ("kv-write", self.service(store), key, value),
+            timeout_ms,
+            |core| core.kv_write(store, key, value, timeout_ms),
+        )
     }
 
     fn kv_cas(
@@ -362,7 +372,7 @@ impl<E: Environment> Host for Recorder<E> {
         create: bool,
         timeout_ms: u32,
     ) -> Result<u64> {
-        self.open_call(Kind::Call, ("kv-cas", key, from, to), timeout_ms, |core| {
+        self.open_call(Kind::Call, ("kv-cas", self.service(store), key, from, to), timeout_ms, |core| {
             core.kv_cas(store, key, from, to, create, timeout_ms)
         })
     }

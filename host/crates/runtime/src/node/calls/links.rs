@@ -83,6 +83,22 @@ impl Calls {
             .min()
     }
 
+    /// The destination of each open call that has left the node.
+    pub fn awaited_destinations(&self) -> impl Iterator<Item = &str> {
+        let sent = self.calls.values().filter(|open| open.opened_ns() != UNSENT_NS);
+        sent.map(|open| self.destination(open.identity()))
+    }
+
+    /// Stops the clock of an open call that is withheld after all. Returns its timeout.
+    pub fn mark_unsent(&mut self, call: u64) -> u32 {
+        let open = self.calls[&call].clone();
+        if let Some(link) = self.links.get_mut(open.dest as usize) {
+            link.silent_since_ns.take_if(|since_ns| *since_ns == open.opened_ns());
+        }
+        self.reschedule(call, UNSENT_NS, 0);
+        open.timeout_ms
+    }
+
     /// Makes the lost calls time out that would otherwise stay open for minutes.
     pub fn expire_lost(&mut self, now_ns: u64) {
         for (call, _) in self.open_calls() {

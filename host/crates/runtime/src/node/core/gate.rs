@@ -1,5 +1,6 @@
 //! Delays or drops the guest's messages, for a swap that waits and for a node that has crashed.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use glomers_protocol::json;
@@ -12,8 +13,11 @@ use super::Core;
 
 #[derive(Clone, Default)]
 pub(in crate::node) struct Gate {
-    /// While it is present, new calls wait here. A swap can drop them without a trace.
+    /// While it is present, calls wait here. A swap can drop them without a trace.
     pub withheld: Option<Vec<Unsent>>,
+    /// Whether new calls pass meanwhile, so that only [`Core::withhold_sent`] adds to them.
+    pub passes_calls: bool,
+    pub clock: Option<StoppedClock>,
     /// The peers to which the node does not talk.
     pub silenced: FxHashSet<String>,
     /// Whether it still sends to them, so that its work can end.
@@ -22,6 +26,25 @@ pub(in crate::node) struct Gate {
     pub crashed_calls: FxHashSet<u64>,
     /// Whether writes to services are dropped, because the state does not show one that has happened.
     pub drops_writes: bool,
+}
+
+/// The monotonic clock of a guest that runs its due timers in every event, as Go does. The node can defer
+/// those timers only by stopping this clock. It still runs within an event, so that a busy wait ends.
+#[derive(Clone, Copy)]
+pub(in crate::node) struct StoppedClock {
+    /// When it stopped and when it runs again, on the driver's clock.
+    pub since_ns: u64,
+    pub until_ns: u64,
+    /// The latest time that it has shown.
+    pub reading_ns: u64,
+}
+
+impl StoppedClock {
+    /// The clock when the real one shows `real_ns`, in the event that began at `event_ns`.
+    pub fn at(self, event_ns: u64, real_ns: u64) -> StoppedClock {
+        let lag_ns = event_ns.min(self.until_ns).saturating_sub(self.since_ns);
+        StoppedClock { reading_ns: self.reading_ns.max(real_ns.saturating_sub(lag_ns)), ..self }
+    }
 }
 
 #[derive(Clone)]
@@ -54,15 +77,30 @@ impl<E: Environment> Core<E> {
             || self.gate.drops_writes && matches!(kind, CallKind::KvWrite | CallKind::KvCas)
         {
             self.outbox.rewind(mark);
-        } else if let Some(withheld) = &mut self.gate.withheld {
+        } else if let Some(withheld) = self.gate.withheld.as_mut().filter(|_| !self.gate.passes_calls) {
             withheld.push(Unsent { call, timeout_ms, message: self.outbox.split_off(mark).into() });
             self.calls.reschedule(call, UNSENT_NS, 0);
         }
     }
 
-    /// Sends the withheld calls that are still open, starts their timeouts, and stops withholding.
+    /// Withholds these calls, which are the only messages since `mark`.
+    pub(in crate::node) fn withhold_sent(&mut self, calls: RangeInclusive<u64>, mark: Mark) {
+        for (call, message) in calls.zip(self.outbox.split_off(mark).separate()) {
+            let unsent = Unsent { call, timeout_ms: self.calls.mark_unsent(call), message: message.into() };
+            self.gate.withheld.get_or_insert_default().push(unsent);
+        }
+    }
+
+    /// Sends the withheld calls, and stops withholding.
     pub(in crate::node) fn send_withheld(&mut self) {
-        for Unsent { call, timeout_ms, message } in self.gate.withheld.take().unwrap_or_default() {
+        self.flush_withheld();
+        (self.gate.withheld, self.gate.passes_calls, self.gate.clock) = (None, false, None);
+    }
+
+    /// Sends the withheld calls that are still open, and starts their timeouts.
+    pub(in crate::node) fn flush_withheld(&mut self) {
+        let withheld = self.gate.withheld.as_mut().map(std::mem::take);
+        for Unsent { call, timeout_ms, message } in withheld.unwrap_or_default() {
             if self.calls.reschedule(call, self.now_ns, timeout_ms) {
                 self.outbox.append(&message, |_| true);
             }
@@ -72,5 +110,21 @@ impl<E: Environment> Core<E> {
     /// Closes the calls that a predecessor's gate has withheld.
     pub(in crate::node) fn withdraw_unsent(&mut self, gate: &Gate) {
         gate.withheld.iter().flatten().for_each(|unsent| self.calls.withdraw(unsent.call));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stopped_clock_runs_only_within_an_event_and_after_its_limit() {
+        let mut clock = StoppedClock { since_ns: 100, until_ns: 800, reading_ns: 5100 };
+        for (event_ns, real_ns, expected) in
+            [(300, 5300, 5100), (300, 5307, 5107), (800, 5800, 5107), (900, 5900, 5200)]
+        {
+            clock = clock.at(event_ns, real_ns);
+            assert_eq!(clock.reading_ns, expected);
+        }
     }
 }

@@ -153,7 +153,12 @@ impl<E: Environment> Host for Core<E> {
 
 impl<E: Environment> Surroundings for Core<E> {
     fn now_ns(&mut self) -> u64 {
-        self.world.map_or_else(|| self.environment.now_ns(), |world| world.now_ns)
+        let now_ns = self.world.map_or_else(|| self.environment.now_ns(), |world| world.now_ns);
+        let Some(clock) = &mut self.gate.clock else { return now_ns };
+        if !self.is_inspecting {
+            *clock = clock.at(self.now_ns, now_ns);
+        }
+        clock.reading_ns
     }
 
     fn wall_clock_ns(&mut self) -> u64 {

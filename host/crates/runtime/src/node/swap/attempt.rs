@@ -53,6 +53,7 @@ fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Nex
     let Some(occasion) = take_occasion(node.swapper.wait_mut(), &node.runner.core().outbox, now_ns) else {
         return Ok(Next::Later);
     };
+    node.swapper.wait_mut().caveats.clear();
     let attempt = match goal {
         Goal::Swap => request::attempt(node, now_ns, occasion)?,
         Goal::Rollback => rollback::attempt(node, now_ns, occasion)?,

@@ -1,6 +1,9 @@
 //! Temporary instances: a copy of the running one, or a new one with a given state. Nothing that they do
 //! leaves a trace in the node.
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
 use super::super::calls::CallKind;
 use super::super::core::{Gate, ScratchDisk, VirtualWorld};
 use super::super::environment::Environment;
@@ -154,10 +157,17 @@ impl<E: Environment> Runner<E> {
         saved
     }
 
-    /// Runs a copy of the running instance ahead. There is none if the node can neither fork nor replay.
     pub(super) fn forecast_running(&mut self, saved: &Saved, world: VirtualWorld) -> Option<Forecast> {
         let plugin = self.plugin.clone();
-        let run = |instance: &mut Instance<E>| Forecast::of_running(&plugin, instance, saved);
+        self.with_running_copy(world, |copy| Forecast::of_running(&plugin, copy, saved))
+    }
+
+    /// Passes `run` a copy of the running instance. There is none if the node can neither fork nor replay.
+    pub(super) fn with_running_copy<T: Serialize + DeserializeOwned>(
+        &mut self,
+        world: VirtualWorld,
+        run: impl Fn(&mut Instance<E>) -> T,
+    ) -> Option<T> {
         let Protection::Subprocess(subprocess) = self.protection else {
             return self.replica().ok().map(|replica| self.with_replica(replica, world, run).0);
         };

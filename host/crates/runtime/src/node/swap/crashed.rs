@@ -14,6 +14,7 @@ use super::super::event::Event;
 use super::super::recorder::{Import, Kind, Recorder};
 use super::copies::snapshot;
 use super::forecast::changes;
+use super::model::Rules;
 use super::recording::Recording;
 use super::runner::Runner;
 use super::standby::{Replica, Standby};
@@ -58,7 +59,8 @@ enum Role {
 enum Evidence {
     ChangedState,
     WroteToService,
-    MadeCall,
+    /// It has called a peer, sent a message or written to the disk.
+    HadEffect,
     /// A call has failed, so the task may hold its data for a retry.
     MayRetry,
     /// A loop may be waiting for one of the task's open calls.
@@ -112,13 +114,15 @@ impl CrashedTask {
 }
 
 /// Which recorded event started each call and timer.
-struct Causes<'a> {
-    events: &'a [Event<'static>],
+pub(super) struct Causes<'a> {
+    pub events: &'a [Event<'static>],
+    /// The imports that precede the first event.
+    of_start: &'a [Import],
     of_wakeups: HashMap<Wakeup, (usize, &'a Import)>,
 }
 
 impl<'a> Causes<'a> {
-    fn new(plugin: &Plugin, recording: &'a Recording, imports: &'a [Import]) -> Causes<'a> {
+    fn new(plugin: &Plugin, rules: Rules, recording: &'a Recording, imports: &'a [Import]) -> Causes<'a> {
         let mut of_wakeups = HashMap::new();
         for (index, range) in recording.imports.iter().enumerate() {
             // A timer for the runtime belongs to no task, whichever event has set it.
@@ -129,7 +133,9 @@ impl<'a> Causes<'a> {
             let own = range.clone().filter(|at| !is_for_runtime(*at)).map(|at| &imports[at]);
             of_wakeups.extend(own.filter_map(|import| Some((import.wakeup()?, (index, import)))));
         }
-        Causes { events: &recording.events, of_wakeups }
+        let started = recording.imports.first().map_or(imports.len(), |first| first.start);
+        let of_start = if rules.counts_all_effects { &imports[..started] } else { &[] };
+        Causes { events: &recording.events, of_start, of_wakeups }
     }
 
     /// The index of the event that started a call or a timer.
@@ -139,8 +145,15 @@ impl<'a> Causes<'a> {
 
     /// The hash of the call whose outcome this is, unless that call changes nothing.
     fn effect(&self, outcome: &Event<'_>) -> Option<u64> {
-        let (_, import) = self.of(outcome)?;
+        let import = self.import(outcome)?;
         (import.kind != Kind::Query).then_some(import.arguments)
+    }
+
+    /// The import that started the call or the timer of this event.
+    pub fn import(&self, event: &Event<'_>) -> Option<&Import> {
+        let wakeup = Some(event.wakeup()?);
+        let in_start = || self.of_start.iter().find(|import| import.wakeup() == wakeup);
+        self.of(event).map(|(_, import)| import).or_else(in_start)
     }
 
     fn confirms_write(&self, outcome: &Event<'_>) -> bool {
@@ -153,7 +166,7 @@ impl<'a> Causes<'a> {
     }
 
     /// Nearest first.
-    fn ancestors(&self, event: &Event<'_>) -> Vec<usize> {
+    pub fn ancestors(&self, event: &Event<'_>) -> Vec<usize> {
         let parent = |event: &Event<'_>| self.of(event).map(|(parent, _)| parent);
         std::iter::successors(parent(event), |index| parent(&self.events[*index])).collect()
     }
@@ -169,10 +182,16 @@ impl<'a> Causes<'a> {
 }
 
 impl<E: Environment> Runner<E> {
+    pub(super) fn causes(&mut self) -> Option<Causes<'_>> {
+        let imports = &self.guest.host().tape.as_ref()?.imports;
+        Some(Causes::new(&self.plugin, self.rules, self.recording.as_ref()?, imports))
+    }
+
     /// Makes sure that nothing wakes the task that waits for `event`, and fails its request.
     pub(super) fn stop_task(&mut self, event: Event<'static>, work: &[Work]) -> Option<CrashedTask> {
         let Recorder { core, tape } = self.guest.host();
-        let causes = Causes::new(&self.plugin, self.recording.as_ref()?, &tape.as_ref()?.imports);
+        let (recording, imports) = (self.recording.as_ref()?, &tape.as_ref()?.imports);
+        let causes = Causes::new(&self.plugin, self.rules, recording, imports);
         let ancestors = causes.ancestors(&event);
         let root = ancestors.last().map(|root| &causes.events[*root]);
         let request = root.and_then(Event::request).filter(|request| core.is_unanswered(*request));
@@ -193,6 +212,13 @@ impl<E: Environment> Runner<E> {
 
         let effects: Vec<_> = outcomes.iter().filter_map(|outcome| causes.effect(outcome)).collect();
         let has_written = outcomes.iter().any(|outcome| causes.confirms_write(outcome));
+        // The start hook is a part of the job if the task has not slept since.
+        let is_first_job = outcomes.len() > ancestors.len();
+        let mut own_imports = own
+            .iter()
+            .flat_map(|index| &imports[recording.imports[*index].clone()])
+            .chain(causes.of_start.iter().filter(|_| is_first_job));
+        let has_output = self.rules.counts_all_effects && own_imports.any(|it| it.kind == Kind::Output);
         core.gate.crashed_calls.extend(&effects);
         core.gate.drops_writes |= has_written && request.is_none();
 
@@ -200,11 +226,12 @@ impl<E: Environment> Runner<E> {
         let may_be_loop = request.is_none() || work.iter().any(|work| work.is_from_start && work.is_calling);
         let has_failed = chain().take(2).any(is_failure);
         let may_have_failed = ancestors.is_empty() && core.calls.has_unreachable(core.now_ns);
-        let has_changed_state = self.may_change_state(if request.is_some() { &related } else { &own });
+        let has_changed_state = self.may_change_state(if request.is_some() { &related } else { &own })
+            || self.rules.counts_all_effects && is_first_job && self.has_start_changed_state();
         let evidence = [
             has_changed_state.then_some(Evidence::ChangedState),
             has_written.then_some(Evidence::WroteToService),
-            (!effects.is_empty()).then_some(Evidence::MadeCall),
+            (has_output || !effects.is_empty()).then_some(Evidence::HadEffect),
             (has_failed || may_have_failed).then_some(Evidence::MayRetry),
             (may_be_loop && !calls.is_empty()).then_some(Evidence::BlocksLoop),
         ];
@@ -224,8 +251,7 @@ impl<E: Environment> Runner<E> {
         if requests.is_empty() {
             return false;
         }
-        let (Some(recording), Some(tape)) = (&self.recording, &self.guest.host().tape) else { return true };
-        let causes = Causes::new(&self.plugin, recording, &tape.imports);
+        let Some(causes) = self.causes() else { return true };
         let is_request =
             |event: &Event<'_>| event.request().is_some_and(|request| requests.contains(&request));
         let is_poll = |event: &Event<'_>| matches!(event, Event::Timer(_)) && causes.of(event).is_none();
@@ -234,6 +260,12 @@ impl<E: Environment> Runner<E> {
         let events = causes.with_descendants(events.collect());
         // A handler that has waited for a lock continues in the event of another task.
         tasks.iter().any(|task| task.has_changed_state) || self.may_change_state(&events)
+    }
+
+    fn has_start_changed_state(&mut self) -> bool {
+        let Some(loaded) = self.recording.as_ref().and_then(|it| it.start.clone()) else { return false };
+        let started = self.started_state(&self.plugin.clone(), Some(&loaded));
+        started.is_some_and(|it| changes(&loaded, &it).values().any(|change| !change.description.is_empty()))
     }
 
     /// Replays the recording, and compares the state before and after each run of these events.
@@ -292,7 +324,7 @@ mod tests {
         for (evidence, expected) in [
             (Evidence::ChangedState, [Risk::HalfUpdate, Risk::LostWork]),
             (Evidence::WroteToService, [Risk::None, Risk::HalfUpdate]),
-            (Evidence::MadeCall, [Risk::None, Risk::LostWork]),
+            (Evidence::HadEffect, [Risk::None, Risk::LostWork]),
             (Evidence::MayRetry, [Risk::None, Risk::LostWork]),
             (Evidence::BlocksLoop, [Risk::LostWork, Risk::LostWork]),
         ] {

@@ -6,11 +6,12 @@ use super::super::Node;
 use super::super::calls::Identity;
 use super::super::environment::Environment;
 use super::super::event::Event;
+use super::attribution::Attribution;
 use super::handover::{Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
-use super::model::Procedure;
+use super::model::{Procedure, Withholding};
 use super::saving::Readiness;
 use super::state::Request;
-use super::{attempt, compat, recovery, request, saving};
+use super::{attempt, compat, polls, recovery, request, saving};
 use crate::guest::{Failure, Guest, Plugin, Trap};
 
 /// Starts to wait for a requested version.
@@ -68,8 +69,14 @@ pub(in crate::node) fn run_outcome<E: Environment>(
         return compat::run_outcome(node, call, identity, outcome);
     }
     let is_kept = node.runner.init_calls.keep(call, identity, &outcome);
-    let newest = node.core().calls.newest_call();
+    let may_poll = node.swapper.is_holding()
+        && node.runner.rules.withholding == Withholding::Polls
+        && node.swapper.wait_mut().polls.keep_reply(identity.digest, &outcome);
+    let (newest, mark) = (node.core().calls.newest_call(), node.core().outbox.mark());
     node.run(Event::Reply { call, outcome: outcome.map(Into::into) })?;
+    if may_poll {
+        polls::withhold(node, identity.digest, newest, mark);
+    }
     if is_kept {
         let following = newest + 1..=node.core().calls.newest_call();
         node.runner.init_calls.add(following);
@@ -82,9 +89,10 @@ pub(super) fn contain_crash<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
     event: Event<'static>,
+    attribution: Attribution,
 ) -> Result<(), Trap> {
     match node.runner.rules.procedure {
-        Procedure::Current => recovery::contain(node, now_ns, event),
+        Procedure::Current => recovery::contain(node, now_ns, event, attribution),
         _ => compat::contain_crash(node, now_ns, event),
     }
 }

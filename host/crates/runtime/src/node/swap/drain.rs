@@ -21,7 +21,7 @@ pub(super) const PATIENCE_NS: u64 = 4000 * MS;
 const HOLD_NS: u64 = 1200 * MS;
 
 /// Peers usually give up a call after a second.
-const MAX_WINDOW_NS: u64 = 700 * MS;
+pub(super) const MAX_WINDOW_NS: u64 = 700 * MS;
 
 /// Turns are aligned on the wall clock. The number of groups varies, so that any two neighbours get different
 /// turns. One more turn belongs to no group, so that a handler that calls all peers can finish.

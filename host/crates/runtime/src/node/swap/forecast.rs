@@ -10,9 +10,10 @@ use super::super::environment::Environment;
 use super::super::event::Event;
 use super::comparison::losses;
 use super::copies::{Instance, snapshot};
+use super::obstacle::summarize;
 use super::traffic::Traffic;
 use super::verification::is_permutation;
-use crate::guest::{Plugin, Saved, Work};
+use crate::guest::{Plugin, Saved, Trap, Work};
 
 /// The number of steps of the running copy. They grow fourfold, so that short deadlines and long leases both
 /// show.
@@ -51,6 +52,8 @@ pub(super) struct Forecast {
     pub tasks: [Counts; 3],
     /// The names of the tasks that have waited for a call.
     pub callers: BTreeSet<String>,
+    /// The destinations of the calls that have timed out.
+    unanswered: BTreeSet<String>,
     pub keeps_timers: bool,
     pub has_trapped: bool,
     pub step: u32,
@@ -88,6 +91,16 @@ impl Forecast {
         !self.has_trapped && self.step >= STEPS
     }
 
+    /// Names the work that this forecast of the running copy does not show.
+    pub fn unchecked(&self) -> Option<String> {
+        let replies = summarize(self.unanswered.iter().map(String::as_str));
+        let replies = replies.map(|names| format!("the work that follows a reply from {names}"));
+        let cause = if self.has_trapped { "crashed" } else { "reached its limit of events or output" };
+        let rest =
+            (!self.is_complete()).then(|| format!("later work, because its copy of the plugin {cause}"));
+        replies.into_iter().chain(rest).reduce(|one, other| format!("{one}, or {other}"))
+    }
+
     pub fn changes_now<E: Environment>(&self, instance: &mut Instance<E>, saved: &Saved) -> Option<Changes> {
         if self.has_trapped { None } else { Some(changes(saved, &snapshot(instance)?)) }
     }
@@ -101,12 +114,13 @@ impl Forecast {
             && self.events < self.budget * MAX_EVENTS
             && self.traffic.bytes < self.budget * MAX_BYTES
         {
-            self.advance(instance);
+            self.has_trapped = self.advance(instance).is_err();
             self.observe(instance);
         }
     }
 
-    fn advance<E: Environment>(&mut self, instance: &mut Instance<E>) {
+    /// Runs the events of the next step.
+    pub fn advance<E: Environment>(&mut self, instance: &mut Instance<E>) -> Result<(), Trap> {
         let step_ns = FIRST_STEP_NS.saturating_mul(4u64.saturating_pow(self.step)).min(MAX_STEP_NS);
         self.step += 1;
         let core = &mut instance.host().core;
@@ -119,12 +133,16 @@ impl Forecast {
             let due = core.calls.pop_due(core.now_ns, true).map(|due| match due {
                 Due::Timer(timer) => Event::Timer(timer),
                 Due::Synced(call) => Event::Synced(call),
-                Due::Unanswered(call, _) => Event::timeout(call),
+                Due::Unanswered(call, identity) => {
+                    self.unanswered.insert(core.calls.destination(identity).to_owned());
+                    Event::timeout(call)
+                }
             });
-            let Some(event) = due.or(poll.take()).filter(|_| !self.has_trapped) else { break };
+            let Some(event) = due.or(poll.take()) else { break };
             self.events += 1;
-            self.has_trapped = event.deliver(instance).is_err();
+            event.deliver(instance)?;
         }
+        Ok(())
     }
 
     fn observe<E: Environment>(&mut self, instance: &mut Instance<E>) {

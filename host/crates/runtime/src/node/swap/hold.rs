@@ -3,11 +3,13 @@
 use glomers_protocol::{Body, Envelope, is_client};
 
 use super::super::Node;
+use super::super::core::StoppedClock;
 use super::super::environment::Environment;
 use super::super::inbox::Waiting;
 use super::attempt::Next;
-use super::drain::{Drain, HoldKind, Occasion, Peers};
+use super::drain::{Drain, HoldKind, MAX_WINDOW_NS, Occasion, Peers};
 use super::finding::Prospect;
+use super::model::Withholding;
 use super::obstacle::Obstacle;
 use super::{readiness, saving};
 use crate::guest::Trap;
@@ -102,14 +104,22 @@ fn begin_if_due<E: Environment>(
     Ok(())
 }
 
-/// Serves the peers, and starts the next window. That one withholds if loops keep opening new calls.
+/// Serves the peers, and starts the next window. That one withholds if loops keep opening new calls, or if
+/// the open calls may be lost: each new one could be lost too before they are overdue.
 fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
+    let awaits_lossy = node.runner.rules.awaits_lossy_calls;
     let (core, drain) = (node.runner.core(), &mut node.swapper.wait_mut().drain);
     let oldest = core.calls.oldest_awaited(core.now_ns, false);
     let are_all_new = oldest.is_some_and(|(_, opened_ns)| drain.is_in_window(opened_ns));
+    let are_all_lossy =
+        awaits_lossy && oldest.is_some() && core.calls.oldest_awaited(core.now_ns, true).is_none();
     drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
+    let clock = core.gate.clock;
     core.send_withheld();
-    let withholds = are_all_new && may_withhold(node)?;
+    // Timers stay deferred from one window to the next.
+    core.gate.clock = clock;
+    let withholds = (are_all_new || are_all_lossy) && may_withhold(node)?;
+    node.core().gate.clock.take_if(|_| !withholds);
     release_peers(node)?;
     if withholds && node.swapper.is_holding() {
         withhold(node);
@@ -126,9 +136,21 @@ fn may_withhold<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
     Ok(readiness::open_handlers(node.core(), &work).is_none())
 }
 
+/// Defers the timers, and starts to withhold the calls that the model selects.
 fn withhold<E: Environment>(node: &mut Node<E>) {
     debug_assert!(node.swapper.is_holding(), "only the end of a hold sends the withheld calls for certain");
     node.core().gate.withheld.get_or_insert_default();
+    if node.runner.rules.withholding == Withholding::AllCalls {
+        return;
+    }
+    node.swapper.wait_mut().polls.is_refuted = false;
+    let (has_own_timers, core) = (node.runner.plugin.polls_timers(), node.core());
+    core.gate.passes_calls = true;
+    if has_own_timers && core.gate.clock.is_none() {
+        // The clock jumps when the window ends, which shortens the guest's timeouts as a peer's window does.
+        let (since_ns, reading_ns) = (core.now_ns, core.environment.now_ns());
+        core.gate.clock = Some(StoppedClock { since_ns, until_ns: since_ns + MAX_WINDOW_NS, reading_ns });
+    }
 }
 
 /// Ends the hold, if there is one, and delivers its requests. A wait without a goal ends too.

@@ -64,6 +64,7 @@ fn check_health<E: Environment>(Node { swapper, runner, phase, .. }: &Node<E>) {
 
 fn check_gate(swapper: &Swapper, gate: &Gate) {
     assert!(swapper.is_holding() || gate.withheld.is_none(), "only a hold withholds calls");
+    assert!(gate.withheld.is_some() || gate.clock.is_none(), "the clock stops only to defer timers");
     let is_silent = swapper.degradation().is_some_and(|it| it.contact == Contact::Silent);
     assert_eq!(is_silent, !gate.silenced.is_empty(), "a node ignores its peers exactly if it is silent");
     if swapper.crashed_tasks().is_empty() {

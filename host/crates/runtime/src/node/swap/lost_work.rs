@@ -23,6 +23,8 @@ pub(super) struct Comparison {
     pub finding: Option<Finding>,
     /// What the running copy changed in its state. The start hook of a successor may do the same.
     pub changes: Changes,
+    /// The work that the comparison could not see.
+    pub unchecked: Option<String>,
 }
 
 /// How a reloaded copy of one version compares with the running copy.
@@ -67,6 +69,10 @@ impl<E: Environment> Runner<E> {
             || self.core().calls.has_calls()
             || outgoing.polls_timers() && (is_opaque || !work.is_empty());
         let copy = if can_act { self.forecast_running(saved, world) } else { None };
+        let mut unchecked = match &copy {
+            Some(forecast) => forecast.unchecked(),
+            None => can_act.then(|| "the plugin's tasks, because it could not run a copy of them".to_owned()),
+        };
         // Without a copy, nothing shows what an open call holds.
         let is_unknown = copy.is_none() && self.core().calls.has_calls();
         let forecast = copy.unwrap_or_else(|| Forecast::of_work(work, has_timers));
@@ -75,27 +81,29 @@ impl<E: Environment> Runner<E> {
             || work.iter().any(|work| !work.is_from_start)
             || is_opaque && (forecast.keeps_timers || self.has_called_in_init());
         let running = Running { saved, work, crashed, forecast, world };
-        let finding = if needs_reload { self.lost_by_both(incoming, &running) } else { None };
+        let reload = if needs_reload { self.compare_with(&outgoing, &running) } else { Reload::KeepsAllWork };
+        let finding = match reload {
+            Reload::Loses(finding) => Some(finding).filter(|_| !self.is_restarted_by(incoming, &running)),
+            Reload::KeepsAllWork => None,
+            Reload::Fails => {
+                unchecked = Some(
+                    "the plugin's tasks, because the old version does not load its own state".to_owned(),
+                );
+                None
+            }
+        };
         let finding = finding
             .or_else(|| is_unknown.then(|| running.finding(LostWork::Tasks, &running.forecast, self.core())));
         // The node does not serve during a comparison, so it spends at most a tenth of its time on them.
         let rest_ns = 10 * self.core().environment.now_ns().saturating_sub(world.now_ns);
         let since_ns = self.core().now_ns + rest_ns;
         let finding = finding.map(|finding| finding.valid_from(since_ns, earlier));
-        Comparison { finding, changes: running.forecast.changes }
+        Comparison { finding, changes: running.forecast.changes, unchecked }
     }
 
-    /// The work that neither the running version nor `incoming` restarts.
-    fn lost_by_both(&mut self, incoming: &Plugin, running: &Running<'_>) -> Option<Finding> {
-        let outgoing = self.plugin.clone();
-        let Reload::Loses(finding) = self.compare_with(&outgoing, running) else { return None };
-        if incoming.digest == outgoing.digest {
-            return Some(finding);
-        }
-        match self.compare_with(incoming, running) {
-            Reload::KeepsAllWork => None,
-            Reload::Fails | Reload::Loses(_) => Some(finding),
-        }
+    /// Whether `incoming` restarts the work that the running version would not.
+    fn is_restarted_by(&mut self, incoming: &Plugin, running: &Running<'_>) -> bool {
+        !self.runs(incoming) && matches!(self.compare_with(incoming, running), Reload::KeepsAllWork)
     }
 
     fn compare_with(&mut self, plugin: &Plugin, running: &Running<'_>) -> Reload {

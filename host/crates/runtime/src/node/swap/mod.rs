@@ -1,10 +1,13 @@
 //! Hot swap: replaces the guest of a running node, and recovers if the new version crashes. The node keeps
 //! its name, requests, calls and timers. `host/docs/swapping.md` describes what a user sees.
 //!
-//! Only the saved state passes from one instance to the next, and every task of the old instance ends. So the
-//! node waits for a moment at which those tasks hold nothing that the state lacks, and then verifies that the
-//! new instance has kept the state. A rollback is the same operation towards the previous version. Before it,
-//! the node rebuilds the instance that crashed by replaying its events, so that the state is current.
+//! Only the saved state passes from one instance to the next, and every task of the old instance ends. The
+//! guarantee is that **a task ends only where it sleeps, waits for work, or polls**. The node provides it by
+//! waiting until no handler and no call is open, except for polls and overdue calls. As a safety net, it then
+//! looks for work that the state lacks, and verifies that the new instance has kept the state.
+//!
+//! A rollback is the same operation towards the previous version. Before it, the node rebuilds the instance
+//! that crashed by replaying its events, so that the state is current.
 //!
 //! # States
 //!
@@ -37,8 +40,8 @@
 //!   between two holds, the node serves as usual. The **drain** is the schedule of both.
 //! - A **window** is a part of a hold. At its end, the queued requests of peers are delivered.
 //! - A **turn** is a hold of one window, timed so that neighbours do not hold together.
-//! - To **withhold** a call is to keep it in the node, so that a swap can drop it unsent. Timers are deferred
-//!   meanwhile. This stops loops that would otherwise have a call open at all times.
+//! - To **withhold** a poll is to keep its call in the node, so that a swap can drop it unsent. Timers are
+//!   deferred meanwhile. This stops loops that would otherwise have a call open at all times.
 //!
 //! Finding lost work:
 //!
@@ -70,11 +73,12 @@
 //! | entry | for a driver; for the rest of the node | `api`, `outcome`, `reports`; `dispatch` |
 //! | state | states and transitions; the rules of each model | `state`, `invariants`; `model` |
 //! | | the progress of a wait | `drain`, `finding`, `obstacle` |
-//! | steps | wait for the guest | `attempt`, `readiness`, `saving`, `hold` |
+//! | steps | wait for the guest | `attempt`, `readiness`, `saving`, `hold`, `polls` |
 //! | | swap or refuse | `request`, `overdue`, `upgrade` |
-//! | | handle a crash | `probation`, `recovery`, `rollback`, `degraded` |
+//! | | handle a crash | `probation`, `attribution`, `recovery`, `rollback`, `degraded` |
 //! | `runner` | find lost work | `copies`, `forecast`, `lost_work`, `traffic` |
-//! | | start and verify a successor | `handover`, `startup`, `start_checks`, `verification`, `comparison` |
+//! | | start and verify a successor | `handover`, `startup`, `verification`, `comparison` |
+//! | | check what its start changes | `start_checks`, `first_tick` |
 //! | | rebuild an instance | `recording`, `standby`, `omission`, `crashed` |
 //!
 //! A step that returns a `Trap` has ended the node. Steps are re-entrant: an event that one of them delivers
@@ -82,6 +86,7 @@
 
 mod api;
 mod attempt;
+mod attribution;
 mod comparison;
 mod compat;
 mod copies;
@@ -90,6 +95,7 @@ mod degraded;
 mod dispatch;
 mod drain;
 mod finding;
+mod first_tick;
 mod forecast;
 mod handover;
 mod hold;
@@ -101,6 +107,7 @@ mod obstacle;
 mod omission;
 mod outcome;
 mod overdue;
+mod polls;
 mod probation;
 mod readiness;
 mod recording;

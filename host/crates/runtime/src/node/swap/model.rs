@@ -15,8 +15,10 @@ pub enum SwapModel {
     Verified,
     /// Model 3: open calls end first, and a node that cannot roll back is degraded.
     Draining,
-    /// Model 4, which real nodes have: copies that run ahead find the work that a swap would lose.
+    /// Model 4: copies that run ahead find the work that a swap would lose.
     Forecasting,
+    /// Model 5: a task ends only where it sleeps, waits for work or polls.
+    Quiescing,
 }
 
 #[derive(Clone, Copy)]
@@ -24,6 +26,25 @@ pub(super) struct Rules {
     pub procedure: Procedure,
     /// Whether a new instance is verified and recorded. A rollback needs both.
     pub is_verified: bool,
+    pub withholding: Withholding,
+    /// Whether a call is awaited even after a whole hold, if its destination has lost another one recently.
+    pub awaits_lossy_calls: bool,
+    /// Whether equal calls to two key-value services count as different calls.
+    pub distinguishes_services: bool,
+    /// Whether copies show what a start does with the values that it removes. Otherwise any message counts as their use.
+    pub examines_first_tick: bool,
+    /// Whether a crash is tried in the earlier versions before it is rolled back.
+    pub attributes_crashes: bool,
+    /// Whether the risk of a crashed task includes its one-way messages, its disk writes, and the calls that
+    /// it made in the start hook.
+    pub counts_all_effects: bool,
+}
+
+/// The calls that a node withholds while it defers timers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Withholding {
+    AllCalls,
+    Polls,
 }
 
 /// The code that waits for the guest and recovers from its crashes. All but the current one are in `compat`.
@@ -34,13 +55,40 @@ pub(super) enum Procedure {
     Current,
 }
 
+const MODEL_5: Rules = Rules {
+    procedure: Procedure::Current,
+    is_verified: true,
+    withholding: Withholding::Polls,
+    awaits_lossy_calls: true,
+    distinguishes_services: true,
+    examines_first_tick: true,
+    attributes_crashes: true,
+    counts_all_effects: true,
+};
+const MODEL_4: Rules = Rules {
+    withholding: Withholding::AllCalls,
+    awaits_lossy_calls: false,
+    distinguishes_services: false,
+    examines_first_tick: false,
+    attributes_crashes: false,
+    counts_all_effects: false,
+    ..MODEL_5
+};
+const MODEL_3: Rules = Rules { procedure: Procedure::Draining, ..MODEL_4 };
+const MODEL_2: Rules = Rules { procedure: Procedure::Undrained, ..MODEL_3 };
+const MODEL_1: Rules = Rules { is_verified: false, ..MODEL_2 };
+
 impl SwapModel {
+    /// The model of real nodes and of new simulations.
+    pub const CURRENT: SwapModel = SwapModel::Quiescing;
+
     pub(super) fn rules(self) -> Rules {
         match self {
-            SwapModel::Unverified => Rules { procedure: Procedure::Undrained, is_verified: false },
-            SwapModel::Verified => Rules { procedure: Procedure::Undrained, is_verified: true },
-            SwapModel::Draining => Rules { procedure: Procedure::Draining, is_verified: true },
-            SwapModel::Forecasting => Rules { procedure: Procedure::Current, is_verified: true },
+            SwapModel::Unverified => MODEL_1,
+            SwapModel::Verified => MODEL_2,
+            SwapModel::Draining => MODEL_3,
+            SwapModel::Forecasting => MODEL_4,
+            SwapModel::Quiescing => MODEL_5,
         }
     }
 

@@ -66,7 +66,10 @@ impl Obstacle {
     /// What the plugin's author can do about it.
     pub fn remedy(&self) -> String {
         match self {
-            Obstacle::Calls(_) | Obstacle::Handlers(_) | Obstacle::HalfUpdate => String::new(),
+            Obstacle::Calls(_) => {
+                "; if a loop never stops calling, add a short sleep between its jobs".to_owned()
+            }
+            Obstacle::Handlers(_) | Obstacle::HalfUpdate => String::new(),
             Obstacle::Busy => format!("; if that never ends, {START_HOOK}"),
             Obstacle::Lost(LostWork::Tasks | LostWork::EndlessTasks, _) => format!("; {START_HOOK}"),
             Obstacle::Lost(LostWork::Erasure(_), _) => {

@@ -87,6 +87,15 @@ pub(super) fn resolve<E: Environment>(
         _ => request.options.is_forced || is_cure,
     };
     let (readiness, requests) = state_for_force(node, request, readiness);
+    // An open call prevents a comparison, but the verification needs to know which changes are due.
+    if node.runner.rules.examines_first_tick
+        && node.swapper.finding().is_none()
+        && let Readiness::With(saved) = &readiness
+    {
+        let world = node.core().present();
+        let forecast = node.runner.forecast_running(saved, world).unwrap_or_default();
+        node.swapper.wait_mut().comparison.changes = forecast.changes;
+    }
 
     let outlook = outlook(obstacle, request.options, node.swapper.crashed_tasks().len());
     let sequel = if outlook == Outlook::SwapsLater { ". The node swaps when that has ended" } else { "" };

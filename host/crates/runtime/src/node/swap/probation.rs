@@ -3,6 +3,7 @@
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::{Node, Phase};
+use super::attribution::MAX_OLD_EXCEPTIONS;
 use super::model::Procedure;
 use super::recording::Capacity;
 use super::recovery;
@@ -35,7 +36,12 @@ pub(super) fn announce<E: Environment>(node: &mut Node<E>) {
     if node.runner.rules.procedure != Procedure::Current || matches!(node.phase, Phase::Waiting(_)) {
         return;
     }
-    let event = Event::Probation(node.swapper.probation().is_some());
+    tell_guest(node, node.swapper.probation().is_some_and(|it| it.old_exceptions < MAX_OLD_EXCEPTIONS));
+}
+
+/// A guest on probation traps on the uncaught exceptions that it would otherwise survive.
+pub(super) fn tell_guest<E: Environment>(node: &mut Node<E>, is_on_probation: bool) {
+    let event = Event::Probation(is_on_probation);
     // After a trap here, the next event fails too, and handles it.
     if event.deliver(&mut node.runner.guest).is_ok() {
         record(node, event);

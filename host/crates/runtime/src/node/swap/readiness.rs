@@ -10,7 +10,7 @@ use super::finding::{Finding, Validity};
 use super::forecast::{Forecast, STEPS, count_tasks};
 use super::obstacle::{Obstacle, summarize};
 use super::saving::Readiness;
-use super::{dispatch, saving};
+use super::{dispatch, polls, saving};
 use crate::guest::{Guest, Plugin, Saved, Trap, Work};
 
 /// A peer's request never expires. After this time, its handler is judged like any other task.
@@ -31,7 +31,8 @@ pub(super) fn assess<E: Environment>(
     if let Some(readiness) = without_saving(node, plugin) {
         return Ok(Assessment::Clear(readiness));
     }
-    if let Some(obstacle) = known_obstacle(node.runner.core(), node.swapper.finding(), occasion) {
+    let skips_lossy = occasion >= Occasion::EndOfHold && !node.runner.rules.awaits_lossy_calls;
+    if let Some(obstacle) = known_obstacle(node.runner.core(), node.swapper.finding(), skips_lossy) {
         return Ok(Assessment::Obstructed(obstacle));
     }
     let work = saving::list_work(node)?;
@@ -44,7 +45,10 @@ pub(super) fn assess<E: Environment>(
             core.calls.expire_lost(core.now_ns);
             Assessment::Obstructed(Obstacle::Busy)
         }
-        Readiness::With(saved) => compare_copies(node, plugin, saved, work),
+        Readiness::With(saved) => match polls::confirm(node) {
+            Some(obstacle) => Assessment::Obstructed(obstacle),
+            None => compare_copies(node, plugin, saved, work),
+        },
         other => Assessment::Clear(other),
     })
 }
@@ -70,11 +74,11 @@ fn without_saving<E: Environment>(node: &Node<E>, plugin: &Plugin) -> Option<Rea
 }
 
 /// An obstacle that is known without a call into the guest.
-fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>, occasion: Occasion) -> Option<Obstacle> {
+fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>, skips_lossy: bool) -> Option<Obstacle> {
     if let Some(finding) = finding.filter(|it| it.is_recent(it.work.peers(core), core.now_ns)) {
         return Some(finding.obstacle());
     }
-    let (awaited, _) = core.calls.oldest_awaited(core.now_ns, occasion >= Occasion::EndOfHold)?;
+    let (awaited, _) = core.calls.oldest_awaited(core.now_ns, skips_lossy)?;
     core.calls.describe(|call| call == awaited).map(Obstacle::Calls)
 }
 
@@ -141,8 +145,12 @@ fn compare_copies<E: Environment>(
     let Node { swapper, runner, .. } = node;
     swapper.wait_mut().comparison =
         runner.compare_copies(plugin, &saved, work, swapper.crashed_tasks(), swapper.finding());
-    match swapper.finding() {
-        Some(finding) => Assessment::Obstructed(finding.obstacle()),
-        None => Assessment::Clear(Readiness::With(saved)),
+    if let Some(finding) = swapper.finding() {
+        return Assessment::Obstructed(finding.obstacle());
     }
+    let (wait, overdue) = (swapper.wait_mut(), summarize(runner.core().calls.awaited_destinations()));
+    wait.caveats.extend(overdue.map(|names| format!("the host gave up an overdue call to {names}")));
+    wait.caveats
+        .extend(wait.comparison.unchecked.iter().map(|part| format!("the host could not check {part}")));
+    Assessment::Clear(Readiness::With(saved))
 }

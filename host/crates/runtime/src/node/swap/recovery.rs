@@ -12,11 +12,12 @@ use super::super::Node;
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::outbox::Mark;
+use super::attribution::{Attribution, attribute};
 use super::comparison::losses;
 use super::copies::Instance;
 use super::crashed::{CrashedTask, Risk};
 use super::saving::Readiness;
-use super::state::{Health, Recovery};
+use super::state::{Health, Recovery, Retry};
 use super::{attempt, degraded, dispatch, reports, rollback, saving};
 use crate::guest::{Plugin, Saved, Trap};
 
@@ -45,12 +46,22 @@ pub(in crate::node) fn recover<E: Environment>(
     }
     let (cause, now_ns) = (node.trap_cause(), node.core().now_ns);
     let undone = node.runner.undo_event(mark);
+    // Another run into a limit would take as long again.
+    let is_examined = node.runner.rules.attributes_crashes && undone.is_ok() && cause.is_none();
+    let attribution = if is_examined { attribute(node, &trap, &event)? } else { Attribution::Unknown };
+    if attribution == Attribution::OldException {
+        return Ok(());
+    }
+    // The examination can fill the recording, which ends the probation.
+    if node.swapper.probation().is_none() {
+        return Err(node.die(mark, trap));
+    }
     if let Health::Degraded(recovery, _) = node.swapper.health() {
         reports::further_crash(node, recovery.crashes + 1, &trap);
     }
     node.swapper.crash(now_ns, node.runner.node_index(), trap, cause);
     undone.map_err(|reason| rollback::end_node(node, &reason))?;
-    dispatch::contain_crash(node, now_ns, event.into_owned())
+    dispatch::contain_crash(node, now_ns, event.into_owned(), attribution)
 }
 
 /// Rebuilds the instance as it was before `event`, and then attempts the rollback unless it was given up.
@@ -58,9 +69,11 @@ pub(super) fn contain<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
     event: Event<'static>,
+    attribution: Attribution,
 ) -> Result<(), Trap> {
     let omitted = event.wakeup().and_then(|wakeup| node.runner.omit_handler(wakeup));
     if omitted.is_none()
+        && attribution == Attribution::Unknown
         && let Err(reason) = node.runner.replay()
     {
         node.swapper.recovery_mut().defer(event);
@@ -77,6 +90,9 @@ pub(super) fn contain<E: Environment>(
     }
     if node.swapper.degradation().is_some() {
         return degraded::limit_damage(node);
+    }
+    if attribution == Attribution::OldCrash {
+        return degraded::begin(node, now_ns, "the previous version crashes there too", Retry::Never);
     }
     if !node.swapper.crashed_tasks().is_empty() {
         node.swapper.wait_mut().drain.give_up_at(now_ns + CRASHED_PATIENCE_NS);

@@ -34,7 +34,8 @@ pub(super) fn swap<E: Environment>(node: &mut Node<E>, now_ns: u64, installation
     let (Installation { state, warning, remark }, wait) = (installation, node.swapper.wait());
     let swapped = Swapped { waited_ns: now_ns.saturating_sub(wait.began_ns), held: wait.held.len(), state };
     let level = if warning.is_some() || remark.is_some() { Level::Warn } else { Level::Info };
-    let text = format!("{swapped}{}", remark.map(|it| format!("; {it}")).unwrap_or_default());
+    let text =
+        format!("{swapped}{}{}", remark.map(|it| format!("; {it}")).unwrap_or_default(), take_caveats(node));
     let doubt = warning.as_ref().map(|it| format!("; but {it}")).unwrap_or_default();
     node.log(level, &format!("swapped the plugin {text}{doubt}"));
     node.swapper.reports.push(SwapEvent::Swapped { text, warning });
@@ -45,8 +46,14 @@ pub(super) fn passed_check<E: Environment>(node: &mut Node<E>, now_ns: u64, inst
     let Installation { state, warning, remark } = installation;
     let waited_ns = now_ns.saturating_sub(node.swapper.wait().began_ns);
     let doubt = warning.or(remark).map(|warning| format!("; but {warning}")).unwrap_or_default();
-    let text = format!("it can be swapped {}{doubt}", Swapped { waited_ns, held: 0, state });
+    let caveats = take_caveats(node);
+    let text = format!("it can be swapped {}{caveats}{doubt}", Swapped { waited_ns, held: 0, state });
     node.swapper.reports.push(SwapEvent::Checked { outcome: Ok(text) });
+}
+
+/// Each caveat after a semicolon. They are not warnings, because correct plugins get them too.
+fn take_caveats<E: Environment>(node: &mut Node<E>) -> String {
+    node.swapper.wait_mut().caveats.drain(..).flat_map(|caveat| ["; ".to_owned(), caveat]).collect()
 }
 
 /// Also notes whether the operator has now seen a loss of state, so that force may accept it.
@@ -91,12 +98,22 @@ pub(super) fn rollback<E: Environment>(
     if let Some(warning) = warning {
         node.log(Level::Warn, &format!("in the rollback, {warning}"));
     }
+    for caveat in std::mem::take(&mut node.swapper.wait_mut().caveats) {
+        node.log(Level::Info, &format!("in the rollback, {caveat}"));
+    }
     node.swapper.reports.push(SwapEvent::RolledBack { trap, cause });
 }
 
 pub(super) fn degradation<E: Environment>(node: &mut Node<E>, trap: Trap, cause: Option<TrapCause>) {
     log_crash(node, "the new plugin crashed, and the node is degraded until it gets a corrected file", &trap);
     node.swapper.reports.push(SwapEvent::Degraded { trap, cause });
+}
+
+pub(super) fn old_exception<E: Environment>(node: &mut Node<E>, trap: &Trap, is_last: bool) {
+    let sequel = if is_last { ", and no further exception rolls it back" } else { "" };
+    let text =
+        format!("the previous version fails there too, so the new plugin stays{sequel}: {}", trap.reason);
+    node.log(Level::Warn, &text);
 }
 
 /// Logs only the 2nd, 4th, 8th and so on, because a degraded node may crash on each request.

@@ -33,12 +33,13 @@ pub(in crate::node) struct Runner<E: Environment> {
 impl<E: Environment> Runner<E> {
     pub fn new(
         plugin: &Plugin,
-        core: Core<E>,
+        mut core: Core<E>,
         limits: Limits,
         settings: Vec<(String, String)>,
         model: SwapModel,
         protection: Protection,
     ) -> Result<Runner<E>, Trap> {
+        core.hashes_service = model.rules().distinguishes_services;
         let is_recorded = matches!(protection, Protection::Replay) && plugin.can_migrate();
         Ok(Runner {
             guest: Guest::new(plugin, Recorder { core, tape: is_recorded.then(Box::default) }, limits)?,

@@ -17,11 +17,11 @@ use crate::guest::{Plugin, Saved};
 /// A time at which nothing has expired yet. Go takes zero for a broken clock.
 const LONG_AGO: VirtualWorld = VirtualWorld { now_ns: 1, wall_clock_ns: 1_000_000_000, seed: 0 };
 
-fn lost(before: &Saved, after: &Saved) -> Vec<Loss> {
+pub(super) fn lost(before: &Saved, after: &Saved) -> Vec<Loss> {
     losses(&before.bytes, &after.bytes, true).unwrap_or_default()
 }
 
-fn lost_paths(before: &Saved, after: &Saved) -> FxHashSet<String> {
+pub(super) fn lost_paths(before: &Saved, after: &Saved) -> FxHashSet<String> {
     lost(before, after).into_iter().map(|loss| loss.path).collect()
 }
 
@@ -93,7 +93,9 @@ impl<E: Environment> Runner<E> {
             .with_fresh(incoming, snapshot)
             .map(|initial| lost_paths(started, &initial))
             .unwrap_or_default();
-        let has_passed_on = startup.has_sent || lost(started, saved).iter().any(|gain| !gain.was_blank);
+        let first_tick = self.rules.examines_first_tick.then(|| self.first_tick(incoming, saved, started));
+        let has_passed_on = first_tick.as_ref().map_or(startup.has_sent, |tick| tick.is_working)
+            || lost(started, saved).iter().any(|gain| !gain.was_blank);
         let is_harmless = |loss: &Loss| {
             let has_expired = timeless.as_ref().map(|paths| !paths.contains(&loss.path));
             let by_running = due_changes.get(container(&loss.path));
@@ -106,7 +108,8 @@ impl<E: Environment> Runner<E> {
             let has_advanced = incoming.has_handover()
                 && loss.is_replacement()
                 && (loss.was_blank || not_initial.contains(&loss.path));
-            has_expired == Some(true) || is_processed || is_early || has_advanced
+            let is_put_back = first_tick.as_ref().is_some_and(|tick| tick.puts_back(loss));
+            has_expired == Some(true) || is_processed || is_early || has_advanced || is_put_back
         };
         found.into_iter().filter(is_harmless).map(|loss| loss.path).collect()
     }

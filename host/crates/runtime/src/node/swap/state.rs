@@ -17,6 +17,7 @@ use super::handover::OnLoss;
 use super::lost_work::Comparison;
 use super::model::{Procedure, SwapModel};
 use super::outcome::{Otherwise, SwapOptions};
+use super::polls::Polls;
 use super::reports::Reports;
 use crate::guest::{Plugin, Trap, TrapCause};
 
@@ -92,6 +93,8 @@ pub(super) struct Probation {
     /// What a rollback does if the fallback cannot get the state.
     pub otherwise: Otherwise,
     pub began_ns: u64,
+    /// The number of exceptions of the running version that the previous one raises too.
+    pub old_exceptions: usize,
 }
 
 /// The crashes of the running version, and the work that they have interrupted.
@@ -144,10 +147,13 @@ pub(super) struct Wait {
     /// The requests that have arrived during the current hold.
     pub held: Inbox,
     pub drain: Drain,
+    pub polls: Polls,
     /// Whether a handler was found whose request is not in the state.
     pub awaits_handlers: bool,
     /// The last comparison of copies.
     pub comparison: Comparison,
+    /// What the last assessment gave up or could not check, if it found no obstacle. The log quotes it.
+    pub caveats: Vec<String>,
     /// The crashed tasks of a replaced version, from [`Swapper::swap_in`] to [`Swapper::end_request`].
     pub inherited: Vec<CrashedTask>,
 }
@@ -241,8 +247,15 @@ impl Swapper {
             // The oldest stays, because it is the last version that was stable.
             fallbacks.remove(1);
         }
-        self.health =
-            Health::without_crash(Some(Probation { fallbacks, is_direct, otherwise, began_ns: now_ns }));
+        let probation = Probation { fallbacks, is_direct, otherwise, began_ns: now_ns, old_exceptions: 0 };
+        self.health = Health::without_crash(Some(probation));
+    }
+
+    /// Counts an exception that starts no rollback, and returns the new count.
+    pub(super) fn count_old_exception(&mut self) -> usize {
+        let Health::Probation(probation) = &mut self.health else { return 0 };
+        probation.old_exceptions += 1;
+        probation.old_exceptions
     }
 
     /// Forgets the fallbacks. A version that has crashed does not become stable by that.
@@ -296,7 +309,7 @@ impl Swapper {
         let (mut probation, recovery) = take(&mut self.health).into_parts();
         if let Some(probation) = &mut probation {
             probation.fallbacks.pop();
-            (probation.is_direct, probation.began_ns) = (false, now_ns);
+            (probation.is_direct, probation.began_ns, probation.old_exceptions) = (false, now_ns, 0);
         }
         self.health = Health::without_crash(probation);
         self.rejected = Some(failed);
@@ -312,8 +325,10 @@ impl Swapper {
             began_ns: now_ns,
             held: Inbox::default(),
             drain: Drain::new(now_ns, node_index),
+            polls: Polls::default(),
             awaits_handlers: false,
             comparison: Comparison::default(),
+            caveats: Vec::new(),
             inherited: Vec::new(),
         }));
         if let Some(old) = &mut self.old {

@@ -43,9 +43,9 @@ fn replace_guest<E: Environment>(
             Ok(Installation { state: Handover::Nothing, warning: None, remark: None })
         }
         Readiness::Without => dispatch::hand_over(node, plugin, InitialState::BeforeInit, direction, on_loss),
-        Readiness::Never(reason) if otherwise == Otherwise::Refuse => {
-            failure(&format!("{reason}; pass --swap-fresh to start the new plugin without the state"))
-        }
+        Readiness::Never(reason) if otherwise == Otherwise::Refuse => failure(&format!(
+            "{reason}; a node with --swap-fresh would swap anyway, but that discards the state"
+        )),
         Readiness::Never(reason) => start_cold(node, plugin, &reason),
         Readiness::With(saved) => {
             let initial = InitialState::Saved(Arc::new(saved));

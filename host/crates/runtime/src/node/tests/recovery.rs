@@ -9,7 +9,7 @@ const FORCED: SwapOptions = SwapOptions { is_forced: true, is_check: false, is_s
 
 /// One node with the count 1, which has reached the bank.
 fn counting(settings: &[(&str, &str)]) -> Cluster {
-    let mut cluster = Cluster::new(1, SwapModel::Forecasting, settings);
+    let mut cluster = Cluster::new(1, SwapModel::CURRENT, settings);
     assert_eq!(cluster.ask(json!({"type": "add"}))["type"], "ok");
     cluster.run_until(200);
     cluster

@@ -120,7 +120,7 @@ fn a_successor_that_does_not_accept_the_state_leaves_the_old_guest_running() {
         ),
         (
             r#""refuse":"too large""#,
-            "the running plugin cannot save its state: too large; pass --swap-fresh to start the new plugin without the state",
+            "the running plugin cannot save its state: too large; a node with --swap-fresh would swap anyway, but that discards the state",
         ),
     ] {
         node.keep(kept);
@@ -135,7 +135,7 @@ fn a_state_that_cannot_be_handed_over_is_given_up_only_when_that_is_allowed() {
     node.tell("c1", Some(9), "");
     node.swap(&old_guest(), Otherwise::Refuse);
     node.expect_not_swapped(
-        "the new plugin does not export `migrate`; pass --swap-fresh to start the new plugin without the state",
+        "the new plugin does not export `migrate`; a node with --swap-fresh would swap anyway, but that discards the state",
     );
     node.swap(&old_guest(), Otherwise::StartCold);
     node.expect_sent(

@@ -56,7 +56,7 @@ fn loaded(model: SwapModel, crash: &str, has_outage: bool) -> (Cluster, Vec<(u64
 
 /// The instants of a run in which so many nodes are swapped after 1 ms.
 fn instants(has_outage: bool, swapped: usize) -> BTreeSet<u64> {
-    let (mut cluster, _) = loaded(SwapModel::Forecasting, "", has_outage);
+    let (mut cluster, _) = loaded(SwapModel::CURRENT, "", has_outage);
     (0..swapped).for_each(|node| cluster.swap_at(1, node, 'B'));
     cluster.run_until(LOAD_MS);
     cluster.instants
@@ -133,7 +133,7 @@ fn swap_at_every_instant(model: SwapModel, has_outage: bool) -> Tally {
 #[test]
 fn a_swap_at_any_instant_changes_only_timing() {
     for has_outage in [false, true] {
-        let tally = swap_at_every_instant(SwapModel::Forecasting, has_outage);
+        let tally = swap_at_every_instant(SwapModel::CURRENT, has_outage);
         assert_eq!(tally.violations, [""; 0]);
         assert_eq!((tally.completed, tally.refused), (tally.requested, 0));
     }
@@ -150,7 +150,7 @@ fn a_crash_at_any_instant_costs_no_state() {
     for has_outage in [false, true] {
         let mut tally = Tally::default();
         for crash_ms in instants(has_outage, NODES).split_off(&2) {
-            tally.run(SwapModel::Forecasting, 1, NODES, &crash_ms.to_string(), has_outage);
+            tally.run(SwapModel::CURRENT, 1, NODES, &crash_ms.to_string(), has_outage);
         }
         println!("{tally:?}");
         assert_eq!(tally.violations, [""; 0]);
