@@ -54,6 +54,7 @@ mod swap_sweep;
 mod swaps;
 mod values;
 mod wasi;
+mod workers;
 mod workloads;
 mod written;
 
