@@ -130,7 +130,7 @@ impl Processes {
             flood: Flood { second: 0, lines: 0 },
         };
         let nodes = names.iter().map(slot).collect();
-        let (began, pending, data) = (Instant::now(), VecDeque::new(), tempfile::tempdir().ok());
+        let (began, pending, data) = (Instant::now(), VecDeque::new(), kin::temporary_directory().ok());
         let registration = Some(kin::Registration::new());
         Processes { program, nodes, names, began, heard, tell, pending, data, registration }
     }

@@ -49,8 +49,10 @@ fn progress_and_colours_appear_only_where_they_are_wanted() {
 
 /// `Terminal::finish` fails if progress remains.
 #[test]
-fn a_signal_erases_the_progress() {
-    let (_dir, mut terminal) = open();
+fn a_signal_erases_the_progress_and_leaves_no_files() {
+    let (dir, mut terminal) = open();
+    let temporary = tempfile::tempdir_in(&dir).unwrap();
+    terminal.export("TMPDIR", temporary.path());
     for (command, progress, status) in [
         ("test --time-limit 1000000 --rate 100", "under load", 130),
         ("test --time-limit 3600 --real-time --log-stderr", "under load", 130),
@@ -69,6 +71,7 @@ fn a_signal_erases_the_progress() {
         terminal.finish().assert_status(status);
     }
     terminal.run("host runs").assert_shows(&["0 runs"]);
+    assert_eq!(fs::read_dir(&temporary).unwrap().count(), 0);
 }
 
 #[test]

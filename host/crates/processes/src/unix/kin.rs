@@ -12,6 +12,7 @@ use std::thread;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 use signal_hook::iterator::Signals;
+use tempfile::TempDir;
 
 use super::descent::{self, Process};
 use super::guard::Guard;
@@ -157,6 +158,14 @@ pub fn is_ending() -> bool {
 /// Has something done when a signal ends the process, after all nodes are killed.
 pub(super) fn at_end(work: impl Fn() + Send + 'static) {
     AT_END.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(work));
+}
+
+/// A temporary directory that is also removed if a signal ends the process.
+pub(super) fn temporary_directory() -> io::Result<TempDir> {
+    let directory = tempfile::tempdir()?;
+    let path = directory.path().to_owned();
+    at_end(move || drop(std::fs::remove_dir_all(&path)));
+    Ok(directory)
 }
 
 /// Kills all descendants of this kind, and again those that they have started meanwhile.

@@ -13,7 +13,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::super::kin::Kin;
+use super::super::kin::{Kin, temporary_directory};
 use super::links::Network;
 
 /// How long servers may take until they have agreed on a leader.
@@ -48,7 +48,7 @@ impl Servers {
         let ports = ports.iter().map(|port| Ok(port.local_addr()?.port())).collect::<Result<Vec<_>>>()?;
         let server = |ports: &[u16]| Server { port: ports[0], route_port: ports[1], child: None };
         let all = ports.chunks(2).map(server).collect();
-        Ok(Servers { program: program.to_owned(), folder: tempfile::tempdir()?, all })
+        Ok(Servers { program: program.to_owned(), folder: temporary_directory()?, all })
     }
 
     pub fn len(&self) -> usize {
