@@ -11,6 +11,7 @@
 
 #include "contract.h"
 #include "contract_work.h"
+#include "dropped.h"
 #include "internal.h"
 #include "json_limits.h"
 #include "migrate.h"
@@ -157,14 +158,20 @@ static const glomers_handler *handler_for(const char *type) {
     return NULL;
 }
 
+static void refuse_malformed(const glomers_message *message, const char *reason) {
+    if (!message->request.wants_answer) glomers_log_malformed(message->src, reason);
+    glomers_fail(message->request, GLOMERS_MALFORMED_REQUEST, reason);
+}
+
 static void dispatch(glomers_message *message) {
     message->type = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(message->body, "type"));
     if (message->type == NULL) {
-        glomers_fail(message->request, GLOMERS_MALFORMED_REQUEST, "the body has no type");
+        refuse_malformed(message, "the body has no type");
         return;
     }
     const glomers_handler *handler = handler_for(message->type);
     if (handler == NULL) {
+        if (!message->request.wants_answer) glomers_log_unhandled(message->src, message->type);
         glomers_fail(message->request, GLOMERS_NOT_SUPPORTED, "this type of message is not supported");
         return;
     }
@@ -188,12 +195,12 @@ void contract_on_message(char *src, size_t src_length, int32_t has_request, uint
     bool needs_scan = length > 2 * GLOMERS_MAX_REQUEST_DEPTH || (refuses_nul && memchr(body, '\\', length) != NULL);
     glomers_json_profile profile = needs_scan ? glomers_profile_json(body) : (glomers_json_profile){0};
     if (profile.depth > glomers_max_depth_from(src)) {
-        glomers_fail(message.request, GLOMERS_MALFORMED_REQUEST, "the body is nested too deeply");
+        refuse_malformed(&message, "the body is nested too deeply");
     } else if (parsed == NULL) {
         /* The host has checked that the body is JSON. */
-        glomers_fail(message.request, GLOMERS_MALFORMED_REQUEST, "a string contains a lone surrogate");
+        refuse_malformed(&message, "a string contains a lone surrogate");
     } else if (profile.has_nul && refuses_nul) {
-        glomers_fail(message.request, GLOMERS_MALFORMED_REQUEST, "a string contains NUL");
+        refuse_malformed(&message, "a string contains NUL");
     } else {
         dispatch(&message);
     }

@@ -7,6 +7,7 @@
 #include <unordered_map>
 
 #include "contract_work.h"
+#include "dropped.h"
 #include "internal.hpp"
 #include "json_limits.h"
 #include "plain_json.hpp"
@@ -247,18 +248,23 @@ void contract_on_message(char *src, size_t src_length, int32_t has_request, uint
                          size_t length) {
     json parsed = parse_within(take(body, length), glomers_max_depth_from(src));
     Message message{take(src, src_length), Request(has_request != 0, request), std::move(parsed)};
+    auto refuse_malformed = [&](const std::string &reason) {
+        if (has_request == 0) glomers_log_malformed(message.src.c_str(), reason.c_str());
+        message.request.fail(malformed_request, reason);
+    };
     if (message.body.is_discarded()) {
-        message.request.fail(malformed_request, std::string("the body ") + unrepresentable);
+        refuse_malformed(std::string("the body ") + unrepresentable);
         return;
     }
     auto type = message.body.find(std::string_view("type"));
     if (type == message.body.end() || !type->is_string()) {
-        message.request.fail(malformed_request, "the body has no type");
+        refuse_malformed("the body has no type");
         return;
     }
     auto &handlers = the_plugin().on;
     auto handler = handlers.find(type->get_ref<const std::string &>());
     if (handler == handlers.end()) {
+        if (has_request == 0) glomers_log_unhandled(message.src.c_str(), type->get_ref<const std::string &>().c_str());
         message.request.fail(not_supported, "this type of message is not supported");
         return;
     }

@@ -31,7 +31,8 @@
 //     10 ms, so they can be that much late.
 //   - A call whose context has no deadline waits for one second. A timeout is an *[RPCError]: compare it with
 //     context.DeadlineExceeded by errors.Is, not by ==.
-//   - A message of a type without a handler is answered with error 10 and does not end the node. A panic does.
+//   - A message of a type without a handler is answered with error 10, or logged if it is one-way. It does not end the
+//     node. A panic does.
 //   - One event must not take longer than 5 s (host --event-timeout). A loop that waits for others with runtime.Gosched
 //     does.
 //   - 64 MiB of a node's memory are reserved for what comes in, but only the part that is used is taken from the system.
@@ -170,11 +171,13 @@ func (n *Node) fail(req Message, failure *RPCError) {
 func (n *Node) dispatch(msg Message) {
 	typ, ok := typeOf(msg.Body)
 	if !ok {
+		logDropped(msg, "the body has no type")
 		n.fail(msg, NewRPCError(MalformedRequest, "the body has no type"))
 		return
 	}
 	handler, ok := n.handlers[typ]
 	if !ok {
+		logDropped(msg, fmt.Sprintf("no handler for %.100q", typ))
 		n.fail(msg, NewRPCError(NotSupported, fmt.Sprintf("no handler for messages of type %q", typ)))
 		return
 	}

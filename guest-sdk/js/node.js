@@ -4,6 +4,7 @@ import { declareExpectations } from './assertions.js';
 import { callers, outcomeOf } from './calls.js';
 import { log, picture } from './console.js';
 import { host, oracle } from './contract.js';
+import { logUnhandled } from './dropped.js';
 import { ErrorCode, RpcError } from './errors.js';
 import { MAX_REQUEST_DEPTH, parse, stringifyBody } from './json.js';
 import { RESIDENT, START, enterHandler, owner, runAs } from './owner.js';
@@ -290,7 +291,8 @@ export function receive({ src, request, body: text }) {
   enterHandler();
   try {
     message.body = src.startsWith('c') ? parse(text, MAX_REQUEST_DEPTH) : parse(text);
-    handler = handlerOf(message.body.type);
+    handler = handlers.get(message.body.type);
+    if (handler === undefined) return refuseType(message, message.body.type);
     answer = handler.handle(message);
   } catch (error) {
     return refuse(message, error);
@@ -318,11 +320,10 @@ export function expire(request) {
   expiredUntil = request;
 }
 
-function handlerOf(type) {
+function refuseType(message, type) {
   if (typeof type !== 'string') throw new RpcError(ErrorCode.MALFORMED_REQUEST, 'the body has no type');
-  const handler = handlers.get(type);
-  if (handler === undefined) throw new RpcError(ErrorCode.NOT_SUPPORTED, `messages of type ${type} are not supported`);
-  return handler;
+  if (message.wantsAnswer) throw new RpcError(ErrorCode.NOT_SUPPORTED, `messages of type ${type} are not supported`);
+  logUnhandled(message.src, type);
 }
 
 /** Sends what a handler has returned. It is no longer on the stack, so an error names it. */

@@ -12,6 +12,7 @@ from .assertions import declare
 from .body import MAX_DEPTH, MAX_STORED_DEPTH, Body, decode, encode_body, picture
 from .calls import DEFAULT_TIMEOUT, outcome
 from .contract import IS_COMPONENT, NotRunning, host, oracle, types
+from .dropped import log_unhandled
 from .errors import ErrorCode, RpcError, summary
 from .log import logger, printable
 from .loop import Owner, loop, milliseconds, owner, start_task
@@ -273,6 +274,9 @@ class Node:
             raise RpcError(ErrorCode.MALFORMED_REQUEST, f"the body cannot be read: {error}") from None
         handler = self._handlers.get(str(body["type"]))
         if handler is None:
+            if message.request is None:
+                log_unhandled(message.src, str(body["type"]))
+                return None
             raise RpcError(ErrorCode.NOT_SUPPORTED, f"messages of type {body['type']!r} are not supported")
         answer = await handler(Message(message.src, body, message.request))
         if answer is None or message.request is None:

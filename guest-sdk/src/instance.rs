@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::error::Result;
+use crate::error::{ErrorCode, Result};
+use crate::executor::lock;
 use crate::handler::Handler;
 use crate::host::{CallId, Context, Host, Incoming, Outcome, RequestId, TimerId};
 use crate::inspect::{self, Inspect};
@@ -106,6 +107,9 @@ impl<S: Handler> Instance<S> {
             Ok(request) => {
                 let id = message.request;
                 runtime.executor.run_with(Box::pin(answer(self.node.clone(), request, message)), id);
+            }
+            Err(error) if error.code == ErrorCode::NotSupported && message.request.is_none() => {
+                lock(&runtime.dropped).log_unhandled(&*runtime.host, &message, &error);
             }
             Err(error) => runtime.refuse(&ReplyTo::sender_of(&message), &error),
         }

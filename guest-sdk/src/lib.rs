@@ -152,6 +152,7 @@ pub mod bindings;
 mod call;
 mod declarations;
 pub mod disk;
+mod dropped;
 mod error;
 mod executor;
 // Only documentation; its code is compiled and run by `host/tests/simulator/guide.rs`.

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::dropped::Dropped;
 use crate::error::{Error, ErrorCode, Result};
 use crate::executor::{Executor, Lifetime, Source, lock};
 use crate::host::{CallId, Context, Host, Incoming, Level, Operation, Outcome, RequestId, TimerId};
@@ -45,6 +46,7 @@ pub(crate) struct Runtime {
     pub(crate) executor: Executor,
     pub(crate) calls: Mailbox<Outcome>,
     pub(crate) timers: Mailbox<()>,
+    pub(crate) dropped: Mutex<Dropped>,
     /// The lifetime of the tasks that are spawned now.
     lifetime: Mutex<Lifetime>,
     /// Unanswered client requests up to this ID have expired. One ID suffices, because requests expire in arrival
@@ -67,6 +69,7 @@ impl Runtime {
             executor: Executor::default(),
             calls: Mailbox::default(),
             timers: Mailbox::default(),
+            dropped: Mutex::default(),
             lifetime: Mutex::new(Lifetime::Transient),
             expired_until: AtomicU64::new(0),
             buffer: Mutex::default(),

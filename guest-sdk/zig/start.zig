@@ -6,6 +6,7 @@ const glomers = @import("glomers");
 const Node = @import("plugin");
 
 const abi = glomers.frame.abi;
+const dropped = @import("dropped.zig");
 const frame = glomers.frame;
 const this = @import("this_node.zig");
 const nodeFor = this.nodeFor;
@@ -107,6 +108,7 @@ fn dispatch(message: glomers.Message) !void {
         if (@typeInfo(@TypeOf(@field(Node.on, known))) != .@"fn") continue;
         if (std.mem.eql(u8, name, known)) return handle(known, message);
     }
+    if (message.request.id == null) return dropped.logUnhandled(message.src, name);
     refuse(message, .not_supported, "this type of message is not supported");
 }
 

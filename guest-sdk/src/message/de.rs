@@ -41,7 +41,7 @@ fn is_unknown_tag(reason: &str, text: &str) -> bool {
 }
 
 /// The `type` of a body, if it has one that is a string.
-fn message_type(text: &str) -> Option<Cow<'_, str>> {
+pub(crate) fn message_type(text: &str) -> Option<Cow<'_, str>> {
     if let Some(rest) = text.strip_prefix(r#"{"type":""#) {
         let end = rest.find(['"', '\\'])?;
         if rest.as_bytes()[end] == b'"' {

@@ -18,6 +18,7 @@ use serde::de::DeserializeOwned;
 use crate::error::{Error, ErrorCode, Result};
 use crate::json::nesting;
 
+pub(crate) use de::message_type;
 pub use list::JsonList;
 
 /// Reads a body. Errors: 10 for a `type` that the enum does not know, 12 for anything else.

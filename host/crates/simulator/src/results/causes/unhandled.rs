@@ -112,6 +112,10 @@ fn suspects(node: &str, log: &Log) -> Vec<String> {
 
 /// Whether a line names this type. serde's message goes on to list the types that do have handlers.
 fn has_word(line: &str, kind: &str) -> bool {
+    // The SDKs quote the type. Another word of their line may be a type that has a handler.
+    if let Some((_, rest)) = line.split_once("dropped: no handler for \"") {
+        return rest.strip_prefix(kind).is_some_and(|rest| rest.starts_with('"'));
+    }
     let line = line.split(", expected ").next().unwrap_or_default();
     line.split(|letter: char| !letter.is_alphanumeric() && !"_-".contains(letter)).any(|word| word == kind)
 }
@@ -135,4 +139,16 @@ fn as_request(journal: &Journal, message: MessageId) -> Option<(String, Option<S
     let kind = kind(&body).filter(|kind| !kind.is_empty() && !kind.ends_with("_ok") && kind != "error")?;
     let is_reply = Body::scan(&body).is_ok_and(|fields| fields.in_reply_to.is_some());
     (!is_reply).then(|| (kind.into_owned(), json::field(&body, "msg_id").map(str::to_owned)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_sdk_s_line_names_only_the_quoted_type() {
+        let line = r#"message from n1 dropped: no handler for "gossip.v2""#;
+        assert!(has_word(line, "gossip.v2"));
+        assert!(!has_word(line, "gossip") && !has_word(line, "message"));
+    }
 }
