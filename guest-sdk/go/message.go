@@ -133,17 +133,26 @@ func typeOf(body []byte) (typ string, ok bool) {
 			i = end - 1
 		}
 	}
+	if found == nil {
+		return typeOfDecoded(body)
+	}
 	return stringAt(found)
 }
 
-// typeOfDecoded is typeOf for a body with keys that are not written as they are.
+// typeOfDecoded is typeOf for a body with keys that are not written as they are, or without the key "type". As in
+// Maelstrom's library, that key may then have any case, because a struct without JSON tags is sent with "Type".
 func typeOfDecoded(body []byte) (typ string, ok bool) {
 	// A map, because the fields of a struct take keys in other cases too.
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(body, &fields) != nil {
 		return "", false
 	}
-	return stringAt(fields["type"])
+	if exact, ok := fields["type"]; ok {
+		return stringAt(exact)
+	}
+	var folded struct{ Type json.RawMessage }
+	_ = json.Unmarshal(body, &folded) // It has just been decoded.
+	return stringAt(folded.Type)
 }
 
 const space = " \t\r\n"

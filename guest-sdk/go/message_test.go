@@ -11,9 +11,10 @@ func FuzzTypeOf(f *testing.F) {
 		`{"type":"echo","echo":1}`,
 		`{ "a" : [{"type":"no"}, "type"] , "b":"type", "c":"\"type\":\"no\"", "type" : "yes\u0021" }`,
 		`{"a\\":"\\","type":"x"}`,
-		`{"type":7}`, `{"Type":"no"}`, `{}`, `{"a":"type"}`,
+		`{"type":7}`, `{"Type":"yes"}`, `{}`, `{"a":"type"}`,
 		`{"t\u0079pe":"yes","a":{"t\u0079pe":"no"}}`, `{"a":"t\u0079pe"}`,
 		`{"type":"no","a":1,"type":"yes"}`, `{"type":"no","type":7}`, `{"t\u0079pe":"no","type":"yes"}`,
+		`{"TYPE":"no","tYpe":"yes"}`, `{"type":"yes","Type":"no"}`, `{"Type":7}`, `{"a":{"Type":"no"}}`, `{"T\u0079pe":"yes"}`,
 	} {
 		f.Add(body)
 	}
@@ -24,6 +25,13 @@ func FuzzTypeOf(f *testing.F) {
 		}
 		var want string
 		wantOk := json.Unmarshal(fields["type"], &want) == nil && string(fields["type"]) != "null"
+		if fields["type"] == nil {
+			var library struct {
+				Type any `json:"type"`
+			}
+			_ = json.Unmarshal([]byte(body), &library)
+			want, wantOk = library.Type.(string)
+		}
 		if got, ok := typeOf([]byte(body)); got != want || ok != wantOk {
 			t.Errorf("typeOf(%s) = %q, %v; want %q, %v", body, got, ok, want, wantOk)
 		}
