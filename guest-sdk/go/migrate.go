@@ -32,12 +32,12 @@ import (
 //
 //	n.Migrate(2, &s.state)
 //
-// A swap is refused, with the field's path, if JSON would drop or alter a part of the state: an unexported field, an atomic
+// A swap is refused, with the path of each such field, if JSON would drop or alter a part of the state: an unexported field, an atomic
 // type or a sync.Map, two fields with one JSON name, invalid UTF-8, or an interface that holds a type which decoding does not
 // produce, such as an int. To reset a field in a swap, tag it `json:"-"`.
 //
-// Locks, channels, loggers, a [Node] and a [KV] need no tag. The successor gets new locks. The others must be created again by
-// main, the handler of "init" or [Node.OnStart], or the swap is refused. A timer, a context or a function that these do not
+// Locks, unexported channels, loggers, a [Node] and a [KV] need no tag. The successor gets new locks. The others must be created
+// again by main, the handler of "init" or [Node.OnStart], or the swap is refused. A timer, a context or a function that these do not
 // create is nil after a swap.
 //
 // A swap waits for the handlers that have not replied, and for the goroutines, timers and callbacks whose work the state and

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"unsafe"
 )
 
@@ -37,21 +38,10 @@ func defaultsOf(state any) (initial defaults) {
 
 // marshalState is json.Marshal, but fails if a successor would not read back the same state.
 func marshalState(state any, initial defaults) ([]byte, error) {
-	if err := (typeCheck{}).check(reflect.TypeOf(state), false, "state"); err != nil {
-		return nil, err
-	}
 	text, err := json.Marshal(state)
-	if unsupported, ok := errors.AsType[*json.UnsupportedTypeError](err); ok && unsupported.Type.Kind() == reflect.Map {
-		return nil, fmt.Errorf("the state has a %s, whose keys encoding/json cannot save: use int or string keys", unsupported.Type)
-	}
-	if err != nil && !isNonFinite(err) {
-		return nil, err
-	}
-	if problem := newValueCheck(initial.prepared).checkValue(reflect.ValueOf(state), false); problem != nil {
-		return nil, problem
-	}
-	if err != nil {
-		return nil, err
+	if err != nil || typeProblems(reflect.TypeOf(state), "state", false) != nil ||
+		newValueCheck(initial.prepared).checkValue(reflect.ValueOf(state), false) != nil {
+		return nil, refusalOf(state, initial, err)
 	}
 	if _, ok := state.(json.Unmarshaler); ok {
 		return text, nil
@@ -61,6 +51,23 @@ func marshalState(state any, initial defaults) ([]byte, error) {
 			"remove omitempty, or set the value in the handler of \"init\"", path)
 	}
 	return text, nil
+}
+
+// refusalOf names all fields that cannot be saved. failure is the error of json.Marshal, if it had one.
+func refusalOf(state any, initial defaults, failure error) error {
+	problems := typeProblems(reflect.TypeOf(state), "state", true)
+	walk := newValueCheck(initial.prepared)
+	walk.entered = map[reference]bool{}
+	for _, problem := range walk.checkValue(reflect.ValueOf(state), false) {
+		problems = append(problems, problem.Error())
+	}
+	if len(problems) == 0 && failure != nil {
+		return failure
+	}
+	if len(problems) > maxProblems {
+		problems = append(problems[:maxProblems], "and more")
+	}
+	return errors.New(strings.Join(problems, "; "))
 }
 
 // revivedDefault returns the path of a member that the initial JSON has and the saved JSON lacks, or "".

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"math"
 	"math/big"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -122,5 +123,33 @@ func TestADefaultThatWouldComeBackIsRefused(t *testing.T) {
 		if (err == nil) != (expected == "") || (err != nil && !strings.Contains(err.Error(), expected)) {
 			t.Errorf("expected %q, got %v", expected, err)
 		}
+	}
+}
+
+func TestAllUnsavableFieldsAreNamedOnce(t *testing.T) {
+	type score struct{ Mean, Best float64 }
+	type server struct {
+		sent       map[Visible]bool
+		Wake       chan int
+		Hits, Miss atomic.Int64
+		Scores     []score
+		Fine       map[int]string
+		Self       *server
+	}
+	state := &server{Scores: []score{{math.NaN(), 1}, {math.NaN(), math.NaN()}}}
+	state.Self = state
+	_, err := marshalState(state, defaults{})
+	expected := []string{
+		"state.sent is unexported", "state.sent is a map[glomers.Visible]bool", "state.Wake has type chan int", "state.Hits has",
+		"state.Miss has", "state.Scores[0].Mean is NaN", "state.Scores[1].Best is NaN",
+	}
+	if err == nil || !slices.EqualFunc(strings.Split(err.Error(), "; "), expected, strings.HasPrefix) {
+		t.Error(err)
+	}
+}
+
+func TestAnUnsupportedTypeWithoutAValueIsSaved(t *testing.T) {
+	if _, err := marshalState(&struct{ Waiting map[int]chan int }{}, defaults{}); err != nil {
+		t.Error(err)
 	}
 }

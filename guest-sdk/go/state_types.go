@@ -14,8 +14,28 @@ import (
 
 const skipAdvice = "or tag it `json:\"-\"` if a swap may reset it"
 
-// typeCheck holds the types that have been checked, so that a recursive type ends the search.
-type typeCheck map[checkedType]bool
+// maxProblems limits the fields that one refusal names.
+const maxProblems = 32
+
+// typeCheck is one search through the types of a state.
+type typeCheck struct {
+	// The types that need no further check, so that a recursive type ends the search.
+	seen     map[checkedType]bool
+	problems []string
+	// Whether to report the types that json.Marshal rejects. It does so only when it meets a value of such a type.
+	withUnsupported bool
+}
+
+// typeProblems describes each field below a type that would not be saved.
+func typeProblems(t reflect.Type, path string, withUnsupported bool) []string {
+	c := typeCheck{seen: map[checkedType]bool{}, withUnsupported: withUnsupported}
+	c.check(t, false, path)
+	return c.problems
+}
+
+func (c *typeCheck) report(format string, arguments ...any) {
+	c.problems = append(c.problems, fmt.Sprintf(format, arguments...))
+}
 
 // checkedType is a type at some place in the state. Methods with a pointer receiver are called only on addressable values.
 type checkedType struct {
@@ -23,39 +43,66 @@ type checkedType struct {
 	isAddressable bool
 }
 
-// check returns an error for the first field below a type that would not be saved.
-func (seen typeCheck) check(t reflect.Type, isAddressable bool, path string) error {
-	if seen[checkedType{t, isAddressable}] || holdsNoData(t) {
-		return nil
+func (c *typeCheck) check(t reflect.Type, isAddressable bool, path string) {
+	key, before := checkedType{t, isAddressable}, len(c.problems)
+	if c.seen[key] || holdsNoData(t) || before > maxProblems {
+		return
 	}
-	seen[checkedType{t, isAddressable}] = true
-	if marshalsItself(t, isAddressable) {
-		return checkPromotedMarshaler(t, path)
+	c.seen[key] = true
+	if !marshalsItself(t, isAddressable) {
+		c.checkContents(t, isAddressable, path)
+	} else if err := checkPromotedMarshaler(t, path); err != nil {
+		c.report("%v", err)
 	}
+	// A type with a problem is reported at each of its places.
+	c.seen[key] = len(c.problems) == before
+}
+
+func (c *typeCheck) checkContents(t reflect.Type, isAddressable bool, path string) {
 	switch t.Kind() {
 	case reflect.Pointer:
-		return seen.check(t.Elem(), true, path)
+		c.check(t.Elem(), true, path)
 	case reflect.Slice:
-		return seen.check(t.Elem(), true, path+"[*]")
+		c.check(t.Elem(), true, path+"[*]")
 	case reflect.Array:
-		return seen.check(t.Elem(), isAddressable, path+"[*]")
+		c.check(t.Elem(), isAddressable, path+"[*]")
 	case reflect.Map:
-		return seen.check(t.Elem(), false, path+"[*]")
+		if c.withUnsupported && !isSupportedKey(t.Key()) {
+			c.report("%s is a %s, whose keys encoding/json cannot save: use int or string keys", path, t)
+		}
+		c.check(t.Elem(), false, path+"[*]")
+	case reflect.Chan, reflect.Func, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
+		if c.withUnsupported {
+			c.report("%s has type %s, which encoding/json cannot save: change the type, %s", path, t, skipAdvice)
+		}
 	case reflect.Struct:
-		if marshalsItself(t, true) {
-			return fmt.Errorf("%s is not addressable, so the marshaling method of *%s is not called: store a pointer", path, t)
-		}
-		if t.PkgPath() == "sync" || t.PkgPath() == "sync/atomic" {
-			return fmt.Errorf("%s has type %s, whose contents encoding/json cannot see: use a plain value with a lock, %s",
+		switch {
+		case marshalsItself(t, true):
+			c.report("%s is not addressable, so the marshaling method of *%s is not called: store a pointer", path, t)
+		case t.PkgPath() == "sync" || t.PkgPath() == "sync/atomic":
+			c.report("%s has type %s, whose contents encoding/json cannot see: use a plain value with a lock, %s",
 				path, t, skipAdvice)
+		default:
+			c.checkFields(t, isAddressable, path, map[string]string{})
 		}
-		return seen.checkFields(t, isAddressable, path, map[string]string{})
 	}
-	return nil
+}
+
+func isSupportedKey(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Float32, reflect.Float64:
+		// This depends on the version of Go.
+		if _, err := json.Marshal(map[float64]bool{0: true}); err == nil {
+			return true
+		}
+	case reflect.String:
+		return true
+	}
+	return (isExact(t) && t.Kind() != reflect.Bool) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
 // checkFields checks a struct and the structs that it embeds. They share one JSON object, whose member names are in paths.
-func (seen typeCheck) checkFields(t reflect.Type, isAddressable bool, parent string, paths map[string]string) error {
+func (c *typeCheck) checkFields(t reflect.Type, isAddressable bool, parent string, paths map[string]string) {
 	for i := range t.NumField() {
 		field := t.Field(i)
 		if isSkipped(field) {
@@ -65,31 +112,31 @@ func (seen typeCheck) checkFields(t reflect.Type, isAddressable bool, parent str
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		inner := pointee(field.Type)
 		if isEmbeddedStruct(field) && name == "" && inner != t && !strings.HasPrefix(inner.PkgPath(), "sync") {
-			if err := seen.checkFields(inner, isAddressable || inner != field.Type, path, paths); err != nil {
-				return err
-			}
+			c.checkFields(inner, isAddressable || inner != field.Type, path, paths)
 			continue
 		}
 		if !field.IsExported() && !isEmbeddedStruct(field) {
 			if kind := field.Type.Kind(); kind == reflect.Func || kind == reflect.Chan {
 				continue // checkValue looks into the channel.
 			}
-			return fmt.Errorf("%s is unexported, so it would be lost: capitalize its name, give its struct "+
+			c.report("%s is unexported, so it would be lost: capitalize its name, give its struct "+
 				"MarshalJSON and UnmarshalJSON methods, %s", path, skipAdvice)
+			// Exporting the field would reveal the problems of its type. Another package's fields cannot be exported.
+			if inner.PkgPath() == "" || inner.PkgPath() == field.PkgPath || strings.HasPrefix(inner.PkgPath(), "sync") {
+				c.check(field.Type, isAddressable, path)
+			}
+			continue
 		}
 		if name == "" {
 			name = field.Name
 		}
 		if other, isTaken := paths[name]; isTaken {
-			return fmt.Errorf("%s and %s have the same JSON name %q, so at most one would be saved: change a name or a tag",
+			c.report("%s and %s have the same JSON name %q, so at most one would be saved: change a name or a tag",
 				other, path, name)
 		}
 		paths[name] = path
-		if err := seen.check(field.Type, isAddressable, path); err != nil {
-			return err
-		}
+		c.check(field.Type, isAddressable, path)
 	}
-	return nil
 }
 
 // checkPromotedMarshaler refuses a struct that inherits its marshaling method from an embedded field, such as a time.Time,

@@ -4,7 +4,6 @@ package glomers
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"reflect"
@@ -26,9 +25,24 @@ func (e *valueError) Error() string {
 	return "state" + strings.Join(steps, "") + e.problem
 }
 
-func (e *valueError) within(format string, step any) *valueError {
-	e.steps = append(e.steps, fmt.Sprintf(format, step))
-	return e
+// field identifies the problem and its field, which the elements of a collection share.
+func (e *valueError) field() string {
+	isElement := func(step string) bool { return step[0] == '[' }
+	return strings.Join(slices.DeleteFunc(slices.Clone(e.steps), isElement), "") + e.problem
+}
+
+type valueErrors []*valueError
+
+// with adds the problems of a member, unless an earlier element had them too.
+func (found valueErrors) with(inner valueErrors, format string, step any) valueErrors {
+	for _, e := range inner {
+		e.steps = append(e.steps, fmt.Sprintf(format, step))
+		isSame := func(other *valueError) bool { return other.problem == e.problem && other.field() == e.field() }
+		if len(found) <= maxProblems && !slices.ContainsFunc(found, isSame) {
+			found = append(found, e)
+		}
+	}
+	return found
 }
 
 // valueCheck is one walk through a state.
@@ -37,8 +51,10 @@ type valueCheck struct {
 	prepared map[unsafe.Pointer]bool
 	// Whether this walk fills prepared.
 	isPreparing bool
-	types       typeCheck
+	types       map[reflect.Type][]string
 	plans       map[checkedType]*plan
+	// The references that the walk has followed. It is set only for a state that is refused, which may have a cycle.
+	entered map[reference]bool
 }
 
 // plan says how to walk the values of one type. Reflection on types is too slow to repeat for each value.
@@ -50,7 +66,7 @@ type plan struct {
 }
 
 func newValueCheck(prepared map[unsafe.Pointer]bool) *valueCheck {
-	return &valueCheck{prepared: prepared, types: typeCheck{}, plans: map[checkedType]*plan{}}
+	return &valueCheck{prepared: prepared, types: map[reflect.Type][]string{}, plans: map[checkedType]*plan{}}
 }
 
 func (c *valueCheck) planOf(v reflect.Value) *plan {
@@ -81,28 +97,28 @@ func (c *valueCheck) planOf(v reflect.Value) *plan {
 // isExact reports whether a type is a boolean or an integer, which JSON never changes.
 func isExact(t reflect.Type) bool { return t.Kind() <= reflect.Uintptr }
 
-// checkValue returns the first problem below a value. The value must not be cyclic.
-func (c *valueCheck) checkValue(v reflect.Value, isConverted bool) *valueError {
+// checkValue returns the problems below a value.
+func (c *valueCheck) checkValue(v reflect.Value, isConverted bool) (found valueErrors) {
 	if isExact(v.Type()) {
 		return nil
 	}
 	plan := c.planOf(v)
-	if plan.isOpaque {
+	if plan.isOpaque || (c.entered != nil && !c.enter(v)) {
 		return nil
 	}
 	isConverted = isConverted || plan.unmarshalsItself
 	switch v.Kind() {
 	case reflect.String:
 		if !utf8.ValidString(v.String()) {
-			return &valueError{problem: " is not valid UTF-8, so it would be altered: use []byte"}
+			return valueErrors{{problem: " is not valid UTF-8, so it would be altered: use []byte"}}
 		}
 	case reflect.Float32, reflect.Float64:
 		if number := v.Float(); math.IsNaN(number) || math.IsInf(number, 0) {
-			return &valueError{problem: fmt.Sprintf(" is %v, which JSON cannot hold: use a finite number or a nil pointer", number)}
+			return valueErrors{{problem: fmt.Sprintf(" is %v, which JSON cannot hold: use a finite number or a nil pointer", number)}}
 		}
 	case reflect.Chan:
 		if v.Len() > 0 && v.Type().Elem().Size() > 0 {
-			return &valueError{problem: " is a channel whose buffered values would be lost: use a slice, " + skipAdvice}
+			return valueErrors{{problem: " is a channel whose buffered values would be lost: use a slice, " + skipAdvice}}
 		}
 	case reflect.Pointer:
 		if !v.IsNil() {
@@ -114,33 +130,48 @@ func (c *valueCheck) checkValue(v reflect.Value, isConverted bool) *valueError {
 		}
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {
-			if err := c.checkValue(v.Index(i), isConverted); err != nil {
-				return err.within("[%d]", i)
+			if inner := c.checkValue(v.Index(i), isConverted); inner != nil {
+				found = found.with(inner, "[%d]", i)
 			}
 		}
 	case reflect.Map:
+		hasInvalidKey := false
 		for entry := v.MapRange(); entry.Next(); {
 			key := entry.Key()
 			if key.Kind() == reflect.String && !utf8.ValidString(key.String()) {
-				return &valueError{problem: " has a key that is not valid UTF-8, so it would be altered: encode the keys"}
+				hasInvalidKey = true
 			}
-			if err := c.checkValue(entry.Value(), isConverted); err != nil {
-				return err.within("[%#v]", key)
+			if inner := c.checkValue(entry.Value(), isConverted); inner != nil {
+				found = found.with(inner, "[%#v]", key)
 			}
+		}
+		if hasInvalidKey {
+			found = append(found, &valueError{problem: " has a key that is not valid UTF-8, so it would be altered: encode the keys"})
 		}
 	case reflect.Struct:
 		for i := range plan.fields {
 			field := &plan.fields[i]
-			if err := c.checkValue(v.Field(field.Index[0]), isConverted); err != nil {
-				return err.within(".%s", field.Name)
+			if inner := c.checkValue(v.Field(field.Index[0]), isConverted); inner != nil {
+				found = found.with(inner, ".%s", field.Name)
 			}
 		}
 	}
-	return nil
+	return found
+}
+
+// enter returns false for a reference that the walk has already followed.
+func (c *valueCheck) enter(v reflect.Value) bool {
+	if kind := v.Kind(); kind != reflect.Pointer && kind != reflect.Map && kind != reflect.Slice {
+		return true
+	}
+	key := reference{v.Type(), v.UnsafePointer()}
+	isNew := !c.entered[key]
+	c.entered[key] = true
+	return isNew
 }
 
 // checkDynamic checks the content of an interface value, whose type the successor cannot know.
-func (c *valueCheck) checkDynamic(v reflect.Value, isConverted bool) *valueError {
+func (c *valueCheck) checkDynamic(v reflect.Value, isConverted bool) (found valueErrors) {
 	t := v.Type()
 	if t.Kind() == reflect.Pointer && c.isPreparing {
 		c.prepared[v.UnsafePointer()] = true
@@ -150,13 +181,16 @@ func (c *valueCheck) checkDynamic(v reflect.Value, isConverted bool) *valueError
 		return c.checkValue(v, isConverted)
 	}
 	if !isPrepared && !isConverted && !c.isPreparing {
-		return &valueError{problem: fmt.Sprintf(" holds a value of type %s in an interface, which would come back as "+
-			"another type: declare a concrete type, or json.RawMessage", t)}
+		return valueErrors{{problem: fmt.Sprintf(" holds a value of type %s in an interface, which would come back as "+
+			"another type: declare a concrete type, or json.RawMessage", t)}}
 	}
-	if err := c.types.check(t, false, ""); err != nil && !c.isPreparing {
-		return &valueError{problem: err.Error()}
+	if _, isKnown := c.types[t]; !isKnown {
+		c.types[t] = typeProblems(t, "", c.entered != nil)
 	}
-	return c.checkValue(v, isConverted)
+	for _, problem := range c.types[t] {
+		found = append(found, &valueError{problem: problem})
+	}
+	return append(found, c.checkValue(v, isConverted)...)
 }
 
 // isDecodedType reports whether decoding into an interface value can produce this type.
@@ -169,10 +203,4 @@ func isDecodedType(t reflect.Type) bool {
 	default:
 		return useNumber && t == reflect.TypeFor[json.Number]()
 	}
-}
-
-// isNonFinite reports whether json.Marshal failed because of a NaN or an infinity.
-func isNonFinite(err error) bool {
-	unsupported, ok := errors.AsType[*json.UnsupportedValueError](err)
-	return ok && unsupported.Value.CanFloat()
 }

@@ -43,13 +43,37 @@ const PRIVATE_FIELD = /^\s*(#[^\s=;(]+)(?: =|;)/m;
 export const rawValues = { count: 0 };
 
 /**
- * The notes on all values at a path, and below them. Throws if something cannot be saved at all.
+ * The notes on all values at a path, and below them. Throws an error that names each field that cannot be saved at all.
  * @param {any[]} values
  * @param {Path} path
  * @param {Note[]} [notes] the list to extend
  * @returns {Note[]}
  */
 export function notesOn(values, path, notes = []) {
+  /** @type {Set<string | undefined>} */
+  const found = new Set();
+  collectNotes(values, path, notes, found);
+  const problems = [...found].filter((problem) => problem !== undefined);
+  if (problems.length > 0) throw new Error(joinProblems(problems));
+  return notes;
+}
+
+/**
+ * @param {string[]} problems
+ * @returns {string}
+ */
+function joinProblems(problems) {
+  return (problems.length > MAX_FIELDS ? [...problems.slice(0, MAX_FIELDS), 'and more'] : problems).join('; ');
+}
+
+/**
+ * @param {any[]} values
+ * @param {Path} path
+ * @param {Note[]} notes
+ * @param {Set<string | undefined>} problems
+ * @returns {void}
+ */
+function collectNotes(values, path, notes, problems) {
   if (path.length > MAX_DEPTH) throw new Error(`${nameOf(path.slice(0, 8))} is nested too deeply`);
   /** @type {Map<string, Note>} */
   const byKind = new Map();
@@ -65,7 +89,7 @@ export function notesOn(values, path, notes = []) {
       const becomes = jsonTypeOf(written);
       let note = byKind.get(`${kind} ${becomes}`);
       if (note === undefined) {
-        refuseUnwritable(value, kind, path);
+        problems.add(whyUnwritable(value, kind, path));
         note = [path, kind, becomes, 0];
         byKind.set(`${kind} ${becomes}`, note);
         notes.push(note);
@@ -75,14 +99,13 @@ export function notesOn(values, path, notes = []) {
     if (isRawJson(written)) rawValues.count++;
     if (!isContainer(written)) continue;
     containers.push(written);
-    if (isList(written)) refuseProperties(written, path);
+    if (isList(written)) problems.add(lostProperty(written, path));
     isCollection ||= isList(written) || names.size > MAX_FIELDS;
     if (!isCollection) for (const name of Object.keys(written)) names.add(name);
   }
   for (const step of isCollection || names.size > MAX_FIELDS ? [null] : names) {
-    notesOn(childrenOf(containers, step), [...path, step], notes);
+    collectNotes(childrenOf(containers, step), [...path, step], notes, problems);
   }
-  return notes;
 }
 
 /**
@@ -239,36 +262,37 @@ function childrenOf(containers, step) {
  * @param {any} value
  * @param {string} kind
  * @param {Path} path
- * @returns {void}
+ * @returns {string | undefined}
  */
-function refuseUnwritable(value, kind, path) {
-  if (typeof value.toJSON === 'function') return;
+function whyUnwritable(value, kind, path) {
+  if (typeof value.toJSON === 'function') return undefined;
   const name = nameOf(path);
-  if (typeof value === 'bigint') throw new Error(`${name} is a BigInt: save it as a string, and convert it back in \`load\``);
-  if (typeof value !== 'object') return;
-  if (path.length === 0 && typeof value.then === 'function') throw new Error('`save` must return the state, not a promise');
+  if (typeof value === 'bigint') return `${name} is a BigInt: save it as a string, and convert it back in \`load\``;
+  if (typeof value !== 'object') return undefined;
+  if (path.length === 0 && typeof value.then === 'function') return '`save` must return the state, not a promise';
   if (OPAQUE.some((opaque) => value instanceof opaque)) {
-    throw new Error(`${name} has class ${kind}, whose contents JSON cannot see: convert it in \`save\`, or leave it out`);
+    return `${name} has class ${kind}, whose contents JSON cannot see: convert it in \`save\`, or leave it out`;
   }
   for (let prototype = Object.getPrototypeOf(value); prototype !== null; prototype = Object.getPrototypeOf(prototype)) {
     const field = PRIVATE_FIELD.exec(String(prototype.constructor))?.[1];
     if (field !== undefined) {
-      throw new Error(`${name}.${field} is private, so it would be lost: give ${kind} a toJSON method that returns what to keep`);
+      return `${name}.${field} is private, so it would be lost: give ${kind} a toJSON method that returns what to keep`;
     }
   }
+  return undefined;
 }
 
 /**
- * Refuses an array, a map or a set that also has named properties, as after `map[key] = value`.
+ * Describes an array, a map or a set that also has named properties, as after `map[key] = value`.
  * @param {any} list
  * @param {Path} path
- * @returns {void}
+ * @returns {string | undefined}
  */
-function refuseProperties(list, path) {
-  if (list.length > MAX_LISTED_LENGTH) return;
+function lostProperty(list, path) {
+  if (list.length > MAX_LISTED_LENGTH) return undefined;
   const last = Object.keys(list).at(-1);
-  if (last === undefined || (Array.isArray(list) && String(Number(last) >>> 0) === last)) return;
-  throw new Error(`${nameOf([...path, last])} is a property of an array, a map or a set, so it would be lost: use an object`);
+  if (last === undefined || (Array.isArray(list) && String(Number(last) >>> 0) === last)) return undefined;
+  return `${nameOf([...path, last])} is a property of an array, a map or a set, so it would be lost: use an object`;
 }
 
 /**

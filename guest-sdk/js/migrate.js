@@ -52,7 +52,10 @@ function serialize(notedInitFields) {
     text = stringifyQuickly(state);
   } catch (error) {
     // The engine names no path. A cycle is left to its message, because the walk could take very long.
-    if (/bigint/i.test(error?.message)) notesOn([state], []);
+    if (/bigint/i.test(error?.message)) {
+      stringify(state, (key, value) => (typeof value === 'bigint' ? 0 : listed(key, value))); // Throws on a cycle.
+      notesOn([state], []);
+    }
     throw error;
   }
   const loaded = loadedText;

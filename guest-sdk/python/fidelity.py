@@ -7,7 +7,6 @@ The notes follow the JSON text as lines of spaces and tabs, so every other SDK a
 """
 
 import json
-import math
 from collections import Counter
 from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
@@ -15,6 +14,7 @@ from typing import Any, NamedTuple
 from .body import Body
 from .defaults import Saved
 from .fields import Field
+from .unsavable import merging_keys
 
 Step = str | None
 """The name of a member, or `None` for all members or elements."""
@@ -52,7 +52,8 @@ def notes_on(values: list[Any], path: list[Step]) -> Iterator[Note]:
             yield Note(path, kind.__name__, _decoded(kind), number)
     dicts = [value for value in values if isinstance(value, dict)]
     if number := _count_special_keys(dicts):
-        _refuse_merging_keys(dicts, path)
+        if problem := next(filter(None, map(merging_keys, dicts)), None):
+            raise ValueError(f"{_name(path)} {problem}")
         yield Note(path, "keys", "str", number)
     names = dict.fromkeys(key for members in dicts for key in members)
     has_arrays = any(issubclass(kind, _ARRAYS) for kind in kinds)
@@ -130,38 +131,12 @@ def first_loss(state: Any, notes: list[Note]) -> str | None:
     return None
 
 
-def first_unwritable(value: Any, path: str, ancestors: frozenset[int] = frozenset()) -> str | None:
-    """Describes the first value that JSON cannot hold. This is slow, so it is only for explaining a failure."""
-    if id(value) in ancestors:
-        return f"{path} contains itself"
-    if isinstance(value, float) and not math.isfinite(value):
-        return f"{path} is {value}"
-    if not isinstance(value, dict) and not isinstance(value, _ARRAYS):
-        return None if isinstance(value, tuple(_SCALARS)) else f"{path} has type {type(value).__name__}"
-    ancestors |= {id(value)}
-    for key, member in value.items() if isinstance(value, dict) else enumerate(value):
-        if not isinstance(key, tuple(_SCALARS)):
-            return f"{path} has a key of type {type(key).__name__}"
-        if found := first_unwritable(member, f"{path}[{key!r}]", ancestors):
-            return found
-    return None
-
-
 def _decoded(kind: type) -> str:
     return next((base.__name__ for base in (dict, str, int, float) if issubclass(kind, base)), "list")
 
 
 def _count_special_keys(dicts: list[dict[Any, Any]]) -> int:
     return sum(type(key) is not str for members in dicts for key in members)
-
-
-def _refuse_merging_keys(dicts: list[dict[Any, Any]], path: list[Step]) -> None:
-    for members in dicts:
-        if not any(isinstance(key, str) for key in members):
-            continue
-        for key in members:
-            if not isinstance(key, str) and (name := json.dumps(key)) in members:
-                raise ValueError(f"{_name(path)} has the keys {key!r} and {name!r}, which JSON would merge: use one key type")
 
 
 def _children(values: list[Any], step: Step) -> list[Any]:

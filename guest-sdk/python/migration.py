@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from . import fidelity
+from . import fidelity, unsavable
 from .body import decode, plain
 from .defaults import Defaults, expects_missing_keys
 from .fields import Field, RenameCheck, added_by_init, fields_of, without_data
@@ -46,13 +46,13 @@ class Migration:
         try:
             text = _encode(state)
         except (TypeError, ValueError) as error:
-            found = fidelity.first_unwritable(state, "state") or error
+            found = unsavable.describe(state) or error
             advice = f"convert it in {self.save.__name__}, and back in on_load"
             raise Refused(f"the state cannot be written as JSON: {found}; {advice}") from error
         try:
             notes = list(fidelity.notes_on([state], []))
         except ValueError as error:
-            raise Refused(str(error)) from error
+            raise Refused(unsavable.describe(state)) from error
         return (text + fidelity.attach(notes, self.fields, self.init_fields if with_init_fields else None)).encode()
 
     def prepare(self) -> Any:

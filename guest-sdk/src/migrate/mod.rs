@@ -85,10 +85,11 @@
 //! Change the version when you remove a `skip_serializing_if`, because an omitted value would then look like a new field.
 //!
 //! A swap is refused if the state has a value that JSON would turn into `null`: NaN, an infinity, or a `Some(None)`.
+//! It is also refused while a map has a key such as a tuple or a list. The refusal gives the path of each such field.
 
 mod new_fields;
-mod nulls;
 mod outline;
+mod unsavable;
 
 use std::sync::Arc;
 
@@ -152,13 +153,15 @@ pub struct Saved {
 pub(crate) fn save<S: Migrate>(runtime: &Arc<Runtime>, state: &S) -> Result<Saved> {
     // A buffer that grows by doubling can take three times the size of the state.
     let mut bytes = Vec::with_capacity(json_bytes(state));
-    serde_json::to_writer(&mut bytes, state)
-        .map_err(|error| Error::new(ErrorCode::Crash, format!("the state cannot be saved: {error}")))?;
+    serde_json::to_writer(&mut bytes, state).map_err(|error| {
+        let problems = unsavable::describe(state).unwrap_or_else(|| error.to_string());
+        Error::new(ErrorCode::Crash, format!("the state cannot be saved: {problems}"))
+    })?;
     let saved = Saved { version: S::VERSION, bytes };
     // A custom `Deserialize` may restore such values, so reading the state back decides.
-    let nulls = nulls::count(state);
-    if nulls > 0 && !load::<S>(runtime, &saved, None).is_ok_and(|copy| nulls::count(&copy) >= nulls) {
-        return Err(Error::new(ErrorCode::Crash, nulls::first(state).unwrap_or_default()));
+    let nulls = unsavable::count_nulls(state);
+    if nulls > 0 && !load::<S>(runtime, &saved, None).is_ok_and(|copy| unsavable::count_nulls(&copy) >= nulls) {
+        return Err(Error::new(ErrorCode::Crash, unsavable::describe(state).unwrap_or_default()));
     }
     Ok(saved)
 }

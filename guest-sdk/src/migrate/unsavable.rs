@@ -1,66 +1,79 @@
-//! Finds the values that serde_json writes as `null` although they are something else: NaN, the infinities, and a `Some`
-//! whose content is itself written as `null`.
+//! Finds the parts of a state that JSON cannot hold. serde_json rejects some of them, such as a map with lists as keys. It writes
+//! others as `null`: NaN, the infinities, and a `Some` whose content is itself written as `null`.
 
-use std::fmt::{self, Display};
+use std::io;
 
 use serde::ser::{self, Serialize, Serializer};
+use serde_json::Error;
 
 use crate::json::raw::RAW_VALUE;
 
-/// The number of such values in a state.
-pub(super) fn count(state: &impl Serialize) -> usize {
+/// The number of fields that one refusal names.
+const MAX_PROBLEMS: usize = 32;
+
+/// The number of values that are written as `null` although they are something else.
+pub(super) fn count_nulls(state: &impl Serialize) -> usize {
     let mut search = Search::default();
     // A failing `Serialize` is reported where the state is really written.
     let _ = state.serialize(&mut search);
     search.count
 }
 
-/// The path of the first such value, and what is wrong with it.
-pub(super) fn first(state: &impl Serialize) -> Option<String> {
-    let found = state.serialize(&mut Search { stops: true, ..Search::default() }).err()?;
-    Some(format!("state{found}"))
+/// The path of each field that cannot be saved, and what is wrong with it.
+pub(super) fn describe(state: &impl Serialize) -> Option<String> {
+    let mut search = Search { is_describing: true, ..Search::default() };
+    let _ = state.serialize(&mut search);
+    search.problems.into_iter().map(|problem| problem.text).reduce(|one, other| format!("{one}; {other}"))
 }
 
 #[derive(Default)]
 struct Search {
-    stops: bool,
+    is_describing: bool,
     count: usize,
+    path: Vec<Step>,
+    problems: Vec<Problem>,
     /// Whether the current value is the content of a `Some`.
     is_in_some: bool,
     /// Whether the current value is the text of a raw value inside a `Some`.
     is_raw_in_some: bool,
 }
 
-/// A description that grows at the front, by one step of the path for each level that it passes.
-#[derive(Debug)]
-struct Found(String);
-
-type Outcome = Result<(), Found>;
-
-impl Display for Found {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
+enum Step {
+    Field(&'static str),
+    /// A field of a tuple.
+    Position(usize),
+    Element(usize),
+    /// A value of a map.
+    Entry,
 }
 
-impl std::error::Error for Found {}
-
-impl ser::Error for Found {
-    fn custom<T: Display>(message: T) -> Found {
-        Found(format!(": {message}"))
-    }
+struct Problem {
+    text: String,
+    /// The text without the indices of elements, so that a collection is reported once.
+    key: String,
 }
 
-impl Found {
-    fn within(self, step: fmt::Arguments<'_>) -> Found {
-        Found(format!("{step}{self}"))
-    }
-}
+type Outcome = Result<(), Error>;
 
 impl Search {
     fn report(&mut self, problem: &str) -> Outcome {
         self.count += 1;
-        if self.stops { Err(Found(problem.to_owned())) } else { Ok(()) }
+        if self.is_describing && self.problems.len() < MAX_PROBLEMS {
+            let key = self.path_name(false) + problem;
+            if self.problems.iter().all(|known| known.key != key) {
+                self.problems.push(Problem { text: self.path_name(true) + problem, key });
+            }
+        }
+        Ok(())
+    }
+
+    fn path_name(&self, with_indices: bool) -> String {
+        self.path.iter().fold("state".to_owned(), |parent, step| match step {
+            Step::Field(name) => format!("{parent}.{name}"),
+            Step::Position(index) => format!("{parent}[{index}]"),
+            Step::Element(index) if with_indices => format!("{parent}[{index}]"),
+            Step::Element(_) | Step::Entry => format!("{parent}[*]"),
+        })
     }
 
     fn null(&mut self) -> Outcome {
@@ -75,7 +88,17 @@ impl Search {
         value.serialize(self)
     }
 
-    fn members(&mut self) -> Result<Members<'_>, Found> {
+    fn member<T: Serialize + ?Sized>(&mut self, step: Step, value: &T) -> Outcome {
+        if !self.is_describing {
+            return self.child(value);
+        }
+        self.path.push(step);
+        let outcome = self.child(value).or_else(|error| self.report(&format!(": {error}")));
+        self.path.pop();
+        outcome
+    }
+
+    fn members(&mut self) -> Result<Members<'_>, Error> {
         Ok(Members { search: self, index: 0 })
     }
 }
@@ -90,7 +113,7 @@ macro_rules! exact {
 
 impl<'s> Serializer for &'s mut Search {
     type Ok = ();
-    type Error = Found;
+    type Error = Error;
     type SerializeSeq = Members<'s>;
     type SerializeTuple = Members<'s>;
     type SerializeTupleStruct = Members<'s>;
@@ -155,31 +178,31 @@ impl<'s> Serializer for &'s mut Search {
         self.child(value)
     }
 
-    fn serialize_seq(self, _: Option<usize>) -> Result<Members<'s>, Found> {
+    fn serialize_seq(self, _: Option<usize>) -> Result<Members<'s>, Error> {
         self.members()
     }
 
-    fn serialize_tuple(self, _: usize) -> Result<Members<'s>, Found> {
+    fn serialize_tuple(self, _: usize) -> Result<Members<'s>, Error> {
         self.members()
     }
 
-    fn serialize_tuple_struct(self, _: &str, _: usize) -> Result<Members<'s>, Found> {
+    fn serialize_tuple_struct(self, _: &str, _: usize) -> Result<Members<'s>, Error> {
         self.members()
     }
 
-    fn serialize_tuple_variant(self, _: &str, _: u32, _: &str, _: usize) -> Result<Members<'s>, Found> {
+    fn serialize_tuple_variant(self, _: &str, _: u32, _: &str, _: usize) -> Result<Members<'s>, Error> {
         self.members()
     }
 
-    fn serialize_map(self, _: Option<usize>) -> Result<Members<'s>, Found> {
+    fn serialize_map(self, _: Option<usize>) -> Result<Members<'s>, Error> {
         self.members()
     }
 
-    fn serialize_struct(self, _: &str, _: usize) -> Result<Members<'s>, Found> {
+    fn serialize_struct(self, _: &str, _: usize) -> Result<Members<'s>, Error> {
         self.members()
     }
 
-    fn serialize_struct_variant(self, _: &str, _: u32, _: &str, _: usize) -> Result<Members<'s>, Found> {
+    fn serialize_struct_variant(self, _: &str, _: u32, _: &str, _: usize) -> Result<Members<'s>, Error> {
         self.members()
     }
 }
@@ -191,14 +214,14 @@ struct Members<'s> {
 }
 
 macro_rules! elements {
-    ($($serializer:ident::$method:ident)*) => {
+    ($($serializer:ident::$method:ident($step:ident))*) => {
         $(impl ser::$serializer for Members<'_> {
             type Ok = ();
-            type Error = Found;
+            type Error = Error;
 
             fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> Outcome {
                 self.index += 1;
-                self.search.child(value).map_err(|found| found.within(format_args!("[{}]", self.index - 1)))
+                self.search.member(Step::$step(self.index - 1), value)
             }
 
             fn end(self) -> Outcome {
@@ -209,22 +232,22 @@ macro_rules! elements {
 }
 
 elements! {
-    SerializeSeq::serialize_element SerializeTuple::serialize_element
-    SerializeTupleStruct::serialize_field SerializeTupleVariant::serialize_field
+    SerializeSeq::serialize_element(Element) SerializeTuple::serialize_element(Position)
+    SerializeTupleStruct::serialize_field(Position) SerializeTupleVariant::serialize_field(Position)
 }
 
 macro_rules! fields {
     ($($serializer:ident)*) => {
         $(impl ser::$serializer for Members<'_> {
             type Ok = ();
-            type Error = Found;
+            type Error = Error;
 
             fn serialize_field<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Outcome {
                 if name == RAW_VALUE {
                     self.search.is_raw_in_some = self.search.is_in_some;
                     return value.serialize(&mut *self.search);
                 }
-                self.search.child(value).map_err(|found| found.within(format_args!(".{name}")))
+                self.search.member(Step::Field(name), value)
             }
 
             fn end(self) -> Outcome {
@@ -238,15 +261,18 @@ fields! { SerializeStruct SerializeStructVariant }
 
 impl ser::SerializeMap for Members<'_> {
     type Ok = ();
-    type Error = Found;
+    type Error = Error;
 
-    /// serde_json refuses a key that it cannot write.
-    fn serialize_key<T: Serialize + ?Sized>(&mut self, _: &T) -> Outcome {
-        Ok(())
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Outcome {
+        let is_writable = || serde_json::Serializer::new(io::sink()).collect_map([(key, ())]).is_ok();
+        if !self.search.is_describing || is_writable() {
+            return Ok(());
+        }
+        self.search.report(" has a key that JSON cannot hold: use string or integer keys, or a list of pairs")
     }
 
     fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Outcome {
-        self.search.child(value).map_err(|found| found.within(format_args!("[*]")))
+        self.search.member(Step::Entry, value)
     }
 
     fn end(self) -> Outcome {
@@ -264,15 +290,36 @@ mod tests {
     #[test]
     fn values_that_become_null_are_found_with_their_paths() {
         let state = (Some(None::<u8>), [1.0, f32::NAN], Some(Json::null()), Some(()), Some(f64::INFINITY));
-        assert_eq!(count(&state), 5);
+        assert_eq!(count_nulls(&state), 5);
         let nested = BTreeMap::from([("a", (1, vec![0.5, f64::NAN]))]);
-        assert!(first(&nested).unwrap().starts_with("state[*][1][1] is NaN"));
+        assert!(describe(&nested).unwrap().starts_with("state[*][1][1] is NaN"));
+    }
+
+    #[test]
+    fn all_unsavable_fields_are_named_once() {
+        #[derive(serde::Serialize)]
+        struct State {
+            sent: BTreeMap<Vec<u8>, f64>,
+            fine: BTreeMap<u8, u8>,
+            borrowed: std::cell::RefCell<u8>,
+            means: Vec<f64>,
+        }
+        let state = State {
+            sent: [(vec![1], 0.0), (vec![2], f64::NAN)].into(),
+            fine: [(1, 1)].into(),
+            borrowed: 0.into(),
+            means: vec![0.0, f64::NAN, f64::NAN],
+        };
+        let _guard = state.borrowed.borrow_mut();
+        let text = describe(&state).unwrap();
+        let paths: Vec<_> = text.split("; ").filter_map(|problem| problem.split([' ', ':']).next()).collect();
+        assert_eq!(paths, ["state.sent", "state.sent[*]", "state.borrowed", "state.means[1]"]);
     }
 
     #[test]
     fn ordinary_nulls_are_not_found() {
         let state =
             (Some(1), None::<u8>, Some([None::<u8>]), Some("null"), Json::null(), Some(Some(u128::MAX)), ());
-        assert_eq!((count(&state), first(&state)), (0, None));
+        assert_eq!((count_nulls(&state), describe(&state)), (0, None));
     }
 }
