@@ -9,7 +9,7 @@ import { describe, log } from './console.js';
 import { connect } from './contract.js';
 import { RpcError } from './errors.js';
 import { warnOfFrozenValues } from './frozen.js';
-import { prepare, restore, resume, save, snapshot, start, startFresh } from './migrate.js';
+import { prepare, reportLoss, restore, resume, save, snapshot, start, startFresh } from './migrate.js';
 import { expire, hasStartHook, pendingHandlers, receive, state } from './node.js';
 import { AWAITED, enter } from './owner.js';
 import { Promise, postponeJobs, resumeJobs, runJobs } from './promise.js';
@@ -149,6 +149,7 @@ export const handover = {
   },
 
   start() {
+    mayRefuse(reportLoss);
     begin(start);
   },
 

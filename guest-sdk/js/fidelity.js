@@ -141,21 +141,40 @@ export function attachedTo(text) {
 }
 
 /**
- * Describes the first noted value that a loaded state has only in its JSON form.
+ * The notes whose values a loaded state has only in their JSON form.
  * @param {unknown} state
  * @param {Note[]} notes
- * @returns {string | undefined}
+ * @returns {Note[]}
  */
-export function firstLoss(state, notes) {
-  for (const [path, kind, becomes, count] of notes) {
-    let values = [state];
-    for (const step of path) values = childrenOf(values.map(writtenFor).filter(isContainer), step);
+export function lostNotes(state, notes) {
+  return notes.filter(([path, , becomes, count]) => {
+    const values = valuesAt(state, path);
     const plain = values.filter((value) => kindOf(value) === undefined);
-    if (values.length - plain.length < count && plain.some((value) => jsonTypeOf(value) === becomes)) {
-      return `${nameOf(path)} has changed from ${kind} to a JSON ${becomes}: convert it back in \`load\``;
-    }
-  }
-  return undefined;
+    return values.length - plain.length < count && plain.some((value) => jsonTypeOf(value) === becomes);
+  });
+}
+
+/**
+ * @param {Note[]} lost
+ * @returns {string} empty if nothing was lost
+ */
+export function describeLosses(lost) {
+  const texts = lost.map(([path, kind, becomes]) => {
+    const advice = becomes === 'null' ? 'give it a value' : 'convert it back';
+    return `${nameOf(path)} has changed from ${kind} to a JSON ${becomes}: ${advice} in \`load\``;
+  });
+  return joinProblems([...new Set(texts)]);
+}
+
+/**
+ * @param {unknown} state
+ * @param {Path} path
+ * @returns {any[]}
+ */
+export function valuesAt(state, path) {
+  let values = [state];
+  for (const step of path) values = childrenOf(values.map(writtenFor).filter(isContainer), step);
+  return values;
 }
 
 /**

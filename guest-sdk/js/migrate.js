@@ -2,8 +2,9 @@
  * Swapping the plugin while its node runs: the state goes from one version, or one algorithm, to the next, as JSON.
  */
 import { isWaiting as isCalling } from './calls.js';
+import { withoutConverted } from './conversions.js';
 import { defaultsOf, fill, fillLoaded, isRequiredBy } from './defaults.js';
-import { attach, attachedTo, firstLoss, notesOn, rawValues } from './fidelity.js';
+import { attach, attachedTo, describeLosses, lostNotes, notesOn, rawValues } from './fidelity.js';
 import { addedByInit, fieldsOf, renameCheck, withoutData } from './fields.js';
 import { LARGE_STATE, parse, parseState, stringify } from './json.js';
 import { afterInit, hasInit, hasStartHook, identify, isHandling, migration, runInit, runStartHooks } from './node.js';
@@ -19,7 +20,7 @@ let initFields;
 
 /**
  * What a successor keeps from `prepare` until `start`.
- * @type {{ initial: unknown, notes: import('./fidelity.js').Note[], isInitialized: boolean, started: unknown, rename?: string } | undefined}
+ * @type {{ initial: unknown, notes: import('./fidelity.js').Note[], isInitialized: boolean, started: unknown, loss?: string } | undefined}
  */
 let prepared;
 
@@ -119,17 +120,27 @@ export function restore(saved) {
   return load(saved, initial, true);
 }
 
+/**
+ * Reports a loss once, in the form that lets the host force the swap. After an error of `restore`, the host would instead skip
+ * `init`, and so hide a rename in it.
+ * @returns {void}
+ */
+export function reportLoss() {
+  const { loss } = prepared;
+  prepared.loss = undefined;
+  if (loss) throw new Error(`loss: ${loss}`);
+}
+
 /** @returns {unknown} The last step may return a promise. */
 export function start() {
-  const { started, rename } = prepared;
-  // After an error of `restore`, the host would skip `init`, and so hide a rename in it.
-  if (rename !== undefined) throw new Error(rename);
+  const { started, loss } = prepared;
+  if (loss) throw new Error(loss);
   prepared = undefined;
   return hasStartHook() ? runStartHooks() : started;
 }
 
 /**
- * Calls the plugin's `load`, and throws if that loses a class. `start` reports a renamed field.
+ * Calls the plugin's `load`, and records whether that loses a class or a renamed field.
  * @param {{ version: number, bytes: Uint8Array }} saved
  * @param {unknown} initial
  * @param {boolean} withDefaults whether new fields keep their initial values
@@ -162,9 +173,8 @@ function load(saved, initial, withDefaults) {
   fillLoaded(() => migration.save(), defaults);
   if (notes.length > 0 || firstRename !== undefined) {
     const loaded = migration.save();
-    const loss = firstLoss(loaded, notes);
-    if (loss !== undefined) throw new Error(loss);
-    prepared.rename = firstRename?.(loaded);
+    const lost = withoutConverted(lostNotes(loaded, notes), () => migration.save(), textOf);
+    prepared.loss = [describeLosses(lost), firstRename?.(loaded)].filter(Boolean).join('; ');
   }
   return result;
 }

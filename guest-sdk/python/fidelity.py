@@ -6,6 +6,7 @@ has such types, and the successor looks at the same places in its own state afte
 The notes follow the JSON text as lines of spaces and tabs, so every other SDK and release reads the state as before.
 """
 
+import gc
 import json
 from collections import Counter
 from collections.abc import Collection, Iterator
@@ -112,23 +113,47 @@ def restore_tuples(state: Any, notes: list[Note]) -> bool:
     return is_changed
 
 
-def first_loss(state: Any, notes: list[Note]) -> str | None:
-    """Describes the first noted type that a loaded state has only in its JSON form."""
-    for note in notes:
-        values = _select(state, note.path)
-        if note.kind == "keys":
-            dicts = [value for value in values if isinstance(value, dict)]
-            if _count_special_keys(dicts) < note.number and any(type(key) is str for members in dicts for key in members):
-                return (
-                    f"{_name(note.path)} had keys that are not strings, and JSON has made them strings: "
-                    "convert them back in on_load, as in {int(key): value for key, value in saved.items()}"
-                )
-            continue
-        kinds = Counter(map(type, values))
-        kept = sum(number for kind, number in kinds.items() if kind not in _PLAIN)
-        if kept < note.number and any(kind in _PLAIN and (dict if kind is Saved else kind).__name__ == note.becomes for kind in kinds):
-            return f"{_name(note.path)} has changed from {note.kind} to {note.becomes}: convert it back in on_load"
-    return None
+def is_lost(state: Any, note: Note) -> bool:
+    """Whether a loaded state has a noted type only in its JSON form."""
+    values = _select(state, note.path)
+    if note.kind == "keys":
+        dicts = [value for value in values if isinstance(value, dict)]
+        return _count_special_keys(dicts) < note.number and any(type(key) is str for members in dicts for key in members)
+    kinds = Counter(map(type, values))
+    kept = sum(number for kind, number in kinds.items() if kind not in _PLAIN)
+    return kept < note.number and any(kind in _PLAIN and (dict if kind is Saved else kind).__name__ == note.becomes for kind in kinds)
+
+
+def is_converted(state: Any, earlier: Any, note: Note) -> bool:
+    """Whether `on_load` has rebuilt the noted collections, and `on_save` converts them, as in `sorted(values)`. Each call of
+    `on_save` then creates a new value, and a live object of the noted type has the same contents."""
+    stored = set(map(id, _select(earlier, note.path)))
+    created = [value for value in _select(state, note.path) if isinstance(value, (list, dict)) and id(value) not in stored]
+    # An empty collection would match any unrelated empty one.
+    if len(created) < note.number or not any(created):
+        return False
+    sizes = set(map(len, created))
+    live = (value for value in gc.get_objects() if type(value).__name__ == note.kind)
+    sources = {_contents(value) for value in live if isinstance(value, Collection) and len(value) in sizes} - {None}
+    return sum(_contents(value) in sources for value in created) >= note.number
+
+
+def describe_loss(note: Note) -> str:
+    """Says what has become of the noted values, and how to keep them."""
+    if note.kind == "keys":
+        return (
+            f"{_name(note.path)} had keys that are not strings, and JSON has made them strings: "
+            "convert them back in on_load, as in {int(key): value for key, value in saved.items()}"
+        )
+    return f"{_name(note.path)} has changed from {note.kind} to {note.becomes}: convert it back in on_load"
+
+
+def _contents(collection: Collection[Any]) -> frozenset[str] | None:
+    """The JSON of its elements or keys, if JSON can hold them."""
+    try:
+        return frozenset(map(json.dumps, collection))
+    except (TypeError, ValueError):
+        return None
 
 
 def _decoded(kind: type) -> str:

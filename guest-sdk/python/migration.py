@@ -33,8 +33,8 @@ class Migration:
     init_fields: list[Field] | None = None
     """The fields that `on_init` has added, if they are known."""
     initial_notes: list[fidelity.Note] = field(default_factory=list)
-    rename: str | None = None
-    """Describes a renamed field that `take_over` has found."""
+    loss: str = ""
+    """Describes the lost types and the renamed field that `take_over` has found."""
 
     def saved(self, *, with_init_fields: bool) -> bytes:
         """The state as it is handed over."""
@@ -77,9 +77,10 @@ class Migration:
             notes, inherited = [], []
         renames = RenameCheck(inherited, own, initial)
         self._load(self._current(decode(saved.decode()), version), defaults)
-        self._verify(notes, self.initial_notes)
-        if self.save is not None and renames.is_needed():
-            self.rename = renames.first_rename(self.save())
+        losses = [fidelity.describe_loss(note) for note in self._lost_notes(notes, self.initial_notes)]
+        if self.save is not None and renames.is_needed() and (rename := renames.first_rename(self.save())):
+            losses.append(rename)
+        self.loss = "; ".join(dict.fromkeys(losses))
 
     def _load(self, state: Any, defaults: Defaults) -> None:
         if expects_missing_keys(self.load):
@@ -123,16 +124,16 @@ class Migration:
             # The host's next `save` reports the problem.
             return []
 
-    def _verify(self, inherited: list[fidelity.Note], initial: list[fidelity.Note]) -> None:
-        """Refuses the swap if `on_load` has left a noted value in its JSON form."""
+    def _lost_notes(self, inherited: list[fidelity.Note], initial: list[fidelity.Note]) -> list[fidelity.Note]:
+        """The notes whose values `on_load` has left in their JSON form."""
         if self.save is None or not (inherited or initial):
-            return
+            return []
         state = self.save()
-        if fidelity.first_loss(state, inherited) and fidelity.restore_tuples(state, inherited):
+        if any(fidelity.is_lost(state, note) for note in inherited) and fidelity.restore_tuples(state, inherited):
             # Some of the changed containers may have been copies.
             state = self.save()
-        if loss := fidelity.first_loss(state, inherited + initial):
-            raise Refused(loss)
+        lost = [note for note in inherited + initial if fidelity.is_lost(state, note)]
+        return [note for note in lost if note in initial or not fidelity.is_converted(self.save(), state, note)]
 
     def _current(self, state: Any, version: int) -> Any:
         """A state in the form of today."""

@@ -207,9 +207,10 @@ class Node:
 
     def run_start_hook(self) -> None:
         """The last step of every start."""
-        if self._migration.rename is not None:
-            # After an error of `restore`, the host would skip `on_init`, and so hide a rename in it.
-            raise Refused(self._migration.rename)
+        loss, self._migration.loss = self._migration.loss, ""
+        if loss:
+            # This form lets the host force the swap. After an error of `restore`, it would skip `on_init`, and so hide a rename in it.
+            raise Refused(f"loss: {loss}")
         if self._init is not None and self._start is not None:
             _run_as_start(self._start)
 

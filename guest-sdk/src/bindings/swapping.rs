@@ -531,6 +531,9 @@ pub mod exports {
                     #[allow(async_fn_in_trait)]
                     fn restore(state: State) -> Result<(), _rt::String>;
                     /// Runs the start hook.
+                    ///
+                    /// A guest whose `restore` has lost something that the saved bytes do not show, such as a value's class, first returns an
+                    /// error that begins with "loss: ". The host may then call this again, and keeps the instance if the swap is forced.
                     #[allow(async_fn_in_trait)]
                     fn start() -> Result<(), _rt::String>;
                     /// Reports whether a trap would roll this guest back, instead of ending the node. A guest that normally survives

@@ -11,6 +11,9 @@ use crate::sandbox::{State, Trap, function};
 /// The error is the guest's own refusal.
 type Started = Result<(), String>;
 
+/// Begins an error of `start` that the operator may overrule. `wit/node.wit` defines it.
+const LOSS: &str = "loss: ";
+
 #[derive(Clone, Copy)]
 pub(super) struct Handover {
     snapshot: TypedFunc<(), (Result<Option<Saved>, String>,)>,
@@ -69,8 +72,14 @@ impl<H: Host> Guest<H> {
         self.enter(|store| restore.call(store, (saved,))).map(|(result,)| result)
     }
 
-    pub(crate) fn start(&mut self) -> Result<Started, Trap> {
+    /// If the guest reports a loss of state, this stores it in `loss`, and starts the guest anyway.
+    pub(crate) fn start(&mut self, loss: &mut Option<String>) -> Result<Started, Trap> {
         let start = self.handover()?.start;
+        let (started,) = self.enter(|store| start.call(store, ()))?;
+        let Some(lost) = started.as_ref().err().and_then(|reason| reason.strip_prefix(LOSS)) else {
+            return Ok(started);
+        };
+        *loss = Some(format!("the new plugin would lose state: {lost}"));
         self.enter(|store| start.call(store, ())).map(|(result,)| result)
     }
 

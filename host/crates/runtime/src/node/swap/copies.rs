@@ -70,7 +70,8 @@ impl<E: Environment> Runner<E> {
             self.with_instance(plugin, world, |runner, instance| {
                 let mut startup = Startup::new(with_init);
                 runner.restore(instance, saved, &mut startup).ok()?;
-                runner.start(instance, saved, &mut startup).ok().map(|()| inspect(instance))
+                runner.start(instance, saved, &mut startup).ok()?;
+                startup.loss.is_none().then(|| inspect(instance))
             })
         };
         plugin.has_handover().then(|| reload(true)).flatten().or_else(|| reload(false))

@@ -52,7 +52,8 @@ impl<E: Environment> Runner<E> {
                 if verification.exempt.is_empty() { verdict } else { self.verify(&verification, resaved) };
         }
         let repeated = self.repeats_write(incoming, startup).then(|| REPEATED_WRITE.to_owned());
-        match verdict.err().into_iter().chain(repeated).reduce(|one, other| format!("{one}. Also, {other}")) {
+        let reasons = startup.loss.clone().into_iter().chain(verdict.err()).chain(repeated);
+        match reasons.reduce(|one, other| format!("{one}. Also, {other}")) {
             Some(reason) if criteria.on_loss == OnLoss::Warn => {
                 Ok(Some(format!("it was forced, although {reason}")))
             }

@@ -9,6 +9,7 @@ use super::super::with_context;
 use super::obstacle::summarize;
 use super::runner::Runner;
 use crate::guest::{Failure, Guest, Saved};
+use crate::sandbox::Trap;
 
 /// The number of calls of `init` whose outcomes are kept, and the size of each.
 const MAX_CALLS: usize = 32;
@@ -63,6 +64,8 @@ pub(super) struct Startup {
     pub init_problem: Option<String>,
     /// The number of imports that it called in `init`.
     init_imports: usize,
+    /// A loss that the guest has reported, because the saved bytes do not show it.
+    pub loss: Option<String>,
     pub has_sent: bool,
     pub has_skipped_write: bool,
     /// The hashes of its unconditional writes to services.
@@ -155,7 +158,12 @@ impl<E: Environment> Runner<E> {
     ) -> Result<(), String> {
         if instance.has_handover() {
             self.take_step(instance, Step::Event(Event::Probation(startup.is_on_probation)), saved, startup)?;
-            self.take_step(instance, Step::Start, saved, startup)?;
+            let started = step_result(&Step::Start, instance.start(&mut startup.loss));
+            started.map_err(|reason| match &startup.loss {
+                Some(loss) => format!("{loss}. Also, {reason}"),
+                None => reason,
+            })?;
+            startup.steps.push(Step::Start);
         }
         for (digest, outcome) in &self.init_calls.outcomes {
             let Ok(reply) = outcome else { continue };
@@ -202,15 +210,19 @@ impl<E: Environment> Runner<E> {
             Step::Load => instance.load(context, saved()),
             Step::Prepare { with_init } => instance.prepare(context, *with_init),
             Step::Restore => instance.restore(saved()),
-            Step::Start => instance.start(),
+            Step::Start => instance.start(&mut None),
             Step::Event(event) => event.deliver(instance).map(Ok),
         });
-        match started {
-            Ok(Ok(())) => Ok(()),
-            Ok(Err(reason)) if matches!(step, Step::Prepare { with_init: true }) => Err(reason),
-            Ok(Err(reason)) => Err(format!("the new plugin refused to take over: {reason}")),
-            Err(trap) => Err(format!("the new plugin crashed while taking over: {trap}")),
-        }
+        step_result(step, started)
+    }
+}
+
+fn step_result(step: &Step, started: Result<Result<(), String>, Trap>) -> Result<(), String> {
+    match started {
+        Ok(Ok(())) => Ok(()),
+        Ok(Err(reason)) if matches!(step, Step::Prepare { with_init: true }) => Err(reason),
+        Ok(Err(reason)) => Err(format!("the new plugin refused to take over: {reason}")),
+        Err(trap) => Err(format!("the new plugin crashed while taking over: {trap}")),
     }
 }
 
