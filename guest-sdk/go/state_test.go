@@ -132,6 +132,7 @@ func TestAllUnsavableFieldsAreNamedOnce(t *testing.T) {
 		sent       map[Visible]bool
 		Wake       chan int
 		Hits, Miss atomic.Int64
+		Retry      *time.Timer
 		Scores     []score
 		Fine       map[int]string
 		Self       *server
@@ -141,7 +142,7 @@ func TestAllUnsavableFieldsAreNamedOnce(t *testing.T) {
 	_, err := marshalState(state, defaults{})
 	expected := []string{
 		"state.sent is unexported", "state.sent is a map[glomers.Visible]bool", "state.Wake has type chan int", "state.Hits has",
-		"state.Miss has", "state.Scores[0].Mean is NaN", "state.Scores[1].Best is NaN",
+		"state.Miss has", "state.Retry has", "state.Scores[0].Mean is NaN", "state.Scores[1].Best is NaN",
 	}
 	if err == nil || !slices.EqualFunc(strings.Split(err.Error(), "; "), expected, strings.HasPrefix) {
 		t.Error(err)

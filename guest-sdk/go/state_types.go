@@ -106,6 +106,10 @@ func (c *typeCheck) checkFields(t reflect.Type, isAddressable bool, parent strin
 	for i := range t.NumField() {
 		field := t.Field(i)
 		if isSkipped(field) {
+			// json.Marshal rejects the channel in a timer or a ticker.
+			if c.withUnsupported && field.IsExported() && field.Tag.Get("json") != "-" && pointee(field.Type).PkgPath() == "time" {
+				c.report("%s.%s has type %s, which encoding/json cannot save: tag it `json:\"-\"`", parent, field.Name, field.Type)
+			}
 			continue
 		}
 		path := parent + "." + field.Name

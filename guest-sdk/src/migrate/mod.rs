@@ -160,7 +160,8 @@ pub(crate) fn save<S: Migrate>(runtime: &Arc<Runtime>, state: &S) -> Result<Save
     let saved = Saved { version: S::VERSION, bytes };
     // A custom `Deserialize` may restore such values, so reading the state back decides.
     let nulls = unsavable::count_nulls(state);
-    if nulls > 0 && !load::<S>(runtime, &saved, None).is_ok_and(|copy| unsavable::count_nulls(&copy) >= nulls) {
+    if nulls > 0 && !load::<S>(runtime, &saved, None).is_ok_and(|copy| unsavable::count_nulls(&copy) >= nulls)
+    {
         return Err(Error::new(ErrorCode::Crash, unsavable::describe(state).unwrap_or_default()));
     }
     Ok(saved)
