@@ -34,7 +34,7 @@ pub fn awkward_values(seed: u64) -> Vec<String> {
 /// deeper than [`Json::MAX_DEPTH`] may be refused.
 ///
 /// # Panics
-/// If the property does not hold.
+/// If the property does not hold, or if [`Cluster::swap`] refuses because a handler has left a task running.
 pub fn check<S: Migrate + Inspect>(
     write: impl Fn(usize, &str) -> String,
     read: impl Fn(usize, &str) -> String,

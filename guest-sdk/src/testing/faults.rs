@@ -72,16 +72,24 @@ impl<S: Handler> Cluster<S> {
         }
     }
 
-    /// Replaces a node's plugin with a new instance that takes over its state. Error 11 if the node is dead or not at rest.
+    /// Replaces a node's plugin with a new instance that takes over its state. Error 11 if the node is dead, or if a handler or a
+    /// task that a handler has spawned is unfinished.
+    ///
+    /// This only saves and loads. The host also repeats `init`, verifies the state, and ends tasks that the start hook restarts.
+    /// To test that, use `host::Simulation` or `host test --nemesis swap=PLUGIN`.
     pub fn swap(&mut self, name: &str) -> Result<()>
     where
         S: Migrate,
     {
-        let unavailable =
-            || Error::new(ErrorCode::TemporarilyUnavailable, format!("{name} is dead or not at rest"));
-        let member = self.members.get_mut(name).ok_or_else(unavailable)?;
-        let instance = member.instance.as_mut().ok_or_else(unavailable)?;
-        let saved = instance.save()?.ok_or_else(unavailable)?;
+        let unavailable = |reason| Error::new(ErrorCode::TemporarilyUnavailable, format!("{name} {reason}"));
+        let member = self.members.get_mut(name).ok_or_else(|| unavailable("does not exist"))?;
+        let instance = member.instance.as_mut().ok_or_else(|| unavailable("is dead"))?;
+        let saved = instance.save()?.ok_or_else(|| {
+            unavailable(
+                "is not at rest: a handler or its task is unfinished. The host may still swap it; test that with \
+                 `host::Simulation` or `host test --nemesis swap=PLUGIN`",
+            )
+        })?;
         *instance = Instance::load(member.host.clone(), instance.node().runtime().context.clone(), &saved)?;
         self.carry_out(name);
         Ok(())

@@ -2,6 +2,7 @@
 
 mod excess;
 mod probe;
+mod swap;
 
 use std::time::Duration;
 

@@ -1,0 +1,44 @@
+//! The swap of the cluster in memory, which is simpler than the host's.
+
+use guest_sdk::testing::Cluster;
+use guest_sdk::{Context, ErrorCode, Handler, Migrate, Node, Origin, Result};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::SECOND;
+
+#[derive(Serialize, Deserialize)]
+struct Sleeper;
+
+impl Handler for Sleeper {
+    type Request = Value;
+    type Response = Value;
+
+    fn init(_: &Context) -> Result<Self> {
+        Ok(Sleeper)
+    }
+
+    async fn handle(node: Node<Self>, _: Value, _: Origin) -> Result<Value> {
+        node.spawn(node.sleep(SECOND));
+        Ok(json!({"type": "sleep_ok"}))
+    }
+}
+
+impl Migrate for Sleeper {
+    const VERSION: u32 = 1;
+}
+
+#[test]
+fn only_an_unfinished_task_refers_to_the_swap_of_the_host() {
+    let mut cluster = Cluster::<Sleeper>::new(1);
+    cluster.request("n1", json!({"type": "sleep"})).unwrap();
+    let error = cluster.swap("n1").unwrap_err();
+    assert!(
+        error.code == ErrorCode::TemporarilyUnavailable && error.text.contains("--nemesis swap"),
+        "{error}"
+    );
+    cluster.advance(2 * SECOND);
+    assert_eq!(cluster.swap("n1"), Ok(()));
+    cluster.kill("n1");
+    assert_eq!(cluster.swap("n1").unwrap_err().text, "n1 is dead");
+}
