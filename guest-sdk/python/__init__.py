@@ -24,7 +24,7 @@ a time. `print` and `logging` go to the node's log; `time` and `random` are the 
 run.
 
 Set initial values in `on_init`, and spawn background tasks in `on_start`. A hot swap repeats `on_init` without effects, loads the
-state, and runs `on_start`.
+state, and runs `on_start`. Without an `on_init`, it runs `on_start` first.
 
 What a node must not forget when it crashes belongs on its disk:
 

@@ -5,6 +5,11 @@ from glomers import Message, node
 heard = 0
 
 
+@node.on_init
+def init() -> None:
+    """Set initial values here. Without this hook, `on_start` would run before `on_load`."""
+
+
 @node.handler("echo")
 async def echo(message: Message) -> dict:
     global heard

@@ -13,6 +13,11 @@ last_known = 0
 """What the counter was when this node last heard of it."""
 
 
+@node.on_init
+def init() -> None:
+    """Set initial values here. Without this hook, `on_start` would run before `on_load`."""
+
+
 @node.handler("add")
 async def add(message: Message) -> dict:
     delta = message.body["delta"]

@@ -8,6 +8,7 @@ mod inputs;
 mod interpreter;
 pub(super) mod packages;
 pub(super) mod project;
+mod start_order;
 
 use std::fs;
 use std::path::Path;
@@ -96,7 +97,9 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Vec<u8>> {
     let tool = PYTHON.require(&COMPONENTIZE)?;
     let inputs = Inputs::of(&source.dir, sdk.folders, &tool)?;
     let contract = (sdk.contract)(&inputs);
-    source.record(Ok(imported_files(&source.dir)));
+    let imported = imported_files(&source.dir);
+    start_order::warn(&source.dir, &imported);
+    source.record(Ok(imported));
     let cache = Cache::for_user();
     cache.component_once(&inputs.key(&[&tool.version, &contract, SOURCES]), || {
         // The loader depends on how this version calls exports, and on the disk, which workloads do not have.

@@ -1,0 +1,70 @@
+//! Warns of a plugin whose start hook runs before `on_load`, because it has no `on_init`. Released plugins may
+//! rely on that order. The check reads the sources, so that a cached build warns too.
+
+use std::fs;
+use std::path::Path;
+
+use glomers_protocol::diagnostics;
+
+use crate::vendored_sdk::SDK_DIR;
+use crate::{Inputs, from_here};
+
+/// `imported` has the files that the plugin in `dir` uses.
+pub(super) fn warn(dir: &Path, imported: &Inputs) {
+    let sdk = dir.join(SDK_DIR);
+    if fs::read_to_string(sdk.join("node.py")).is_ok_and(|node| !node.contains("def on_init")) {
+        return;
+    }
+    let is_own = |file: &&Path| !file.starts_with(&sdk) && file.extension().is_some_and(|it| it == "py");
+    let sources: Vec<_> = imported
+        .files()
+        .filter(is_own)
+        .filter_map(|file| Some((file, fs::read_to_string(file).ok()?)))
+        .collect();
+    let find = |hook| sources.iter().find_map(|(file, text)| Some((file, registration(text, hook)?)));
+    if let (Some((file, line)), Some(_), None) = (find("on_start"), find("on_load"), find("on_init")) {
+        diagnostics::note(format_args!(
+            "warning: {}:{line}: in a hot swap, this start hook runs before `on_load` and sees no saved state; to run \
+             it afterwards, add a `@node.on_init` function, and set any initial values there",
+            from_here(file)
+        ));
+    }
+}
+
+/// The number of the first line that registers a hook, with a decorator or a call.
+fn registration(source: &str, hook: &str) -> Option<usize> {
+    let mut is_in_docstring = false;
+    let index = source.lines().position(|line| {
+        let was_in_docstring = is_in_docstring;
+        is_in_docstring ^= (line.matches("\"\"\"").count() + line.matches("'''").count()) % 2 == 1;
+        let code = line.split(['#', '"', '\'']).next().unwrap_or_default().trim();
+        !was_in_docstring
+            && code
+                .split_once(&format!(".{hook}"))
+                .is_some_and(|(_, rest)| rest.is_empty() || rest.starts_with('(') && !rest.starts_with("()"))
+    })?;
+    Some(index + 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_code_registers_a_hook() {
+        for source in
+            ["\r\n@node.on_init  # Why.\r\n", "\"\"\"About.\"\"\"\nglomers.node.on_init(lambda: None)"]
+        {
+            assert_eq!(registration(source, "on_init"), Some(2), "{source}");
+        }
+        for source in [
+            "# @node.on_init",
+            "\"\"\"\n@node.on_init\n\"\"\"",
+            "def on_init(x):",
+            "self.on_init()",
+            "@a.on_initial",
+        ] {
+            assert_eq!(registration(source, "on_init"), None, "{source}");
+        }
+    }
+}
