@@ -3,10 +3,13 @@
 mod probation;
 mod rig;
 
+use std::fs;
+
 use glomers_test_support::tools::with_language;
 use serde_json::{Value, json};
 
 use self::rig::{Rig, Versions, start};
+use super::support::{host, new_project};
 
 /// Runs each check in both languages, on the source with the given suffix.
 macro_rules! in_both_languages {
@@ -37,6 +40,8 @@ in_both_languages! {
     init_is_repeated_without_effects_or_skipped_with_a_warning "",
     new_fields_get_initial_values_and_renamed_ones_are_refused "",
     a_start_hook_that_precedes_load_still_works "-early",
+    a_corrected_version_gets_in_at_the_latest_by_force "-types",
+    all_unsavable_fields_are_named_once "-types",
 }
 
 #[track_caller]
@@ -162,6 +167,54 @@ fn a_start_hook_that_precedes_load_still_works(versions: &Versions) {
         assert_eq!(json!([state["total"], state["seen"], state["bonus"]]), json!([total, total, 5]));
         assert_eq!(rig.take_warnings(), "");
     }
+}
+
+fn a_corrected_version_gets_in_at_the_latest_by_force(versions: &Versions) {
+    let mut rig = start(&versions.old, "corrected");
+    assert_eq!((rig.try_swap(&versions.new, false), &*rig.take_warnings()), (Ok(()), ""));
+    rig.request(json!({"type": "add", "value": 5}));
+    assert_eq!(rig.ask("read")["seen"], json!([5, 6, 7]));
+
+    for design in ["uncorrected", "only-save", "copies"] {
+        let reason = start(&versions.old, design).try_swap(&versions.new, false).unwrap_err();
+        ["would lose state", "seen", "last"].iter().for_each(|part| assert_contains(&reason, part));
+    }
+
+    let mut rig = start(&versions.old, "bad-value");
+    // Force accepts only a loss that a refusal has named.
+    assert_contains(&rig.try_swap(&versions.new, true).unwrap_err(), "odd");
+    rig.take_warnings();
+    assert_eq!(rig.try_swap(&versions.new, true), Ok(()));
+    assert_contains(&rig.take_warnings(), "odd");
+    assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
+    assert_eq!(rig.ask("read")["seen"], json!([6, 7]));
+}
+
+fn all_unsavable_fields_are_named_once(versions: &Versions) {
+    let reason = start(&versions.old, "unsavable").try_swap(&versions.new, false).unwrap_err();
+    assert_eq!(
+        ["first", "nested", "second", "seen"].map(|name| reason.matches(name).count()),
+        [1, 1, 1, 0],
+        "{reason}"
+    );
+}
+
+#[test]
+#[ignore = "suite: python"]
+fn the_build_warns_of_a_start_hook_that_precedes_load() {
+    with_language("python", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let project = new_project(place.path(), "early", "python");
+        let template = fs::read_to_string(project.join("plugin.py")).unwrap();
+        let early = template.replace("@node.on_init", "");
+        let without_load = early.replace("@node.on_load", "");
+        for (source, warns) in [(&template, false), (&early, true), (&early, true), (&without_load, false)] {
+            fs::write(project.join("plugin.py"), source).unwrap();
+            let output = host(&project, &["build"]);
+            let text = String::from_utf8_lossy(&output.stderr);
+            assert!(output.status.success() && text.contains("`@node.on_init`") == warns, "{text}");
+        }
+    });
 }
 
 #[test]
