@@ -11,6 +11,7 @@ import { RpcError } from './errors.js';
 import { warnOfFrozenValues } from './frozen.js';
 import { prepare, reportLoss, restore, resume, save, snapshot, start, startFresh } from './migrate.js';
 import { expire, hasStartHook, pendingHandlers, receive, state } from './node.js';
+import { REPEAT_INIT } from './options.js';
 import { AWAITED, enter } from './owner.js';
 import { Promise, postponeJobs, resumeJobs, runJobs } from './promise.js';
 import './shapes.js';
@@ -136,7 +137,7 @@ export const handover = {
 
   prepare(context, withInit) {
     connectToHost();
-    if (hasStartHook()) return begin(() => prepare(context, withInit));
+    if (hasStartHook()) return begin(() => prepare(context, withInit && REPEAT_INIT));
     // `init` is the start hook, so its jobs must see the loaded state.
     mayRefuse(() => prepare(context, withInit));
     postponeJobs();

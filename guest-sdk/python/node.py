@@ -17,6 +17,7 @@ from .errors import ErrorCode, RpcError, summary
 from .log import logger, printable
 from .loop import Owner, loop, milliseconds, owner, start_task
 from .migration import Convert, Load, Migration, Refused, Save
+from .options import REPEAT_INIT
 from .probation import probation
 from .work import Work, pending
 
@@ -197,7 +198,7 @@ class Node:
         # The tasks of an early start hook continue after `on_load`.
         loop.postpone()
         state = self._migration.prepare()
-        if with_init or self._init is None:
+        if (with_init and REPEAT_INIT) or self._init is None:
             self._initialize(state)
 
     def restore(self, saved: bytes, version: int) -> None:

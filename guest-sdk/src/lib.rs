@@ -174,6 +174,8 @@ mod message;
 pub mod migrate;
 mod node;
 mod notify;
+#[cfg(target_arch = "wasm32")]
+mod options;
 mod origin;
 mod random;
 #[cfg(not(target_arch = "wasm32"))]

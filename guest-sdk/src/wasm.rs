@@ -22,6 +22,7 @@ use crate::host::{
 use crate::inspect::Inspect;
 use crate::instance::Instance;
 use crate::migrate::{Migrate, Saved};
+use crate::options::REPEAT_INIT;
 use crate::settings::Settings;
 
 /// Implements the component's exports for its single node, whose handler is `S`.
@@ -182,7 +183,8 @@ impl<S: Migrate> handover::Guest for Component<S> {
 
     fn prepare(context: Introduction, with_init: bool) -> Result<(), String> {
         let context = begin(context);
-        let initial = with_init.then(|| S::init(&context)).transpose().map_err(|error| error.text)?;
+        let initial =
+            (with_init && REPEAT_INIT).then(|| S::init(&context)).transpose().map_err(|error| error.text)?;
         let initial = initial.as_ref().map(serde_json::to_string).transpose();
         let initial = initial.map_err(|error| format!("the initial state cannot be saved: {error}"))?;
         *lock(&PREPARED) = Some((context, initial));

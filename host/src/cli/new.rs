@@ -1,5 +1,6 @@
 //! `host new`: creates a plugin, a workload, a challenge starter or a server configuration from a template.
 
+mod existing;
 mod server;
 
 use std::path::{Path, PathBuf};
@@ -13,7 +14,7 @@ use glomers_grading::lessons::starter;
 use glomers_grading::list::{CHALLENGES, Challenge};
 use glomers_protocol::{HOST, with_command_name};
 use glomers_toolchains::program::missing_tool;
-use glomers_toolchains::{LANGUAGES, Language, from_here, project};
+use glomers_toolchains::{LANGUAGES, Language, project};
 
 use super::default_language;
 use super::terminal::{note, print_line};
@@ -21,13 +22,16 @@ use super::terminal::{note, print_line};
 /// Create a plugin, workload, challenge starter or server table
 ///
 /// The new directory builds as it is. It has handlers to fill in, a README, and a test or a challenge to run.
-/// Existing files are never overwritten.
+/// An existing directory is never replaced.
+///
+/// In a project, `host new .` updates its copy of the SDK. An SDK file that you have edited stays, or is saved
+/// as FILE.orig if the SDK has changed it too.
 ///
 /// Given the directory of an existing Go program, this adds the SDK, updates go.mod, and lists the edits that
 /// make the program a plugin.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Name of the new directory, a path that ends with it, or a Go program's directory
+    /// Name or path of the new directory, a Go program's directory, or `.` to update the SDK
     ///
     /// A plugin's name consists of lower-case letters, digits and hyphens, and starts with a letter. With
     /// --challenge, the default is a name such as `challenge-3c`. With --server, it is the server's existing
@@ -122,9 +126,8 @@ fn create_starter(arguments: &Arguments, challenge: &Challenge) -> Result<()> {
 
 fn create_project(arguments: &Arguments) -> Result<()> {
     let path = arguments.path.as_deref().context("clap requires a name")?;
-    let may_be_go = !arguments.workload && arguments.lang.as_deref().is_none_or(|lang| lang == "go");
-    if may_be_go && let Some(adoption) = project::adopt(path)? {
-        return report_adoption(&adoption);
+    if existing::handle(path, arguments)? {
+        return Ok(());
     }
     let lang = arguments.lang.as_deref().unwrap_or_else(|| match arguments.workload {
         true => default_language::for_workload(),
@@ -146,22 +149,6 @@ fn create_project(arguments: &Arguments) -> Result<()> {
         print_line("To choose another language, pass --lang.")?;
     }
     note_missing_tools(language);
-    Ok(())
-}
-
-fn report_adoption(project::Adoption { dir, changes, remaining }: &project::Adoption) -> Result<()> {
-    let dir = from_here(dir);
-    if changes.is_empty() {
-        print_line("The module already has the Go SDK; nothing was changed.")?;
-    }
-    changes.iter().try_for_each(print_line)?;
-    if !remaining.is_empty() {
-        print_line("Left to do:")?;
-    }
-    remaining.iter().try_for_each(|step| print_line(&format!("  {step}")))?;
-    let enter = if dir == "." { String::new() } else { format!("cd {}; ", quoted_path(Path::new(&dir))) };
-    print_line(&format!("Next: {enter}{HOST} build"))?;
-    Language::named("go").into_iter().for_each(note_missing_tools);
     Ok(())
 }
 

@@ -42,7 +42,7 @@ func work() {}
 /// A program that has nothing to do with Maelstrom.
 const TOOL: &str = "package main\n\nfunc main() {}\n";
 
-fn repository(files: &[(&str, &str)]) -> TempDir {
+pub fn repository(files: &[(&str, &str)]) -> TempDir {
     let root = tempfile::Builder::new().prefix("node").tempdir().unwrap();
     for (name, text) in files {
         let file = root.path().join(name);
@@ -52,19 +52,19 @@ fn repository(files: &[(&str, &str)]) -> TempDir {
     root
 }
 
-fn contents(path: &Path) -> BTreeMap<PathBuf, String> {
+pub fn contents(path: &Path) -> BTreeMap<PathBuf, String> {
     match fs::read_dir(path) {
         Ok(entries) => entries.flat_map(|entry| contents(&entry.unwrap().path())).collect(),
         Err(_) => [(path.to_owned(), fs::read_to_string(path).unwrap())].into(),
     }
 }
 
-fn edit(file: &Path, from: &str, to: &str) {
+pub fn edit(file: &Path, from: &str, to: &str) {
     fs::write(file, fs::read_to_string(file).unwrap().replace(from, to)).unwrap();
 }
 
 /// Runs a command that must fail and change nothing. Returns its message.
-fn refusal(root: &Path, words: &[&str]) -> String {
+pub fn refusal(root: &Path, words: &[&str]) -> String {
     let before = contents(root);
     let output = host(root, words);
     assert_eq!(output.status.code(), Some(1), "{words:?}");

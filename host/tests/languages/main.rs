@@ -46,6 +46,7 @@ mod repeated_work;
 mod repository;
 mod script_programs;
 mod script_swaps;
+mod sdk_update;
 mod starters;
 mod state_edits;
 mod support;

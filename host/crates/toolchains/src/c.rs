@@ -18,6 +18,7 @@ pub(super) const C: Language = Language {
     own_test: CONVERSATION,
     packaging: Packaging::Directory,
     makes_workloads: false,
+    sdk_folders: FOLDERS,
     compile,
     template,
 };

@@ -26,6 +26,7 @@ pub(super) const CPP: Language = Language {
     own_test: CONVERSATION,
     packaging: Packaging::Directory,
     makes_workloads: false,
+    sdk_folders: FOLDERS,
     compile,
     template,
 };

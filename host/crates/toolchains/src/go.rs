@@ -25,6 +25,7 @@ pub(super) const GO: Language = Language {
     own_test: CONVERSATION,
     packaging: Packaging::Directory,
     makes_workloads: false,
+    sdk_folders: FOLDERS,
     compile,
     template,
 };

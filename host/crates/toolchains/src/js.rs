@@ -29,6 +29,7 @@ pub(super) const JS: Language = Language {
     own_test: CONVERSATION,
     packaging: Packaging::Directory,
     makes_workloads: false,
+    sdk_folders: FOLDERS,
     compile,
     template,
 };

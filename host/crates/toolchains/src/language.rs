@@ -29,6 +29,8 @@ pub struct Language {
     pub(super) packaging: Packaging,
     /// Whether its template is one of a workload, and not of a node.
     pub(super) makes_workloads: bool,
+    /// The folders of `guest-sdk` that make up its SDK. `rust` stands for the crate itself.
+    pub(super) sdk_folders: &'static [&'static str],
     /// Makes a component of a plugin's sources.
     pub(super) compile: fn(&Source) -> Result<Vec<u8>>,
     /// The files of a new plugin, by their paths in its directory.

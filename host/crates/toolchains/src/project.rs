@@ -1,8 +1,10 @@
 //! A new plugin: a directory with a handler to fill in, a README and a test, that builds as it is.
 
 mod adoption;
+mod checksums;
 mod go_edits;
 mod go_manifest;
+mod update;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,6 +13,8 @@ use anyhow::{Context, Result, bail, ensure};
 use glomers_protocol::with_command_name;
 
 pub use self::adoption::{Adoption, adopt};
+pub(crate) use self::checksums::with_checksums;
+pub use self::update::{Update, update_sdk};
 use super::cargo::{self, workspace_with_sdk};
 use super::files::{self, File};
 use super::language::{Language, Packaging, Place};

@@ -14,6 +14,7 @@ use super::files::File;
 use super::install::{self, Built};
 use super::language::{Language, Packaging, Place, Source};
 use super::profile::{CargoProfile, Profile, mark_checks};
+use super::project::with_checksums;
 use super::rustflags::Rustflags;
 use super::tool::{Registry, Tool};
 use super::wasm32::{self, FLAGS, TARGET};
@@ -28,6 +29,7 @@ pub(super) const RUST: Language = Language {
     own_test: "cargo test",
     packaging: Packaging::Crate,
     makes_workloads: false,
+    sdk_folders: &["rust"],
     compile,
     template,
 };
@@ -239,13 +241,19 @@ fn template_of(place: &Place, folder: &str, features: &[&str]) -> Result<Vec<Fil
         return Ok(files);
     }
     files.push(File { path: ".gitignore".into(), text: "/target\n/store\n/plugins/*.wasm\n".to_owned() });
-    for file in sdk::folder("src")? {
-        files.push(File { path: Path::new("guest-sdk/src").join(file.path), ..file });
+    for file in with_checksums(sdk_files()?) {
+        files.push(File { path: Path::new("guest-sdk").join(file.path), ..file });
     }
-    files.push(File {
-        path: "guest-sdk/Cargo.toml".into(),
-        text: without_workspace(&sdk::text("Cargo.toml")?)?,
-    });
+    Ok(files)
+}
+
+/// The SDK as a crate that needs no workspace.
+pub(super) fn sdk_files() -> Result<Vec<File>> {
+    let mut files = Vec::new();
+    for file in sdk::folder("src")? {
+        files.push(File { path: Path::new("src").join(file.path), ..file });
+    }
+    files.push(File { path: "Cargo.toml".into(), text: without_workspace(&sdk::text("Cargo.toml")?)? });
     Ok(files)
 }
 

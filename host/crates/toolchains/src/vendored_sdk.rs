@@ -8,6 +8,7 @@ use anyhow::{Context, Result};
 
 use super::files::{self, File};
 use super::language::{Place, Source};
+use super::project::with_checksums;
 use super::sdk;
 
 /// The directory of the copy.
@@ -53,7 +54,7 @@ pub(super) fn project(place: &Place, folders: &[&str]) -> Result<Vec<File>> {
     }
     files.push(File { path: ".gitignore".into(), text: "/build\n/store\n/plugins/*.wasm\n".to_owned() });
     if place.workspace.is_none() {
-        let sdk = embedded(folders)?.into_iter();
+        let sdk = with_checksums(embedded(folders)?).into_iter();
         files.extend(sdk.map(|file| File { path: Path::new(SDK_DIR).join(file.path), ..file }));
     }
     Ok(files)

@@ -22,6 +22,7 @@ pub(super) const ZIG: Language = Language {
     own_test: CONVERSATION,
     packaging: Packaging::Directory,
     makes_workloads: false,
+    sdk_folders: FOLDERS,
     compile,
     template,
 };

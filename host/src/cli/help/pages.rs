@@ -54,6 +54,7 @@ pub(super) const PAGES: &[Page] = &[
         ("Start it as a Rust plugin", "host new --challenge 3c --lang rust --plugin"),
         ("Create a plugin, in Rust if it is installed", "host new my-node"),
         ("Create a Go plugin", "host new my-node --lang go"),
+        ("Update the SDK of the project in this directory", "host new ."),
         ("Create a workload", "host new my-workload --workload"),
         ("Describe the Go server in this directory", "host new --server http"),
     ]),

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use glomers_protocol::HOST;
 
 use super::go_manifest::{Manifest, append_lines};
-use super::{ensure_absent, go_edits, write_directory};
+use super::{ensure_absent, go_edits, with_checksums, write_directory};
 use crate::files::{File, from_here, replace_file, with_extension};
 use crate::program::go::node_source::{NodeSource, SDK, main_files, main_packages};
 use crate::program::{enclosing, quoted};
@@ -137,7 +137,7 @@ impl Plan {
                 "{} replaces `{SDK}` with {place}, which is not the SDK; remove that line, and run this command again",
                 from_here(&file)
             );
-            self.add_directory(copy.clone(), vendored_sdk::embedded(&["go"])?);
+            self.add_directory(copy.clone(), with_checksums(vendored_sdk::embedded(&["go"])?));
         }
         let version = module.entry("require", SDK).unwrap_or_default();
         let entry: [&str; 4] = [

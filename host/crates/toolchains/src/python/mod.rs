@@ -35,6 +35,7 @@ pub(super) const PYTHON: Language = Language {
     own_test: CONVERSATION,
     packaging: Packaging::Directory,
     makes_workloads: false,
+    sdk_folders: FOR_NODES.folders,
     compile,
     template,
 };
@@ -43,6 +44,7 @@ pub(super) const PYTHON: Language = Language {
 pub(super) const WORKLOAD: Language = Language {
     markers: &["workload.py"],
     makes_workloads: true,
+    sdk_folders: FOR_WORKLOADS.folders,
     own_test: "host test -w {{name}} --plugin echo --time-limit 10",
     compile: |source| compile_with(source, &FOR_WORKLOADS),
     template: |place| vendored_sdk::project(place, FOR_WORKLOADS.folders).map(without_caches),

@@ -1,0 +1,53 @@
+//! Checksums of the SDK's files, which distinguish a user's edits from the differences between releases.
+
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+
+use crate::files::File;
+
+/// The list of checksums in a project's copy of the SDK.
+pub(super) const LIST: &str = "checksums.txt";
+
+/// The releases whose copies have no [`LIST`], so this table never grows. It has one column for each, and one
+/// row for each `FOLDER/PATH`.
+const RELEASED: &str = include_str!("released_sdks.txt");
+
+/// The checksums of one version of an SDK, by path.
+pub(super) type Version = BTreeMap<PathBuf, String>;
+
+/// Line ends do not count, because Git may convert them.
+pub(super) fn checksum(text: &str) -> String {
+    blake3::hash(text.replace("\r\n", "\n").as_bytes()).to_hex()[..12].to_owned()
+}
+
+/// Appends the [`LIST`] to the files of an SDK.
+pub(crate) fn with_checksums(mut files: Vec<File>) -> Vec<File> {
+    let mut text =
+        "# An update of the SDK uses this list to find the files that you have edited.\n".to_owned();
+    for file in &files {
+        text += &format!("{} {}\n", checksum(&file.text), file.path.to_string_lossy().replace('\\', "/"));
+    }
+    files.push(File { path: LIST.into(), text });
+    files
+}
+
+/// Reads a [`LIST`]. It ignores paths that lead out of the copy.
+pub(super) fn parse(list: &str) -> Version {
+    let rows = list.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once(' '));
+    rows.filter(|(_, path)| Path::new(path).components().all(|part| matches!(part, Component::Normal(_))))
+        .map(|(checksum, path)| (path.into(), checksum.to_owned()))
+        .collect()
+}
+
+/// The released versions of the SDK that consists of these folders.
+pub(super) fn released(folders: &[&str]) -> Vec<Version> {
+    let mut versions = BTreeMap::<usize, Version>::new();
+    let rows = RELEASED.lines().filter_map(|line| line.split_once('/'));
+    let rows = rows.filter(|(folder, _)| folders.contains(folder)).filter_map(|(_, row)| row.split_once(' '));
+    for (path, columns) in rows {
+        for (release, checksum) in columns.split(' ').enumerate().filter(|(_, checksum)| *checksum != "-") {
+            versions.entry(release).or_default().insert(path.into(), checksum.to_owned());
+        }
+    }
+    versions.into_values().collect()
+}

@@ -1,0 +1,149 @@
+//! `host new .` updates the SDK of a project, keeps the user's edits, and keeps its order of `init` and `load`.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use glomers_campaign::trial::load;
+use glomers_test_support::driver::Driver;
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
+use glomers_toolchains::Language;
+
+use super::adoption::{contents, edit, refusal, repository};
+use super::support::{build_source, call, host_ok, new_project};
+
+/// Unpacks a project that a release has created.
+fn released(place: &Path, release: &str, language: &str) -> PathBuf {
+    let archive = root().join(format!("host/tests/compatibility/{release}/projects/{language}.tar.gz"));
+    assert!(call("tar", place, &["-xzf", archive.to_str().unwrap()]).status.success());
+    place.join("released")
+}
+
+fn files(dir: &Path) -> BTreeMap<PathBuf, String> {
+    contents(dir).into_iter().map(|(path, text)| (path.strip_prefix(dir).unwrap().to_owned(), text)).collect()
+}
+
+/// Also checks that a second update changes nothing.
+fn update(project: &Path) -> String {
+    let output = host_ok(project, &["new", "."]);
+    let updated = files(project);
+    assert!(host_ok(project, &["new", "."]).contains("up to date") && files(project) == updated);
+    output
+}
+
+#[test]
+fn a_released_project_gets_the_sdk_of_a_new_one() {
+    for language in ["c", "cpp", "zig", "go", "js", "python"] {
+        for (release, line_end) in [("c4e64b01", "\r\n"), ("939cb437", "\n")] {
+            let place = tempfile::tempdir().unwrap();
+            let project = released(place.path(), release, language);
+            contents(&project).keys().for_each(|file| edit(file, "\n", line_end));
+            let mut expected = files(&project);
+            expected.retain(|path, _| !path.starts_with("glomers"));
+            for (path, mut text) in files(&new_project(place.path(), "fresh", language).join("glomers")) {
+                if release == "c4e64b01" && path.file_stem().unwrap() == "options" {
+                    text = text.replace("true", "false").replace("True", "False");
+                }
+                expected.insert(Path::new("glomers").join(path), text.replace('\n', line_end));
+            }
+            let output = update(&project);
+            assert!(files(&project) == expected, "{language} of {release}: {output}");
+        }
+    }
+}
+
+#[test]
+fn edits_stay_or_get_a_backup() {
+    let place = tempfile::tempdir().unwrap();
+    let project = released(place.path(), "c4e64b01", "js");
+    let sdk = project.join("glomers");
+    for name in ["node.js", "node.js.orig", "utf8.js", "mine.js", "dropped.js"] {
+        fs::write(sdk.join(name), name).unwrap();
+    }
+    let output = update(&project);
+    for (now, before) in [
+        ("node.js.orig.orig", "node.js"),
+        ("node.js.orig", "node.js.orig"),
+        ("utf8.js", "utf8.js"),
+        ("mine.js", "mine.js"),
+        ("dropped.js.orig", "dropped.js"),
+    ] {
+        assert_eq!(fs::read_to_string(sdk.join(now)).unwrap(), before);
+    }
+    for part in ["node.js.orig.orig", "utf8.js: kept", "REPEAT_INIT = false"] {
+        assert!(output.contains(part), "{output}");
+    }
+}
+
+#[test]
+fn a_later_update_follows_the_list_of_checksums_and_keeps_the_setting() {
+    let place = tempfile::tempdir().unwrap();
+    let project = new_project(place.path(), "mine", "rust");
+    let sdk = project.join("guest-sdk");
+    edit(&sdk.join("src/options.rs"), "true", "false");
+    let mut expected = files(&project);
+    // This version has other names for two files, and the user has edited one of them.
+    for name in ["kv", "join"] {
+        fs::rename(sdk.join(format!("src/{name}.rs")), sdk.join(format!("old_{name}.rs"))).unwrap();
+        edit(&sdk.join("checksums.txt"), &format!("src/{name}.rs"), &format!("old_{name}.rs"));
+    }
+    fs::write(sdk.join("old_kv.rs"), "mine").unwrap();
+    expected.insert("guest-sdk/old_kv.rs.orig".into(), "mine".to_owned());
+    assert!(refusal(&project, &["new", ".", "--lang", "c"]).contains("omit --lang"));
+    let output = update(&project);
+    assert!(files(&project) == expected, "{output}");
+}
+
+#[test]
+fn a_directory_without_an_sdk_gets_advice() {
+    for (files, advice) in [
+        (
+            &[("Cargo.toml", "[package]\nname = 'a'"), ("src/main.rs", "")][..],
+            "languages.md#porting-a-rust-program",
+        ),
+        (&[("main.py", "")], "for_python.md#porting-a-program"),
+        (&[("echo.mjs", "")], "for_javascript.md#porting-a-program"),
+        (&[("plugin.py", ""), ("glomers/__init__.py", ""), ("glomers/node.py", "")], "no copy of the SDK"),
+        (&[], "to create one"),
+    ] {
+        let message = refusal(repository(files).path(), &["new", "."]);
+        assert!(message.contains(advice), "{message}");
+    }
+}
+
+/// The plugin counts how often `init` has run in its instance.
+fn inits_after_a_swap(place: &Path, language: &Language) -> u64 {
+    let source = root().join(format!("host/tests/languages/sdk_update/{}.txt", language.name));
+    let file = build_source(place, "released", language, &fs::read_to_string(source).unwrap());
+    let plugin = load::plugin(&file, &fs::read(&file).unwrap(), 1).unwrap();
+    let mut driver: Driver = Driver::started(&plugin, &[]);
+    assert_eq!(driver.ask("read")["inits"], 1);
+    assert_eq!((driver.try_swap(&plugin, false), &*driver.take_warnings()), (Ok(()), ""));
+    driver.ask("read")["inits"].as_u64().unwrap()
+}
+
+#[test]
+#[ignore = "suite: go js python"]
+fn a_project_keeps_the_order_of_its_release() {
+    for language in ["go", "js", "python"] {
+        with_language(language, |language| {
+            for (release, inits) in [("c4e64b01", 0), ("939cb437", 1)] {
+                let place = tempfile::tempdir().unwrap();
+                update(&released(place.path(), release, language.name));
+                assert_eq!(inits_after_a_swap(place.path(), language), inits, "{release}");
+            }
+        });
+    }
+}
+
+#[test]
+#[ignore = "suite: rust"]
+fn the_setting_selects_the_order_in_rust() {
+    with_language("rust", |language| {
+        let place = tempfile::tempdir().unwrap();
+        assert_eq!(inits_after_a_swap(place.path(), language), 1);
+        edit(&place.path().join("released/guest-sdk/src/options.rs"), "true", "false");
+        assert_eq!(inits_after_a_swap(place.path(), language), 0);
+    });
+}
