@@ -53,6 +53,7 @@ mod support;
 mod swap_docs;
 mod swap_sweep;
 mod swaps;
+mod unhandled;
 mod values;
 mod wasi;
 mod workloads;
