@@ -6,8 +6,8 @@ has such types, and the successor looks at the same places in its own state afte
 The notes follow the JSON text as lines of spaces and tabs, so every other SDK and release reads the state as before.
 """
 
+import gc
 import json
-import math
 from collections import Counter
 from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 from .body import Body
 from .defaults import Saved
 from .fields import Field
+from .unsavable import merging_keys
 
 Step = str | None
 """The name of a member, or `None` for all members or elements."""
@@ -52,7 +53,8 @@ def notes_on(values: list[Any], path: list[Step]) -> Iterator[Note]:
             yield Note(path, kind.__name__, _decoded(kind), number)
     dicts = [value for value in values if isinstance(value, dict)]
     if number := _count_special_keys(dicts):
-        _refuse_merging_keys(dicts, path)
+        if problem := next(filter(None, map(merging_keys, dicts)), None):
+            raise ValueError(f"{_name(path)} {problem}")
         yield Note(path, "keys", "str", number)
     names = dict.fromkeys(key for members in dicts for key in members)
     has_arrays = any(issubclass(kind, _ARRAYS) for kind in kinds)
@@ -111,40 +113,47 @@ def restore_tuples(state: Any, notes: list[Note]) -> bool:
     return is_changed
 
 
-def first_loss(state: Any, notes: list[Note]) -> str | None:
-    """Describes the first noted type that a loaded state has only in its JSON form."""
-    for note in notes:
-        values = _select(state, note.path)
-        if note.kind == "keys":
-            dicts = [value for value in values if isinstance(value, dict)]
-            if _count_special_keys(dicts) < note.number and any(type(key) is str for members in dicts for key in members):
-                return (
-                    f"{_name(note.path)} had keys that are not strings, and JSON has made them strings: "
-                    "convert them back in on_load, as in {int(key): value for key, value in saved.items()}"
-                )
-            continue
-        kinds = Counter(map(type, values))
-        kept = sum(number for kind, number in kinds.items() if kind not in _PLAIN)
-        if kept < note.number and any(kind in _PLAIN and (dict if kind is Saved else kind).__name__ == note.becomes for kind in kinds):
-            return f"{_name(note.path)} has changed from {note.kind} to {note.becomes}: convert it back in on_load"
-    return None
+def is_lost(state: Any, note: Note) -> bool:
+    """Whether a loaded state has a noted type only in its JSON form."""
+    values = _select(state, note.path)
+    if note.kind == "keys":
+        dicts = [value for value in values if isinstance(value, dict)]
+        return _count_special_keys(dicts) < note.number and any(type(key) is str for members in dicts for key in members)
+    kinds = Counter(map(type, values))
+    kept = sum(number for kind, number in kinds.items() if kind not in _PLAIN)
+    return kept < note.number and any(kind in _PLAIN and (dict if kind is Saved else kind).__name__ == note.becomes for kind in kinds)
 
 
-def first_unwritable(value: Any, path: str, ancestors: frozenset[int] = frozenset()) -> str | None:
-    """Describes the first value that JSON cannot hold. This is slow, so it is only for explaining a failure."""
-    if id(value) in ancestors:
-        return f"{path} contains itself"
-    if isinstance(value, float) and not math.isfinite(value):
-        return f"{path} is {value}"
-    if not isinstance(value, dict) and not isinstance(value, _ARRAYS):
-        return None if isinstance(value, tuple(_SCALARS)) else f"{path} has type {type(value).__name__}"
-    ancestors |= {id(value)}
-    for key, member in value.items() if isinstance(value, dict) else enumerate(value):
-        if not isinstance(key, tuple(_SCALARS)):
-            return f"{path} has a key of type {type(key).__name__}"
-        if found := first_unwritable(member, f"{path}[{key!r}]", ancestors):
-            return found
-    return None
+def is_converted(state: Any, earlier: Any, note: Note) -> bool:
+    """Whether `on_load` has rebuilt the noted collections, and `on_save` converts them, as in `sorted(values)`. Each call of
+    `on_save` then creates a new value, and a live object of the noted type has the same contents."""
+    stored = set(map(id, _select(earlier, note.path)))
+    created = [value for value in _select(state, note.path) if isinstance(value, (list, dict)) and id(value) not in stored]
+    # An empty collection would match any unrelated empty one.
+    if len(created) < note.number or not any(created):
+        return False
+    sizes = set(map(len, created))
+    live = (value for value in gc.get_objects() if type(value).__name__ == note.kind)
+    sources = {_contents(value) for value in live if isinstance(value, Collection) and len(value) in sizes} - {None}
+    return sum(_contents(value) in sources for value in created) >= note.number
+
+
+def describe_loss(note: Note) -> str:
+    """Says what has become of the noted values, and how to keep them."""
+    if note.kind == "keys":
+        return (
+            f"{_name(note.path)} had keys that are not strings, and JSON has made them strings: "
+            "convert them back in on_load, as in {int(key): value for key, value in saved.items()}"
+        )
+    return f"{_name(note.path)} has changed from {note.kind} to {note.becomes}: convert it back in on_load"
+
+
+def _contents(collection: Collection[Any]) -> frozenset[str] | None:
+    """The JSON of its elements or keys, if JSON can hold them."""
+    try:
+        return frozenset(map(json.dumps, collection))
+    except (TypeError, ValueError):
+        return None
 
 
 def _decoded(kind: type) -> str:
@@ -153,15 +162,6 @@ def _decoded(kind: type) -> str:
 
 def _count_special_keys(dicts: list[dict[Any, Any]]) -> int:
     return sum(type(key) is not str for members in dicts for key in members)
-
-
-def _refuse_merging_keys(dicts: list[dict[Any, Any]], path: list[Step]) -> None:
-    for members in dicts:
-        if not any(isinstance(key, str) for key in members):
-            continue
-        for key in members:
-            if not isinstance(key, str) and (name := json.dumps(key)) in members:
-                raise ValueError(f"{_name(path)} has the keys {key!r} and {name!r}, which JSON would merge: use one key type")
 
 
 def _children(values: list[Any], step: Step) -> list[Any]:

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from . import fidelity
+from . import fidelity, unsavable
 from .body import decode, plain
 from .defaults import Defaults, expects_missing_keys
 from .fields import Field, RenameCheck, added_by_init, fields_of, without_data
@@ -33,8 +33,8 @@ class Migration:
     init_fields: list[Field] | None = None
     """The fields that `on_init` has added, if they are known."""
     initial_notes: list[fidelity.Note] = field(default_factory=list)
-    rename: str | None = None
-    """Describes a renamed field that `take_over` has found."""
+    loss: str = ""
+    """Describes the lost types and the renamed field that `take_over` has found."""
 
     def saved(self, *, with_init_fields: bool) -> bytes:
         """The state as it is handed over."""
@@ -46,13 +46,13 @@ class Migration:
         try:
             text = _encode(state)
         except (TypeError, ValueError) as error:
-            found = fidelity.first_unwritable(state, "state") or error
+            found = unsavable.describe(state) or error
             advice = f"convert it in {self.save.__name__}, and back in on_load"
             raise Refused(f"the state cannot be written as JSON: {found}; {advice}") from error
         try:
             notes = list(fidelity.notes_on([state], []))
         except ValueError as error:
-            raise Refused(str(error)) from error
+            raise Refused(unsavable.describe(state)) from error
         return (text + fidelity.attach(notes, self.fields, self.init_fields if with_init_fields else None)).encode()
 
     def prepare(self) -> Any:
@@ -77,9 +77,10 @@ class Migration:
             notes, inherited = [], []
         renames = RenameCheck(inherited, own, initial)
         self._load(self._current(decode(saved.decode()), version), defaults)
-        self._verify(notes, self.initial_notes)
-        if self.save is not None and renames.is_needed():
-            self.rename = renames.first_rename(self.save())
+        losses = [fidelity.describe_loss(note) for note in self._lost_notes(notes, self.initial_notes)]
+        if self.save is not None and renames.is_needed() and (rename := renames.first_rename(self.save())):
+            losses.append(rename)
+        self.loss = "; ".join(dict.fromkeys(losses))
 
     def _load(self, state: Any, defaults: Defaults) -> None:
         if expects_missing_keys(self.load):
@@ -123,16 +124,16 @@ class Migration:
             # The host's next `save` reports the problem.
             return []
 
-    def _verify(self, inherited: list[fidelity.Note], initial: list[fidelity.Note]) -> None:
-        """Refuses the swap if `on_load` has left a noted value in its JSON form."""
+    def _lost_notes(self, inherited: list[fidelity.Note], initial: list[fidelity.Note]) -> list[fidelity.Note]:
+        """The notes whose values `on_load` has left in their JSON form."""
         if self.save is None or not (inherited or initial):
-            return
+            return []
         state = self.save()
-        if fidelity.first_loss(state, inherited) and fidelity.restore_tuples(state, inherited):
+        if any(fidelity.is_lost(state, note) for note in inherited) and fidelity.restore_tuples(state, inherited):
             # Some of the changed containers may have been copies.
             state = self.save()
-        if loss := fidelity.first_loss(state, inherited + initial):
-            raise Refused(loss)
+        lost = [note for note in inherited + initial if fidelity.is_lost(state, note)]
+        return [note for note in lost if note in initial or not fidelity.is_converted(self.save(), state, note)]
 
     def _current(self, state: Any, version: int) -> Any:
         """A state in the form of today."""

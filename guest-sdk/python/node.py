@@ -12,10 +12,12 @@ from .assertions import declare
 from .body import MAX_DEPTH, MAX_STORED_DEPTH, Body, decode, encode_body, picture
 from .calls import DEFAULT_TIMEOUT, outcome
 from .contract import IS_COMPONENT, NotRunning, host, oracle, types
+from .dropped import log_unhandled
 from .errors import ErrorCode, RpcError, summary
 from .log import logger, printable
 from .loop import Owner, loop, milliseconds, owner, start_task
 from .migration import Convert, Load, Migration, Refused, Save
+from .options import REPEAT_INIT
 from .probation import probation
 from .work import Work, pending
 
@@ -196,7 +198,7 @@ class Node:
         # The tasks of an early start hook continue after `on_load`.
         loop.postpone()
         state = self._migration.prepare()
-        if with_init or self._init is None:
+        if (with_init and REPEAT_INIT) or self._init is None:
             self._initialize(state)
 
     def restore(self, saved: bytes, version: int) -> None:
@@ -206,9 +208,10 @@ class Node:
 
     def run_start_hook(self) -> None:
         """The last step of every start."""
-        if self._migration.rename is not None:
-            # After an error of `restore`, the host would skip `on_init`, and so hide a rename in it.
-            raise Refused(self._migration.rename)
+        loss, self._migration.loss = self._migration.loss, ""
+        if loss:
+            # This form lets the host force the swap. After an error of `restore`, it would skip `on_init`, and so hide a rename in it.
+            raise Refused(f"loss: {loss}")
         if self._init is not None and self._start is not None:
             _run_as_start(self._start)
 
@@ -273,6 +276,9 @@ class Node:
             raise RpcError(ErrorCode.MALFORMED_REQUEST, f"the body cannot be read: {error}") from None
         handler = self._handlers.get(str(body["type"]))
         if handler is None:
+            if message.request is None:
+                log_unhandled(message.src, str(body["type"]))
+                return None
             raise RpcError(ErrorCode.NOT_SUPPORTED, f"messages of type {body['type']!r} are not supported")
         answer = await handler(Message(message.src, body, message.request))
         if answer is None or message.request is None:

@@ -152,6 +152,7 @@ pub mod bindings;
 mod call;
 mod declarations;
 pub mod disk;
+mod dropped;
 mod error;
 mod executor;
 // Only documentation; its code is compiled and run by `host/tests/simulator/guide.rs`.
@@ -173,6 +174,8 @@ mod message;
 pub mod migrate;
 mod node;
 mod notify;
+#[cfg(target_arch = "wasm32")]
+mod options;
 mod origin;
 mod random;
 #[cfg(not(target_arch = "wasm32"))]

@@ -8,6 +8,7 @@ mod inputs;
 mod interpreter;
 pub(super) mod packages;
 pub(super) mod project;
+mod start_order;
 
 use std::fs;
 use std::path::Path;
@@ -34,6 +35,7 @@ pub(super) const PYTHON: Language = Language {
     own_test: CONVERSATION,
     packaging: Packaging::Directory,
     makes_workloads: false,
+    sdk_folders: FOR_NODES.folders,
     compile,
     template,
 };
@@ -42,6 +44,7 @@ pub(super) const PYTHON: Language = Language {
 pub(super) const WORKLOAD: Language = Language {
     markers: &["workload.py"],
     makes_workloads: true,
+    sdk_folders: FOR_WORKLOADS.folders,
     own_test: "host test -w {{name}} --plugin echo --time-limit 10",
     compile: |source| compile_with(source, &FOR_WORKLOADS),
     template: |place| vendored_sdk::project(place, FOR_WORKLOADS.folders).map(without_caches),
@@ -96,7 +99,9 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Vec<u8>> {
     let tool = PYTHON.require(&COMPONENTIZE)?;
     let inputs = Inputs::of(&source.dir, sdk.folders, &tool)?;
     let contract = (sdk.contract)(&inputs);
-    source.record(Ok(imported_files(&source.dir)));
+    let imported = imported_files(&source.dir);
+    start_order::warn(&source.dir, &imported);
+    source.record(Ok(imported));
     let cache = Cache::for_user();
     cache.component_once(&inputs.key(&[&tool.version, &contract, SOURCES]), || {
         // The loader depends on how this version calls exports, and on the disk, which workloads do not have.
