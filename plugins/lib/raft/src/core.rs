@@ -45,8 +45,8 @@ pub struct Raft<M: StateMachine> {
     /// How many times this incarnation has restarted.
     #[serde(default)]
     pub(crate) starts: u64,
-    /// Whether an earlier incarnation of this node had a log. If so, this one must not bootstrap a new
-    /// cluster.
+    /// Whether a peer or an earlier incarnation of this node had a log while this server had none. If so, it
+    /// must not bootstrap a new cluster.
     #[serde(default)]
     pub(crate) is_successor: bool,
     pub(crate) now: Millis,
@@ -69,6 +69,9 @@ pub struct Raft<M: StateMachine> {
     pub(crate) term_ids: TermIds,
     #[serde(rename = "~divergence", default, skip_serializing_if = "Option::is_none")]
     pub(crate) divergence: Option<Divergence>,
+    /// Whether the first entry was committed before the last restart, which has reset `commit`.
+    #[serde(rename = "~had_committed", default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) had_committed: bool,
     /// Whether the server keeps its state only in memory. It then skips divergence detection, which exists to
     /// protect data on disk.
     #[serde(skip)]
@@ -113,6 +116,7 @@ impl<M: StateMachine> Raft<M> {
             requests: Requests::default(),
             term_ids: TermIds::default(),
             divergence: None,
+            had_committed: false,
             is_volatile: false,
             saved: None,
             limits: Limits::default(),
@@ -197,6 +201,11 @@ impl<M: StateMachine> Raft<M> {
     /// The position of the last applied entry.
     pub(crate) fn applied(&self) -> Position {
         Position { term: self.log.term(self.commit).unwrap_or(0), index: self.commit }
+    }
+
+    /// The highest index that is known to be committed, even if it has not been applied since a restart.
+    pub(crate) fn known_commit(&self) -> Index {
+        self.commit.max(Index::from(self.had_committed))
     }
 
     /// How long a follower may be silent before the leader stops retaining a snapshot or extra entries for

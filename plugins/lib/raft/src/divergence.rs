@@ -50,7 +50,7 @@ impl<M: StateMachine> Raft<M> {
         };
         let terms = [first.term].into_iter().chain(entries.iter().map(|entry| entry.term));
         let mut positions =
-            (first.index..=self.commit).zip(terms).map(|(index, term)| Position { term, index });
+            (first.index..=self.known_commit()).zip(terms).map(|(index, term)| Position { term, index });
         positions.find(|position| match self.log.term(position.index) {
             Some(term) => term != position.term,
             None => position.term > self.log.base().term,

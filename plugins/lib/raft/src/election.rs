@@ -66,7 +66,16 @@ impl<M: StateMachine> Raft<M> {
             self.become_follower(None);
             self.reset_election_timer();
         }
-        self.send(candidate.0, Body::Vote { pre, granted, at });
+        let cluster_exists = is_bootstrap && !self.may_bootstrap();
+        self.send(candidate.0, Body::Vote { pre, granted, at, cluster_exists });
+    }
+
+    /// Gives up bootstrapping for good, because a new cluster would deny the data on a peer's disk.
+    pub(crate) fn abandon_bootstrap(&mut self) {
+        if self.may_bootstrap() && !self.is_volatile {
+            self.is_successor = true;
+            self.become_follower(self.leader());
+        }
     }
 
     /// Whether this server is the leader, or has heard from one within the minimum election timeout.

@@ -33,13 +33,14 @@
 //!   never reached. This suffices because a server with an empty log needs the votes of a majority with empty
 //!   logs, and the same incarnations must have granted its pre-vote. They were thus all empty between the two
 //!   rounds, which the second condition excludes. Other elections count only members. If a majority is wiped
-//!   at once, the cluster either stops permanently or restarts empty.
+//!   at once, the cluster stops, because a server never bootstraps once a peer has shown it a log. It restarts
+//!   empty only if the wiped servers elect a leader before they hear from an intact one.
 //! * **An older copy of a disk** catches up from the leader, and its new requests are never mistaken for old
 //!   ones. Until then the server votes with a log that lacks entries it acknowledged, so an election can lose
 //!   them. A server that finds its history in conflict with the leader's keeps its data and refuses all
 //!   requests.
 //! * **[`Storage::Memory`]** (the setting `storage=memory`) writes nothing, so every restart has an empty
-//!   disk.
+//!   disk. Such a server may bootstrap even if a peer has a log.
 //! * **A full disk**, or one with foreign data, stops the node, because it must not vote or acknowledge
 //!   entries without persisting them.
 //!

@@ -39,6 +39,17 @@ impl<M: StateMachine> Message<M> {
         };
         self.term <= MAX_TERM_OR_INDEX && index <= MAX_TERM_OR_INDEX
     }
+
+    /// Whether the message proves that some server has had a log.
+    pub(crate) fn shows_log(&self) -> bool {
+        match &self.payload {
+            Body::AskVote { last, .. } => last.index > 0,
+            // An older version sends only the IDs.
+            Body::Vote { cluster_exists, .. } => *cluster_exists || !self.term_ids.is_empty(),
+            // These come from a leader, or go to one.
+            Body::Append(_) | Body::Snapshot(_) | Body::Chunk(_) | Body::Ack(_) | Body::Forward(_) => true,
+        }
+    }
 }
 
 /// The kinds of Raft message.
@@ -62,6 +73,9 @@ pub enum Body<M: StateMachine> {
         granted: bool,
         /// The send time of the request, echoed back.
         at: u64,
+        /// Tells a candidate with an empty log that it must not bootstrap a cluster.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        cluster_exists: bool,
     },
     /// The paper's `AppendEntries`. Without entries, it is a heartbeat.
     Append(Append<M::Command>),
@@ -155,6 +169,18 @@ impl Ack {
             accepts_chunks: matches!(outcome, Outcome::Conflict(_)),
             outcome,
         }
+    }
+
+    /// The reply to a message of an earlier term. Its sender may lead again by now, and rounds restart in
+    /// each term, so the reply names no round.
+    pub(crate) fn rejection(lead: &Lead) -> Ack {
+        Ack { round: 0, ..Ack::new(lead, Outcome::Matched(0)) }
+    }
+
+    /// Whether this is a [rejection](Self::rejection), even from an older version that echoes the round. Any
+    /// message that a follower accepts covers at least the first entry.
+    pub(crate) fn is_rejection(&self) -> bool {
+        matches!(self.outcome, Outcome::Matched(0))
     }
 }
 

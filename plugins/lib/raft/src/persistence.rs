@@ -28,8 +28,9 @@ impl<M: StateMachine> Raft<M> {
             is_successor: self.is_successor,
             snapshot,
             last,
-            // Term IDs matter only together with entries, so a change to them alone needs no write.
+            // These two matter only together with entries, so a change to them alone needs no write.
             term_ids: TermIds::default(),
+            has_committed: false,
         };
         let first = self.log.take_unsaved().max(snapshot.index + 1);
         let is_unchanged = first > last && saved.as_ref() == Some(&record);
@@ -39,7 +40,11 @@ impl<M: StateMachine> Raft<M> {
         }
         let included = old.0.index + 1..=snapshot.index.min(old.1);
         Some(Changes {
-            record: Record { term_ids: self.term_ids.clone(), ..record },
+            record: Record {
+                term_ids: self.term_ids.clone(),
+                has_committed: self.known_commit() > 0,
+                ..record
+            },
             state: (snapshot != old.0).then_some(&self.state),
             entries: (first..=last).filter_map(|index| Some((index, self.log.entry(index)?))).collect(),
             obsolete: included.chain(last.max(snapshot.index) + 1..=old.1).collect(),
@@ -50,6 +55,7 @@ impl<M: StateMachine> Raft<M> {
     pub fn resume(&mut self, saved: Saved<M>, seed: u64) {
         let Saved { mut record, state, entries } = saved;
         self.term_ids = std::mem::take(&mut record.term_ids);
+        self.had_committed = std::mem::take(&mut record.has_committed);
         self.begin(record.incarnation, seed);
         self.starts = record.starts + 1;
         self.requests.number_from(self.starts, seed);

@@ -226,6 +226,9 @@ impl<M: StateMachine> Raft<M> {
         term: Term,
         ack: Ack,
     ) {
+        if ack.is_rejection() {
+            return;
+        }
         let (now, last) = (self.now, self.log.last().index);
         let Role::Leader(leadership) = &mut self.role else { return };
         let follower = &mut leadership.followers[slot];
@@ -446,8 +449,7 @@ impl<M: StateMachine> Raft<M> {
     /// leader gets a reply with the current term, so that it steps down.
     pub(crate) fn accept_leader(&mut self, from: Slot, term: Term, lead: &Lead) -> bool {
         if term < self.term {
-            let outcome = Outcome::Matched(0);
-            self.send(from, Body::Ack(Ack::new(lead, outcome)));
+            self.send(from, Body::Ack(Ack::rejection(lead)));
             return false;
         }
         let known = self.leader();

@@ -21,8 +21,8 @@ pub struct Record {
     pub term: Term,
     /// The candidate that received this server's vote in the current term.
     pub voted_for: Option<(Slot, Incarnation)>,
-    /// Whether an earlier incarnation of this node had a log. If so, this one must not bootstrap a new
-    /// cluster.
+    /// Whether a peer or an earlier incarnation of this node had a log while this server had none. If so, it
+    /// must not bootstrap a new cluster.
     pub is_successor: bool,
     /// The last entry that the stored snapshot includes. Index 0 means that there is no snapshot.
     pub snapshot: Position,
@@ -31,6 +31,9 @@ pub struct Record {
     /// The IDs of recent terms.
     #[serde(default, skip_serializing_if = "TermIds::is_empty")]
     pub term_ids: TermIds,
+    /// Whether the first entry, which identifies the cluster, is known to be committed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_committed: bool,
 }
 
 /// Changes to the persistent state, which must be written atomically.

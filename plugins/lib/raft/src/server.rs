@@ -27,7 +27,11 @@ use crate::ticker::{TICK_MS, Ticker};
 use crate::timing::Millis;
 
 const DIVERGED: &str = "this node's log conflicts with the leader's, because a disk was restored or emptied; \
-    stop this node, keep a copy of its data directory, which may hold writes that the others lack, and start it with an empty one";
+    stop this node and keep a copy of its data directory, which may hold writes that the others lack. If the others \
+    lost their disks, restore all nodes from one backup; otherwise start this one with an empty directory";
+
+const EMPTY: &str = "this node has no log, but its cluster already exists, so it waits for a leader. If most nodes \
+    are empty, there will be none; give them their data directories back, or restore all nodes from one backup";
 
 /// A server and the clients that wait for it.
 #[derive(Serialize, Deserialize)]
@@ -297,7 +301,11 @@ pub fn receive<H: HasServer>(node: &Node<H>, origin: &Origin, message: Message<H
         || Error::new(ErrorCode::MalformedRequest, "the sender is not a node of this cluster");
     let from = node.index_of(origin.src()).ok_or_else(unknown_sender)?;
     let had_diverged = node.state().server().raft.has_diverged();
+    let was_successor = node.state().server().raft.is_successor;
     step(node, Input::Receive(from, message));
+    if !was_successor && node.state().server().raft.is_successor {
+        warn!(node, "{EMPTY}");
+    }
     if !had_diverged && node.state().server().raft.has_diverged() {
         warn!(node, "{DIVERGED}");
     }

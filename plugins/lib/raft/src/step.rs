@@ -1,4 +1,13 @@
 //! Dispatches each input to the code for elections, replication or client requests.
+//!
+//! A message from an earlier term is handled as follows:
+//!
+//! | message | handling |
+//! |---|---|
+//! | entries, a snapshot or a chunk | It is rejected with the current term, which acknowledges nothing. |
+//! | a request for a vote or pre-vote | It is refused with the current term. |
+//! | a vote or an acknowledgement | It is dropped. |
+//! | forwarded requests | They are served, because their sequence numbers do not depend on the term. |
 
 use crate::core::{Raft, Role};
 use crate::interface::{Input, Output};
@@ -50,12 +59,12 @@ impl<M: StateMachine> Raft<M> {
         if message.term > self.term {
             self.enter_term(message.term);
         }
-        let (incarnation, term) = (message.incarnation, message.term);
+        let (incarnation, term, shows_log) = (message.incarnation, message.term, message.shows_log());
         match message.payload {
             Body::AskVote { pre, last, at } => {
                 self.handle_vote_request((from, incarnation), term, pre, last, at)
             }
-            Body::Vote { pre, granted, at } => {
+            Body::Vote { pre, granted, at, .. } => {
                 self.handle_vote_response((from, incarnation), term, pre, granted, at)
             }
             Body::Append(append) => self.handle_append_entries(from, term, append),
@@ -63,6 +72,9 @@ impl<M: StateMachine> Raft<M> {
             Body::Chunk(chunk) => self.handle_snapshot_chunk(from, term, chunk),
             Body::Ack(ack) => self.handle_append_response((from, incarnation), term, ack),
             Body::Forward(forward) => self.handle_forward((from, incarnation), forward),
+        }
+        if shows_log {
+            self.abandon_bootstrap();
         }
     }
 }

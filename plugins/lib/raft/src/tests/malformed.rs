@@ -41,8 +41,8 @@ fn malformed_bodies() -> Vec<Body<Journal>> {
         let position = Position { term: extreme, index: extreme };
         bodies.push(Body::AskVote { pre: true, last: position, at: extreme });
         bodies.push(Body::AskVote { pre: false, last: position, at: extreme });
-        bodies.push(Body::Vote { pre: true, granted: true, at: extreme });
-        bodies.push(Body::Vote { pre: false, granted: true, at: extreme });
+        bodies.push(Body::Vote { pre: true, granted: true, at: extreme, cluster_exists: false });
+        bodies.push(Body::Vote { pre: false, granted: true, at: extreme, cluster_exists: false });
         for outcome in [
             Outcome::Matched(extreme),
             Outcome::Conflict(position),

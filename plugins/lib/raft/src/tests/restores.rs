@@ -1,4 +1,4 @@
-//! Tests of servers that restart on an older copy of their disks.
+//! Tests of servers that restart on an older copy of their disks, or on empty ones.
 
 use super::simulation::Simulation;
 use super::{FAST, SLOW, assert_works_everywhere, bootstrapped};
@@ -43,6 +43,32 @@ fn a_restored_server_does_not_answer_new_commands_with_old_results() {
         cluster.disks[slot] = backup;
         cluster.kill(slot);
         propose_all(&mut cluster, slot, 100..400);
+        assert_works_everywhere(&mut cluster);
+        cluster.check_outcomes();
+    }
+}
+
+#[test]
+fn empty_servers_found_no_cluster_beside_an_intact_one() {
+    for (slots, intact) in [(3, 0), (3, 1), (3, 2), (5, 0), (5, 4)] {
+        let mut cluster = bootstrapped(slots, FAST);
+        propose_all(&mut cluster, 0, 0..5);
+        let (disks, terms) = (cluster.disks.clone(), cluster.terms_led());
+        let kill_all = |cluster: &mut Simulation| (0..slots).for_each(|slot| cluster.kill(slot));
+        (0..slots).filter(|slot| *slot != intact).for_each(|slot| cluster.wipe(slot));
+        cluster.kill(intact);
+        cluster.advance(5000);
+
+        // They remember the log after a restart.
+        cluster.partition(&[intact]);
+        kill_all(&mut cluster);
+        cluster.advance(5000);
+        assert_eq!((cluster.leader(), cluster.terms_led()), (None, terms));
+
+        cluster.cut.clear();
+        cluster.disks = disks;
+        kill_all(&mut cluster);
+        cluster.advance(5000);
         assert_works_everywhere(&mut cluster);
         cluster.check_outcomes();
     }

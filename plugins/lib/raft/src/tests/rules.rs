@@ -3,8 +3,9 @@
 use crate::log::{Entry, Payload, Position, Term};
 use crate::members::{Incarnation, Members};
 use crate::message::{Ack, Append, Body, Lead, Message, Outcome};
+use crate::tests::disk::Disk;
 use crate::tests::simulation::Journal;
-use crate::{Input, Raft, Slot};
+use crate::{Input, Output, Raft, Slot};
 
 const MY_INCARNATION: Incarnation = 10;
 
@@ -25,16 +26,16 @@ fn receive(
     incarnation: Incarnation,
     term: Term,
     payload: Body<Journal>,
-) {
+) -> Vec<Output<Journal>> {
     server.step(
         server.now,
         Input::Receive(from, Message { incarnation, term, payload, term_ids: Default::default() }),
-    );
+    )
 }
 
 fn vote(server: &mut Raft<Journal>, incarnation: Incarnation, pre: bool) {
     let (term, at) = (server.term, server.now);
-    receive(server, 1, incarnation, term, Body::Vote { pre, granted: true, at });
+    receive(server, 1, incarnation, term, Body::Vote { pre, granted: true, at, cluster_exists: false });
 }
 
 fn tick(server: &mut Raft<Journal>) {
@@ -108,4 +109,82 @@ fn a_follower_commits_no_further_than_its_log_is_known_to_agree() {
         Body::Append(Append { lead, prev, entries: Vec::new(), ack: true }),
     );
     assert_eq!(server.commit, 2);
+}
+
+#[test]
+fn a_rejection_confirms_no_read_even_if_it_echoes_a_round() {
+    let mut server = server();
+    fill_log(&mut server, 1);
+    tick(&mut server);
+    vote(&mut server, incarnation_of(1), true);
+    vote(&mut server, incarnation_of(1), false);
+    let is_answered = |server: &mut Raft<Journal>, round, matched| {
+        let ack = Ack { round, at: server.now, outcome: Outcome::Matched(matched), accepts_chunks: false };
+        let outputs = receive(server, 1, incarnation_of(1), 2, Body::Ack(ack));
+        outputs.iter().any(|output| matches!(output, Output::Answer(..)))
+    };
+    assert!(!is_answered(&mut server, 1, 2));
+    server.step(server.now, Input::Query(1, ()));
+    assert!(!is_answered(&mut server, 3, 0));
+    assert!(is_answered(&mut server, 3, 2));
+}
+
+#[test]
+fn a_rejection_names_no_round_that_an_older_leader_could_count() {
+    let mut server = server();
+    server.term = 2;
+    let lead = Lead { round: 7, at: 0, commit: 0, rtt: 0, grant: None };
+    let append = Append { lead, prev: Position::default(), entries: Vec::new(), ack: true };
+    assert!(matches!(
+        receive(&mut server, 1, incarnation_of(1), 1, Body::Append(append))[..],
+        [Output::Send(1, Message { term: 2, payload: Body::Ack(Ack { round: 0, .. }), .. })]
+    ));
+}
+
+#[test]
+fn a_bootstrap_election_ends_only_if_a_peer_shows_a_log() {
+    let refusal = |cluster_exists| Body::Vote { pre: true, granted: false, at: 0, cluster_exists };
+    let request = |index| Body::AskVote { pre: true, last: Position { term: index, index }, at: 0 };
+    for (message, wins) in
+        [(refusal(false), true), (refusal(true), false), (request(0), true), (request(1), false)]
+    {
+        let mut server = server();
+        for pre in [true, false] {
+            tick(&mut server);
+            vote(&mut server, incarnation_of(1), pre);
+        }
+        receive(&mut server, 2, incarnation_of(2), 1, message);
+        tick(&mut server);
+        assert_eq!(server.is_leader(), wins);
+    }
+}
+
+/// Restarts a server with this commit index, and sends it the first entry of another cluster.
+fn meet_another_cluster(commit: u64) -> Raft<Journal> {
+    let (mut before, mut after, mut disk) = (server(), server(), Disk::default());
+    fill_log(&mut before, 3);
+    before.commit_to(commit);
+    disk.save(before.take_changes().expect("the log has changed"));
+    after.resume(disk.read().expect("it was saved"), 7);
+    let lead = Lead { round: 1, at: 0, commit: 0, rtt: 0, grant: None };
+    let entries = vec![Entry { term: 2, payload: Payload::Members(Members::nobody(3)) }];
+    receive(
+        &mut after,
+        1,
+        99,
+        2,
+        Body::Append(Append { lead, prev: Position::default(), entries, ack: true }),
+    );
+    after
+}
+
+#[test]
+#[should_panic = "a leader has all that is committed"]
+fn a_restarted_server_notices_that_another_cluster_would_erase_its_commits() {
+    meet_another_cluster(2);
+}
+
+#[test]
+fn a_bootstrap_that_never_committed_is_replaced() {
+    assert_eq!(meet_another_cluster(0).log.last(), Position { term: 2, index: 1 });
 }
