@@ -30,9 +30,9 @@
 //! (those of an interval, or of a partition) and its clients' sessions; it gets the rest back from its peers.
 //! Even then snapshots stay atomic and causal. A node whose disk is damaged stops with an error.
 //!
-//! A restarted node may have an older copy of its disk, and its writes would then lose against earlier ones.
-//! So it delays transactions until its peers have replied, for up to two seconds, and refuses them while it
-//! receives data that it lost.
+//! A node may start on an emptied disk or an older copy, and its writes would then lose against earlier ones.
+//! So it delays transactions until its peers have replied, for up to two seconds after its start. If a peer
+//! shows that it has lost data, it refuses them until it has recovered.
 //!
 //! **Costs** at most n−1 messages from each of n nodes each interval, none when there is nothing new, and two
 //! syncs of the disk at most.
@@ -243,17 +243,12 @@ impl Replicated for TxnRwRegister {
     }
 }
 
-/// Waits for peers to return the registers that a restored disk may lack. The wait has a timeout, so an
-/// unreachable peer cannot block a transaction.
+/// Waits for peers to return the registers that a restored or emptied disk may lack. The wait has a timeout,
+/// after which only a node that is known to have lost data refuses a transaction.
 async fn catch_up(node: &Node<TxnRwRegister>) -> Result<()> {
-    if !node.state().registers.exchange.is_new() {
-        mesh::wait_for_peers(node).await;
-    }
-    let exchange = &node.state().registers.exchange;
-    match exchange.loading_peer() {
-        Some(peer) if exchange.has_lost_data() => Err(mesh::recovering(node, peer)),
-        _ => Ok(()),
-    }
+    mesh::wait_for_peers(node).await;
+    let source = node.state().registers.exchange.recovery_source();
+    source.map_or(Ok(()), |peer| Err(mesh::recovering(node, peer)))
 }
 
 /// A read's value in a request is ignored.

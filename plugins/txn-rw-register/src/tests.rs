@@ -56,7 +56,10 @@ fn a_cluster_at_rest_sends_nothing() {
 fn every_node_answers_at_once_while_all_are_cut_off_from_each_other() {
     let mut cluster = cluster(3, 1);
     cluster.partition(&[&["n1"], &["n2"], &["n3"]]);
+    // Only the first transaction waits, because a new node cannot tell whether its disk was emptied.
+    txn(&mut cluster, "n3", json!([["w", 2, 1]]));
     let before = cluster.now();
+    assert!(before < 3 * SECOND);
     for (value, node) in [(1, "n1"), (2, "n2"), (3, "n3")] {
         let executed = txn(&mut cluster, node, json!([["r", 1, null], ["w", 1, value]]));
         assert_eq!(executed, json!([["r", 1, null], ["w", 1, value]]));
@@ -312,4 +315,58 @@ fn a_transaction_larger_than_a_batch_becomes_visible_at_once() {
         }
         assert_eq!(cluster.inspect("n2")["keys"], 8, "seed {seed}");
     }
+}
+
+/// A cluster that has replicated many writes, the last of them to register 0. A backlog takes several batches.
+fn filled_cluster() -> Cluster<TxnRwRegister> {
+    let mut cluster = cluster(3, 1);
+    for key in 1..8 {
+        txn(&mut cluster, "n1", json!([["w", key, "x".repeat(200_000)], ["w", 0, "old"]]));
+    }
+    cluster.advance(5 * SECOND);
+    cluster
+}
+
+fn assert_n2_overwrites(cluster: &mut Cluster<TxnRwRegister>) {
+    assert_eq!(txn(cluster, "n2", json!([["r", 0, null], ["w", 0, "new"]]))[0][2], "old");
+    cluster.advance(5 * SECOND);
+    assert_eq!(txn(cluster, "n1", json!([["r", 0, null]]))[0][2], "new");
+}
+
+#[test]
+fn an_emptied_node_recovers_before_its_first_write_even_if_one_peer_is_down() {
+    let mut cluster = filled_cluster();
+    cluster.kill("n3");
+    cluster.wipe("n2");
+    cluster.restart("n2");
+    assert_n2_overwrites(&mut cluster);
+}
+
+#[test]
+fn an_emptied_node_refuses_transactions_while_its_recovery_is_interrupted() {
+    let mut cluster = filled_cluster();
+    cluster.wipe("n2");
+    cluster.restart("n2");
+    cluster.advance(Duration::from_millis(40));
+    cluster.partition(&[&["n2"], &["n1", "n3"]]);
+    for _ in 0..2 {
+        let refusal = cluster.request("n2", json!({"type": "txn", "txn": [["w", 0, "lost"]]}));
+        assert_eq!(refusal.expect_err("refused").code.number(), 11);
+        cluster.restart("n2");
+    }
+    cluster.heal();
+    assert_n2_overwrites(&mut cluster);
+}
+
+#[test]
+fn a_new_node_stays_available_while_it_receives_a_backlog() {
+    let mut cluster = cluster(2, 1);
+    cluster.partition(&[&["n1"], &["n2"]]);
+    (0..8).for_each(|key| drop(txn(&mut cluster, "n1", json!([["w", key, "x".repeat(200_000)]]))));
+    cluster.heal();
+    for value in 0..300 {
+        txn(&mut cluster, "n2", json!([["w", 8, value]]));
+        cluster.advance(Duration::from_millis(10));
+    }
+    assert_eq!(cluster.inspect("n2")["keys"], 9);
 }

@@ -152,3 +152,19 @@ fn a_crash_during_the_handshake_is_not_mistaken_for_a_restore() {
         assert_eq!(incarnation(&cluster), before, "seed {seed}");
     }
 }
+
+#[test]
+fn an_emptied_owner_that_hears_of_its_loss_but_cannot_reply_assigns_no_offset() {
+    let (mut cluster, key) = (cluster(3, 1), key_of("n1", 3));
+    send(&mut cluster, "n1", &key, 7);
+    cluster.advance(SECOND);
+    cluster.cut("n1", "n2");
+    cluster.cut("n1", "n3");
+    cluster.wipe("n1");
+    cluster.restart("n1");
+    send(&mut cluster, "n2", &key_of("n2", 3), 1);
+    assert!(refusal(&mut cluster, "n1", &key).contains("recovering its data"));
+    cluster.heal();
+    cluster.advance(QUIESCENCE);
+    assert_eq!(send(&mut cluster, "n1", &key, 8), 1);
+}

@@ -205,6 +205,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         let is_new_incarnation = known.is_none() && link.heard.is_some();
         if is_new_incarnation {
             link.reset();
+            link.recovery.knew_predecessor = true;
             self.forget(peer);
         }
         let link = &mut self.links[peer];

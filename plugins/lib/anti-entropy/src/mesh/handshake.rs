@@ -24,6 +24,9 @@ pub(crate) struct Handshake {
     /// The incarnation that the sender abandoned when it found that its disk was out of date.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retired: Option<u64>,
+    /// Whether the sender has known an earlier incarnation of the receiver.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub knew_predecessor: bool,
 }
 
 /// This node's side of all handshakes.
@@ -46,6 +49,9 @@ pub(crate) struct PeerRecovery {
     pub start: Option<u64>,
     /// An incarnation of the peer whose delayed batches are ignored.
     pub retired: Option<u64>,
+    /// Whether the peer's incarnation has changed. The `~` lets a swap to an older version drop this field.
+    #[serde(rename = "~knew_predecessor", default, skip_serializing_if = "Not::not")]
+    pub knew_predecessor: bool,
 }
 
 /// How far this node has caught up with a peer since it started.

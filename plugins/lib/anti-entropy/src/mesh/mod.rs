@@ -162,6 +162,7 @@ pub async fn settle<S: Replicated>(node: &Node<S>) {
 pub fn receive<S: Replicated>(node: &Node<S>, origin: &Origin, header: &Header) -> Result<Option<usize>> {
     let peer = peers::sender(node, origin)?;
     let mut state = node.state();
+    state.exchange().check_for_predecessor(header);
     if state.exchange().verify(peer, header) {
         warn!(
             node,

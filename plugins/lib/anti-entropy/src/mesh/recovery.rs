@@ -3,6 +3,8 @@
 //! A restarted node exchanges no changes with a peer until that peer has reported how many of this node's
 //! changes it has. If it has more than the disk, positions would repeat. The node then takes a new
 //! incarnation, as if its disk were empty, and both sides send everything again.
+//!
+//! An empty disk looks like a first start, until a peer shows that it has known another incarnation.
 
 use guest_sdk::Random;
 use serde::Serialize;
@@ -20,7 +22,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
     }
 
     /// Whether the node started with an empty disk, and is not known to have lost data.
-    pub fn is_new(&self) -> bool {
+    fn is_new(&self) -> bool {
         self.start_id() == self.incarnation && !self.recovery.has_lost_data
     }
 
@@ -34,7 +36,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.recovery.has_lost_data
     }
 
-    /// Records that a peer has returned data that this node had lost, so that other peers may have more.
+    /// Records that a peer has shown that this node has lost data, of which other peers may have more.
     pub fn note_lost_data(&mut self) {
         self.recovery.has_lost_data = self.missing_peer().is_some();
         self.save();
@@ -50,6 +52,25 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.peers().find(|&peer| self.links[peer].recovery.phase == Phase::Loading)
     }
 
+    /// A peer from which this node must still recover lost data. Once one peer has returned its data, those
+    /// that have been silent since the start do not count.
+    pub fn recovery_source(&self) -> Option<usize> {
+        let missing = self.missing_peer().filter(|_| self.has_lost_data())?;
+        let is_caught_up = |peer: usize| self.links[peer].recovery.phase == Phase::CaughtUp;
+        let heard =
+            self.peers().find(|&peer| !is_caught_up(peer) && self.links[peer].recovery.start.is_some());
+        heard.or((!self.peers().any(is_caught_up)).then_some(missing))
+    }
+
+    /// Detects an emptied disk: this node seems to be new, but the peer has known it before.
+    pub(super) fn check_for_predecessor(&mut self, header: &Header) {
+        let had_predecessor = header.ack.is_some_and(|ack| ack.incarnation != self.incarnation)
+            || header.handshake.is_some_and(|handshake| handshake.knew_predecessor);
+        if had_predecessor && self.is_new() && self.missing_peer().is_some() {
+            self.note_lost_data();
+        }
+    }
+
     pub(super) fn handshake(&self, peer: usize) -> Handshake {
         let link = &self.links[peer];
         Handshake {
@@ -58,6 +79,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             is_probe: link.is_unverified(),
             is_partial: link.cut.is_some(),
             retired: self.recovery.retired,
+            knew_predecessor: link.recovery.knew_predecessor,
         }
     }
 
