@@ -50,6 +50,8 @@ impl Sandbox {
     pub(crate) fn for_programs(tier: Tier, has_shared_memory: bool) -> wasmtime::Result<Sandbox> {
         let mut config = config();
         config.wasm_threads(true).shared_memory(has_shared_memory).coredump_on_trap(false);
+        // The Go optimizer uses branch hints to mark panic paths as cold.
+        config.wasm_branch_hinting(true);
         // Match the stack size of a native main thread. Pages that a program does not touch cost nothing.
         let mut stack_bytes = 8 << 20;
         if tier == Tier::Baseline {
@@ -138,8 +140,8 @@ fn config() -> Config {
     // A core dump exposes the stack pointer, which distinguishes a stack overflow from other out-of-bounds
     // accesses. It costs nothing until a guest traps.
     config.coredump_on_trap(true);
-    // The Go optimizer uses branch hints to mark panic paths as cold.
-    config.wasm_branch_hinting(true);
+    // wasmtime does not fuzz branch hints, and plugins are untrusted.
+    config.wasm_branch_hinting(false);
     // For determinism, disable threads and make NaNs and relaxed SIMD behave identically on all CPUs.
     config.wasm_threads(false);
     config.cranelift_nan_canonicalization(true);
