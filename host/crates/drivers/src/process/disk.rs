@@ -1,5 +1,5 @@
 //! The disk of a node in a process of its own: a file under `--data`, written by a thread of its own, so that a sync never
-//! keeps the node from answering. Syncs that wait share one.
+//! keeps the node from answering. Syncs that wait share one. Only a node that writes faster than its disk has to wait.
 
 #[cfg(test)]
 mod tests;
@@ -29,10 +29,20 @@ const TABLE: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("disk");
 /// The size of redb's page cache. Reads are served from [`Contents`], so a large cache would only hold a second copy.
 const CACHE_BYTES: usize = 8 << 20;
 
+/// A write waits while the uncommitted ones take more memory than this.
+const MAX_QUEUED_BYTES: usize = 8 << 20;
+
+/// The memory of a queued write, and of each of its changes, apart from keys and values.
+const OVERHEAD_BYTES: usize = 128;
+
 /// A disk that is kept in a file.
 pub(crate) struct Stored {
     contents: Contents,
     work: Sender<Work>,
+    /// The memory of the writes that are not known to be committed.
+    queued_bytes: usize,
+    /// The memory that each commit has released.
+    released: Receiver<usize>,
     /// Syncs that are done.
     done: Receiver<Result<u64, String>>,
     /// Becomes readable when there is one.
@@ -46,6 +56,16 @@ pub(crate) struct Stored {
 enum Work {
     Write(Vec<Change>),
     Sync(u64),
+}
+
+impl Work {
+    /// Syncs do not count, because the number of open calls is limited.
+    fn bytes(&self) -> usize {
+        let Work::Write(changes) = self else { return 0 };
+        let bytes =
+            |Change { key, value }: &Change| OVERHEAD_BYTES + key.len() + value.as_ref().map_or(0, Vec::len);
+        OVERHEAD_BYTES + changes.iter().map(bytes).sum::<usize>()
+    }
 }
 
 /// Whether a node has a disk there.
@@ -85,12 +105,16 @@ cannot(&format!("another process is running this node; stop {process}, or choose
         let contents = read(&database, limits)?;
         let (ready, announce) = UnixStream::pair()?;
         ready.set_nonblocking(true)?;
-        let ((work, orders), (report, done)) = (channel(), channel());
-        let write = move || write_all(&database, &orders, Reporter { report, announce });
+        // The writer must not wait for a node that waits for it. A full socket is readable anyway.
+        announce.set_nonblocking(true)?;
+        let ((work, orders), (report, done), (release, released)) = (channel(), channel(), channel());
+        let write = move || write_all(&database, &orders, Reporter { report, release, announce });
         thread::Builder::new().name("disk".into()).spawn(write)?;
         Ok(Stored {
             contents,
             work,
+            queued_bytes: 0,
+            released,
             done,
             ready,
             outstanding: VecDeque::new(),
@@ -131,7 +155,9 @@ cannot(&format!("another process is running this node; stop {process}, or choose
         Some(done.map_err(|error| format!("cannot write {}: {error}", self.file.display())))
     }
 
-    fn order(&self, work: Work) {
+    fn order(&mut self, work: Work) {
+        self.queued_bytes += work.bytes();
+        self.queued_bytes -= self.released.try_iter().sum::<usize>();
         // If the writer has ended, it has said why.
         let _ = self.work.send(work);
     }
@@ -144,6 +170,11 @@ impl Disk for Stored {
 
     /// All changes up to a sync are written in one transaction, so every write is kept whole.
     fn write(&mut self, changes: Vec<Change>, _is_whole: bool) {
+        while self.queued_bytes > MAX_QUEUED_BYTES
+            && let Ok(bytes) = self.released.recv()
+        {
+            self.queued_bytes -= bytes;
+        }
         self.order(Work::Write(changes));
     }
 
@@ -241,6 +272,7 @@ fn read(database: &Database, limits: DiskLimits) -> Result<Contents, redb::Error
 /// socket wakes the node.
 struct Reporter {
     report: Sender<Result<u64, String>>,
+    release: Sender<usize>,
     announce: UnixStream,
 }
 
@@ -248,7 +280,11 @@ struct Reporter {
 /// because it would vouch for writes that are lost.
 fn write_all(database: &Database, orders: &Receiver<Work>, mut reporter: Reporter) {
     while let Ok(first) = orders.recv() {
-        match commit(database, [first].into_iter().chain(orders.try_iter()).collect()) {
+        let batch: Vec<_> = [first].into_iter().chain(orders.try_iter()).collect();
+        let bytes = batch.iter().map(Work::bytes).sum();
+        let committed = commit(database, batch);
+        let _ = reporter.release.send(bytes);
+        match committed {
             Ok(syncs) if syncs.is_empty() => {}
             Ok(syncs) => {
                 // Sending fails only when the node has ended.

@@ -1,7 +1,7 @@
 //! A node's disk as its guest sees it: `disk` in `wit/node.wit`. Where the bytes go, and what a crash leaves of them, is up
 //! to the driver.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 #[cfg(feature = "wasm")]
@@ -124,16 +124,17 @@ impl Contents {
         if changes.iter().any(|change| change.key.len().max(length(&change.value)) > value_bytes) {
             return Err(DiskError::TooLarge);
         }
-        // What is replaced makes room, unless a batch writes a key twice; then it is counted twice, to be safe.
-        let freed = |change: &Change| {
-            self.entries.get(&change.key).map_or(0, |value| change.key.len() + length(value))
+        // What is replaced makes room once. A key that a batch writes twice is counted twice, to be safe.
+        let freed = || {
+            let keys: BTreeSet<_> = changes.iter().map(|change| &change.key).collect();
+            keys.into_iter().filter_map(|key| Some(key.len() + length(self.entries.get(key)?))).sum::<usize>()
         };
         let new = |change: &Change| match &change.value {
             Some(value) => change.key.len() + value.len(),
             None => 0,
         };
         let added: usize = changes.iter().map(new).sum();
-        if added > 0 && (self.bytes + added).saturating_sub(changes.iter().map(freed).sum()) > room {
+        if added > 0 && self.bytes + added > room && self.bytes + added - freed() > room {
             return Err(DiskError::Full);
         }
         for change in changes {
@@ -238,5 +239,14 @@ mod tests {
         disk.write(&[change("a", Some("3"))]).unwrap();
         assert_eq!(disk.read(b"a"), Ok(Some(b"3".into())));
         assert_eq!(disk.bytes(), 4);
+    }
+
+    #[test]
+    fn removing_a_key_twice_makes_room_once() {
+        let mut contents = Contents::new(DiskLimits { bytes: 10, value_bytes: 100 });
+        let set = |key, length: Option<usize>| Change { key: vec![key], value: length.map(|it| vec![0; it]) };
+        contents.write(&[set(1, Some(9))]).unwrap();
+        assert_eq!(contents.write(&[set(1, None), set(1, None), set(2, Some(19))]), Err(DiskError::Full));
+        assert_eq!(contents.write(&[set(1, None), set(1, None), set(2, Some(9))]), Ok(()));
     }
 }

@@ -6,7 +6,7 @@
 use std::hash::{BuildHasher, Hash};
 use std::ops::Range;
 
-use rustc_hash::FxBuildHasher;
+use rustc_hash::{FxBuildHasher, FxHashSet};
 use wasmtime::{Result, format_err};
 
 use super::calls::Wakeup;
@@ -15,6 +15,9 @@ use super::environment::Environment;
 use crate::guest::{
     Assertion, Change, DiskError, Entries, Failure, Host, Level, Origin, Store, Surroundings,
 };
+
+/// A recording ends when it takes this much memory, not counting the state that it starts from.
+pub(super) const MAX_BYTES: usize = 64 << 20;
 
 /// The host of a node's guest.
 pub(super) struct Recorder<E> {
@@ -29,11 +32,15 @@ pub(super) struct Tape {
     pub imports: Vec<Import>,
     /// The approximate memory that the imports take.
     pub bytes: usize,
+    /// The current event's part of that.
+    event_bytes: usize,
     /// The position of the next import during a replay.
     position: Option<usize>,
     has_diverged: bool,
     /// How to take back the effects of the current event, in the order in which they happened.
     pub undo: Vec<Undo>,
+    /// The keys whose values from before the event are in `undo`. Later values are not needed.
+    undo_keys: FxHashSet<Vec<u8>>,
     /// Whether an event that ran to its end has written to the disk.
     pub has_written: bool,
     /// The length of `imports` after the last event that ran to its end.
@@ -180,6 +187,7 @@ impl Tape {
     pub fn commit(&mut self) -> Range<usize> {
         self.has_written |= self.undo.iter().any(|undo| matches!(undo, Undo::Wrote(_)));
         self.undo.clear();
+        self.event_bytes = 0;
         std::mem::replace(&mut self.committed, self.imports.len())..self.committed
     }
 
@@ -202,6 +210,7 @@ impl Tape {
     /// Drops the imports of the current event, and replays the others from this position.
     pub fn begin_replay(&mut self, position: usize) {
         self.imports.truncate(self.committed);
+        self.event_bytes = 0;
         self.position = Some(position);
     }
 
@@ -241,7 +250,11 @@ impl Tape {
             let result = import()?;
             let value = result.to_value();
             self.bytes += value.bytes();
-            self.imports.push(Import { kind, arguments, result: value });
+            self.event_bytes += value.bytes();
+            // A larger event is never replayed: it either traps or ends the recording.
+            if self.event_bytes <= MAX_BYTES || !matches!(kind, Kind::Read | Kind::ReadClock) {
+                self.imports.push(Import { kind, arguments, result: value });
+            }
             return Ok(result);
         };
         let recorded = self.recorded(position, kind, arguments);
@@ -280,7 +293,13 @@ impl<E: Environment> Recorder<E> {
     /// Adds to the undo log, if the node is recording.
     fn log_undo<U: IntoIterator<Item = Undo>>(&mut self, undo: impl FnOnce(&mut Core<E>) -> U) {
         if let Some(tape) = self.tape.as_mut().filter(|tape| tape.position.is_none()) {
-            tape.undo.extend(undo(&mut self.core));
+            if tape.undo.is_empty() {
+                tape.undo_keys.clear();
+            }
+            tape.undo.extend(undo(&mut self.core).into_iter().filter(|undo| match undo {
+                Undo::Wrote(Ok(change)) => tape.undo_keys.insert(change.key.clone()),
+                _ => true,
+            }));
         }
     }
 

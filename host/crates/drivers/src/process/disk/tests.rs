@@ -113,3 +113,14 @@ fn a_failed_write_is_reported_without_a_sync() {
     disk.write(vec![change(1)], true);
     assert!(wait(&mut disk).unwrap_err().contains("injected"));
 }
+
+#[test]
+fn a_full_queue_neither_loses_a_write_nor_waits_for_a_failed_disk() {
+    for (failing_operation, is_stored) in [(-1, true), (0, false)] {
+        let (mut disk, storage) = disk_failing_at(failing_operation);
+        (0..50).for_each(|key| disk.write(vec![change(key)], true));
+        disk.sync(1);
+        assert_eq!(wait(&mut disk).is_ok(), is_stored);
+        assert_eq!(storage.recover().keys().count(), if is_stored { 50 } else { 0 });
+    }
+}

@@ -6,15 +6,12 @@ use std::sync::Arc;
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::outbox::Mark;
-use super::super::recorder::{Recorder, Tape};
+use super::super::recorder::{MAX_BYTES, Recorder, Tape};
 use super::runner::Runner;
 use super::saving::Protection;
 use super::standby::{Replica, Standby};
 use super::startup::Step;
 use crate::guest::{Guest, Plugin, Saved};
-
-/// A recording ends when it takes this much memory, not counting the state that it starts from.
-const MAX_BYTES: usize = 64 << 20;
 
 /// Inspections do not count towards [`MAX_BYTES`], because a run must not depend on them. This limit includes
 /// them.
