@@ -364,6 +364,34 @@ fn a_restart_with_data_does_not_run_the_file_that_was_rolled_back() {
 }
 
 #[test]
+fn with_data_a_version_must_be_able_to_start_from_the_disk() {
+    for (start, keys, has_data, is_refused) in [
+        ("at-once", 1, true, true),
+        ("after-sync", 1, true, true),
+        ("after-sleep", 1, true, true),
+        ("at-once", 0, true, false),
+        ("at-once", 1, false, false),
+        ("converted-by-swap", 1, true, false),
+        ("needs-reply", 1, true, false),
+        ("needs-gossip", 1, true, false),
+    ] {
+        let (data, setting) = (tempfile::tempdir().unwrap(), format!("start={start}"));
+        let flags = ["--set", &setting, "--data", data.path().to_str().unwrap()];
+        let mut watched = Watched::unstable('A', if has_data { &flags } else { &flags[..2] });
+        watched.node.request(3, &format!(r#"{{"type":"store","keys":{keys},"bytes":1,"rounds":1}}"#));
+        watched.node.expect_reply(r#"{"type":"store_ok","in_reply_to":3}"#);
+        watched.replace_with(&unstable::version('J'));
+        watched.node.expect_logged(if is_refused {
+            "cannot start from this node's disk"
+        } else {
+            "swapped the plugin"
+        });
+        watched.expect_id(2);
+        assert_eq!(watched.node.finish().stderr.contains("unknown format"), is_refused, "{start}");
+    }
+}
+
+#[test]
 fn sigusr2_overrides_a_refusal() {
     let mut watched = Watched::unstable('A', &[]);
     watched.replace("idioms");

@@ -13,7 +13,7 @@ mod wake;
 mod watch;
 
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{Node, Protection, SwapModel, Timeouts, new_node};
+use glomers_runtime::node::{Node, Protection, SwapModel, Timeouts, new_node, require_restartable};
 
 pub use self::disk::has_disk;
 pub use self::environment::{Data, Log, LogFormat, Process};
@@ -51,11 +51,17 @@ pub enum End {
 
 /// Creates a node that waits for `init`. If the plugin traps during startup, reports the trap and returns `None`.
 pub(crate) fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload)> {
-    options.reload.files().take_if(|_| options.data.directory.is_none());
+    let has_directory = options.data.directory.is_some();
+    options.reload.files().take_if(|_| !has_directory);
     let process = Process::new(options.log, options.data);
     let swaps = (SwapModel::Forecasting, Protection::Subprocess(subprocess::run));
     match new_node(plugin, process, options.limits, options.timeouts, options.settings, swaps) {
-        Ok(node) => Some((node, options.reload)),
+        Ok(mut node) => {
+            if has_directory {
+                require_restartable(&mut node);
+            }
+            Some((node, options.reload))
+        }
         Err(trap) => {
             Process::new(options.log, Data::default()).report("", "during startup", &trap);
             None

@@ -14,6 +14,8 @@ use std::time::{Duration, Instant};
 const WAIT_FACTOR: u32 = 4;
 const MIN_WAIT: Duration = Duration::from_secs(20);
 
+const RETRY: &str = "To keep the state, try again when the machine is less busy";
+
 /// A [`Subprocess`](glomers_runtime::node::Subprocess) for `save`.
 pub(super) fn run(task: &mut dyn FnMut() -> Vec<u8>, cpu_limit: Duration) -> Result<Vec<u8>, String> {
     let cannot_start = |error: io::Error| format!("the host cannot fork a process for `save`: {error}");
@@ -35,9 +37,9 @@ pub(super) fn run(task: &mut dyn FnMut() -> Vec<u8>, cpu_limit: Duration) -> Res
         unsafe { libc::kill(child, libc::SIGKILL) };
     }
     match (output, wait(child)) {
-        (Err(error), _) => Err(format!("the process that runs `save` did not finish: {error}")),
+        (Err(error), _) => Err(format!("the process that runs `save` did not finish: {error}. {RETRY}")),
         (_, Some(status)) if status.signal() == Some(libc::SIGPROF) => {
-            Err(format!("`save` did not return within {cpu_limit:?} (--event-timeout)"))
+            Err(format!("`save` did not return within {cpu_limit:?} (--event-timeout). {RETRY}"))
         }
         (Ok(output), status) => complete(output).ok_or_else(|| {
             let status = status.map(|status| format!(" ({status})")).unwrap_or_default();

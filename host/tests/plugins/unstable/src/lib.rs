@@ -12,11 +12,13 @@
 //! | `F` | loops in `save` |
 //! | `G` | after a `broadcast`, has state that the other versions drop, and panics on each `read` |
 //! | `H` | panics on a message to itself after each `generate`, while a task delays its rollback |
+//! | `I` | replies to `generate` with the error of the setting `code` |
+//! | `J` | cannot start on a disk with data; the setting `start` has the variants of [`start_from_disk`] |
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guest_sdk::{Context, Handler, Migrate, Node, Origin, Result};
+use guest_sdk::{Context, Error, Handler, Migrate, Node, Origin, Result};
 use serde::{Deserialize, Serialize, Serializer};
 
 static VERSION: [u8; 18] = *b"unstable-version=A";
@@ -73,6 +75,12 @@ enum Request {
     Grow {
         megabytes: usize,
     },
+    /// Writes values to this many keys and reads them back, several times in one event.
+    Store {
+        keys: usize,
+        bytes: usize,
+        rounds: usize,
+    },
 }
 
 #[derive(Serialize)]
@@ -81,6 +89,7 @@ enum Response {
     TopologyOk,
     BroadcastOk,
     GossipOk,
+    StoreOk,
     ReadOk { messages: BTreeSet<u64> },
     GenerateOk { id: String },
     GrowOk { megabytes: usize },
@@ -98,6 +107,28 @@ impl Unstable {
     }
 }
 
+/// A node that has generated an ID is being swapped, and does not need its disk.
+async fn start_from_disk(node: Node<Unstable>) {
+    let variant = node.settings().get_or("start", String::new()).expect("any text is a string");
+    let is_swap = node.state().data.generated > 0;
+    match variant.as_str() {
+        "converted-by-swap" if is_swap => return node.disk().remove("0"),
+        _ if is_swap => return,
+        "after-sync" => node.disk().sync().await,
+        "after-sleep" => node.sleep(Duration::from_millis(10)).await,
+        "needs-reply" => {
+            let write = node.timeout(Duration::from_secs(1), node.lin_kv().write("key", 1).into_future());
+            return assert!(write.await.is_ok(), "no reply");
+        }
+        "needs-gossip" => {
+            node.sleep(Duration::from_secs(2)).await;
+            return assert!(!node.state().data.values.is_empty(), "no gossip");
+        }
+        _ => {}
+    }
+    assert!(matches!(node.disk().read_bytes("0"), Ok(None)), "unknown format");
+}
+
 impl Handler for Unstable {
     type Request = Request;
     type Response = Response;
@@ -108,6 +139,9 @@ impl Handler for Unstable {
 
     fn start(node: &Node<Self>) {
         node.state().events_left = node.random() % 12;
+        if version() == b'J' {
+            node.spawn(start_from_disk(node.clone()));
+        }
         let gossip = node.clone();
         node.spawn_resident(async move {
             loop {
@@ -140,6 +174,16 @@ impl Handler for Unstable {
                 });
             }
             (b'H', Request::Topology {}) => panic!("this version cannot handle its own message"),
+            (b'I', Request::Generate) => {
+                return Err(Error::new(node.settings().get_or("code", 13_u32)?, "no ID"));
+            }
+            (_, &Request::Store { keys, bytes, rounds }) => {
+                for key in (0..rounds).flat_map(|_| 0..keys).map(|key| key.to_string()) {
+                    node.disk().write_bytes(&key, vec![1; bytes])?;
+                    node.disk().read_bytes(&key)?;
+                }
+                node.disk().sync().await;
+            }
             _ => {}
         }
         let mut state = node.state();
@@ -154,6 +198,7 @@ impl Handler for Unstable {
                 data.values.extend(values);
                 Response::GossipOk
             }
+            Request::Store { .. } => Response::StoreOk,
             Request::Read => Response::ReadOk { messages: data.values.clone() },
             Request::Generate => {
                 data.generated += 1;

@@ -42,7 +42,7 @@ impl<E: Environment> Runner<E> {
         result
     }
 
-    fn with_instance<T>(
+    pub(super) fn with_instance<T>(
         &mut self,
         plugin: &Plugin,
         world: VirtualWorld,

@@ -137,6 +137,9 @@ impl<E: Environment> Runner<E> {
                 continue;
             }
             let checked = resaved.map_err(Refusal::failure).and_then(|resaved| {
+                if matches!(criteria.direction, Direction::Forward | Direction::Check) {
+                    self.check_restart(plugin)?;
+                }
                 Ok((self.check_start(plugin, saved, resaved.as_ref(), &startup, criteria)?, resaved))
             });
             let (warning, resaved) = match checked {

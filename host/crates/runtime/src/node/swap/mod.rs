@@ -75,6 +75,7 @@
 //! | | handle a crash | `probation`, `recovery`, `rollback`, `degraded` |
 //! | `runner` | find lost work | `copies`, `forecast`, `lost_work`, `traffic` |
 //! | | start and verify a successor | `handover`, `startup`, `start_checks`, `verification`, `comparison` |
+//! | | check that it could restart | `restart` |
 //! | | rebuild an instance | `recording`, `standby`, `omission`, `crashed` |
 //!
 //! A step that returns a `Trap` has ended the node. Steps are re-entrant: an event that one of them delivers
@@ -107,6 +108,7 @@ mod recording;
 mod recovery;
 mod reports;
 mod request;
+mod restart;
 mod rollback;
 mod runner;
 mod saving;
@@ -124,6 +126,7 @@ pub use self::model::SwapModel;
 pub use self::outcome::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
 pub(super) use self::probation::{record, run_recorded};
 pub(super) use self::recovery::recover;
+pub use self::restart::require_restartable;
 pub(super) use self::runner::Runner;
 pub use self::saving::{Protection, Subprocess};
 pub(super) use self::state::Swapper;

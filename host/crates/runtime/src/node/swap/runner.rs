@@ -28,6 +28,8 @@ pub(in crate::node) struct Runner<E: Environment> {
     pub(super) standby: Standby<E>,
     pub(super) baseline: Option<Baseline>,
     pub(super) init_calls: InitCalls,
+    /// Whether a new version must be able to start from the disk.
+    pub(super) must_be_restartable: bool,
 }
 
 impl<E: Environment> Runner<E> {
@@ -51,6 +53,7 @@ impl<E: Environment> Runner<E> {
             standby: Standby::default(),
             baseline: None,
             init_calls: InitCalls::default(),
+            must_be_restartable: false,
         })
     }
 

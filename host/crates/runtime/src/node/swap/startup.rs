@@ -30,7 +30,7 @@ pub(super) enum Step {
 pub(super) struct InitCalls {
     open: Vec<u64>,
     /// Each with the hash of the call's arguments.
-    outcomes: Vec<(u64, Result<String, Failure>)>,
+    pub outcomes: Vec<(u64, Result<String, Failure>)>,
 }
 
 impl InitCalls {

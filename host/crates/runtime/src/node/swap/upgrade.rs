@@ -81,6 +81,9 @@ pub(super) fn install_by_replay<E: Environment>(
     }
     node.swapper.request_mut().was_replayed = true;
     let Some(replayed) = recovery::replay_in(node, &request.plugin)? else { return Ok(None) };
+    if node.runner.check_restart(&request.plugin).is_err() {
+        return Ok(None);
+    }
     if !request.options.is_check {
         let failed = node.runner.continue_with(&request.plugin, replayed.replica);
         probation::begin(node, failed);

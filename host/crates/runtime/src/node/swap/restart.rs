@@ -1,0 +1,98 @@
+//! Checks that a new version can start from the node's disk. A swap alone does not show that, because the
+//! version gets its state from its predecessor.
+
+use super::super::calls::CallKind;
+use super::super::core::Core;
+use super::super::environment::Environment;
+use super::super::event::Event;
+use super::super::{Node, with_context};
+use super::handover::Refusal;
+use super::runner::Runner;
+use crate::guest::{Failure, Plugin};
+
+/// The number of events after `init` that belong to a start.
+const MAX_EVENTS: usize = 64;
+
+/// Makes a node refuse any version that could not restart. Use it if the disk outlasts the process.
+pub fn require_restartable<E: Environment>(node: &mut Node<E>) {
+    node.runner.must_be_restartable = true;
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Disk {
+    Current,
+    Empty,
+}
+
+struct FailedStart {
+    reason: String,
+    /// False after a timer or a recorded reply, because a real start might have got other messages by then.
+    is_certain: bool,
+}
+
+impl<E: Environment> Runner<E> {
+    /// Call this after the successor's start hook, which may convert the disk.
+    pub(super) fn check_restart(&mut self, plugin: &Plugin) -> Result<(), Refusal> {
+        let failure = self.must_be_restartable.then(|| self.failed_start(plugin, Disk::Current));
+        let Some(FailedStart { reason, is_certain }) = failure.flatten() else { return Ok(()) };
+        // If a control fails too, the cause may be that a copy has no effects.
+        let controls = [(plugin.clone(), Disk::Empty), (self.plugin.clone(), Disk::Current)];
+        if !is_certain && controls.iter().any(|(plugin, disk)| self.failed_start(plugin, *disk).is_some()) {
+            return Ok(());
+        }
+        Err(Refusal::failure(format!(
+            "the new plugin cannot start from this node's disk, so the next restart would fail: {reason}. \
+             Correct its `init` or its start hook"
+        )))
+    }
+
+    /// Starts a copy as a restart would, until it needs a reply that is not known.
+    fn failed_start(&mut self, plugin: &Plugin, disk: Disk) -> Option<FailedStart> {
+        let world = self.core().present();
+        self.with_instance(plugin, world, |runner, instance| {
+            let host = instance.host();
+            host.tape.as_mut()?.hides_disk = disk == Disk::Empty;
+            host.core.take_outstanding();
+            let (id, ids) = (host.core.id.clone(), serde_json::from_str(&runner.node_ids).ok()?);
+            let started = with_context(&id, &ids, &runner.settings, |context| instance.init(context));
+            if let Err(reason) = started.unwrap_or_else(|trap| Err(trap.reason)) {
+                return Some(FailedStart { reason, is_certain: true });
+            }
+            let (mut replies, mut is_certain) = (runner.init_calls.outcomes.clone(), true);
+            // An uncaught exception traps only on probation.
+            let mut event = Event::Probation(true);
+            for _ in 0..MAX_EVENTS {
+                if let Err(trap) = event.deliver(instance) {
+                    return Some(FailedStart { reason: trap.reason, is_certain });
+                }
+                event = next_event(&mut instance.host().core, &mut replies)?;
+                is_certain &= matches!(event, Event::Synced(_));
+            }
+            None
+        })
+    }
+}
+
+/// A completed sync, a reply that the node got when it started, or a timer if the copy has sent nothing.
+fn next_event<E>(
+    core: &mut Core<E>,
+    replies: &mut Vec<(u64, Result<String, Failure>)>,
+) -> Option<Event<'static>> {
+    for (call, kind) in core.calls.open_calls() {
+        let (_, digest) = core.calls.get(call)?;
+        let event = match replies.extract_if(.., |(known, _)| *known == digest).next() {
+            _ if kind == CallKind::Sync => Event::Synced(call),
+            Some((_, outcome)) => Event::Reply { call, outcome: outcome.map(Into::into) },
+            None => continue,
+        };
+        core.calls.withdraw(call);
+        return Some(event);
+    }
+    let timers = core.calls.timer_ids().into_iter();
+    let first = timers.filter_map(|timer| Some((core.calls.timer_deadline_ns(timer)?, timer))).min();
+    let (due_ns, timer) = first.filter(|_| core.outbox.bytes().is_empty())?;
+    core.calls.cancel_timer(timer);
+    core.world = core.world.map(|world| world.after(due_ns.saturating_sub(core.now_ns)));
+    core.now_ns = due_ns;
+    Some(Event::Timer(timer))
+}
