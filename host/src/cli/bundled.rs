@@ -29,9 +29,18 @@ pub(super) fn find(name: &str) -> Result<Option<PathBuf>> {
     })
 }
 
+/// Whether this file is one that [`find`] unpacks, and so overwrites after any change.
+pub(super) fn is_unpacked(path: &Path, wasm: &[u8]) -> bool {
+    path.parent().is_some_and(|dir| dir.ends_with(directory_name(wasm)))
+}
+
+fn directory_name(wasm: &[u8]) -> String {
+    format!("plugin-{}", blake3::hash(wasm).to_hex())
+}
+
 /// Writes a component to a subdirectory that is named after its hash, unless an intact copy is there.
 fn unpack(parent: &Path, name: &str, wasm: &[u8]) -> io::Result<PathBuf> {
-    let dir = parent.join(format!("plugin-{}", blake3::hash(wasm).to_hex()));
+    let dir = parent.join(directory_name(wasm));
     let path = dir.join(format!("{name}.wasm"));
     cache::hold(&dir);
     if fs::read(&path).is_ok_and(|existing| existing == wasm) {
@@ -54,6 +63,7 @@ mod tests {
         let unpack = |wasm: &[u8]| unpack(place.path(), "echo", wasm).unwrap();
         let path = unpack(b"one");
         assert!(path.ends_with("echo.wasm"));
+        assert!(is_unpacked(&path, b"one") && !is_unpacked(&place.path().join("echo.wasm"), b"one"));
         fs::write(&path, "on").unwrap();
         assert_eq!((unpack(b"one"), fs::read(&path).unwrap()), (path.clone(), b"one".to_vec()));
         assert_ne!(unpack(b"two"), path, "an older host has other plugins");

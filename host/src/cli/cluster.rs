@@ -1,6 +1,7 @@
 //! `host cluster`: shows the status of a running cluster, or upgrades it.
 
 mod upgrade;
+mod versions;
 
 use std::process::ExitCode;
 use std::time::Duration;

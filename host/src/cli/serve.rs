@@ -12,9 +12,9 @@ use glomers_drivers::cluster::{self, Deployment, Member, Options, Plugin};
 use glomers_drivers::process::has_disk;
 use glomers_protocol::{file_name, services};
 
-use super::browse;
 use super::nats::{Nats, name};
 use super::node::{self, Loaded, Running};
+use super::{browse, bundled};
 
 /// Run one node of a real cluster over NATS, or browse stored runs.
 ///
@@ -78,8 +78,9 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
         *data = cluster_directory(data, nats.names().cluster(), &node)?;
     }
     let member = Member { cluster: nats.names().cluster().to_owned(), node, nodes };
+    let is_bundled = bundled::is_unpacked(&path, &wasm);
     let cluster = Options { access: nats.access(), http, plugin: Plugin::new(path, &wasm) };
-    let deployment = Deployment { handshake: nats.handshake(), js_domain };
+    let deployment = Deployment { handshake: nats.handshake(), js_domain, is_bundled };
     node::exit_status(|| cluster::serve_on(&deployment, &plugin, member, cluster, options))
 }
 

@@ -8,18 +8,21 @@ use anyhow::{Context, Result, ensure};
 use async_nats::Client;
 use clap::Args;
 use glomers_drivers::cluster::names::Names;
+use glomers_drivers::cluster::runtime;
+use glomers_drivers::cluster::status::{self, Report};
 use glomers_drivers::cluster::upgrade::{self, Action, Outcome};
 use glomers_drivers::cluster::watch::Watch;
-use glomers_drivers::cluster::{runtime, status};
 
+use super::versions;
 use crate::cli::nats::Nats;
 use crate::cli::terminal::{note, print_line};
 
 /// Make each node in turn reload its own plugin file.
 ///
-/// Copy the new file to each machine first; this command sends no code. It stops with exit status 1 at the
-/// first refusal, or when any node rolls back or fails. Nodes that were swapped before keep the new version.
-/// After a refusal it checks the remaining nodes, so that one run with --force can finish the upgrade.
+/// Copy the new file to each machine first; this command sends no code. It stops with exit status 1 if the
+/// files differ, at the first refusal, when any node rolls back or fails, or when a type of request stops
+/// working. Nodes that were swapped before keep the new version. After a refusal it checks the remaining
+/// nodes, so that one run with --force can finish the upgrade.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// The nodes to upgrade, in this order [default: all].
@@ -46,19 +49,13 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
-    match runtime()?.block_on(upgrade_nodes(arguments))? {
-        None => Ok(ExitCode::SUCCESS),
-        Some(problem) => {
-            note(format_args!("the upgrade failed: {}", problem.replace(char::is_control, " ")));
-            Ok(ExitCode::FAILURE)
-        }
-    }
+    runtime()?.block_on(upgrade_nodes(arguments))
 }
 
-/// Runs the rolling upgrade or its check. Returns the problem that stopped it, if any.
-async fn upgrade_nodes(arguments: &Arguments) -> Result<Option<String>> {
+/// Runs the rolling upgrade or its check, and says what a restart would change.
+async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
     let (client, names) = (arguments.nats.connect().await?, arguments.nats.names());
-    let reports = status::reports(&client, &names).await?;
+    let reports = status::reports_with_files(&client, &names).await?;
     super::ensure_found(&reports, &names)?;
     let members = status::members(&reports);
     let nodes: Vec<_> = if arguments.nodes.is_empty() {
@@ -66,19 +63,19 @@ async fn upgrade_nodes(arguments: &Arguments) -> Result<Option<String>> {
     } else {
         arguments.nodes.iter().collect()
     };
-    for node in &nodes {
-        let count = reports.iter().filter(|report| report.status.node == **node).count();
-        ensure!(
-            count == 1,
-            "{count} processes respond as {node:?}, so no node was upgraded; to upgrade only some nodes, name them"
-        );
-    }
     let cluster = Cluster { client, names };
-    if arguments.check {
-        let refusals = cluster.check(&nodes).await?;
-        return Ok((refusals > 0).then(|| format!("{refusals} of the nodes would refuse it")));
+    let problem = cluster.upgrade(&nodes, &reports, arguments).await;
+    let problem = problem.unwrap_or_else(|error| Some(format!("{error:#}")));
+    let after = status::reports_with_files(&cluster.client, &cluster.names).await.unwrap_or_default();
+    let advice = match &problem {
+        Some(_) => versions::advice_after_failure(&reports, &after),
+        None if arguments.check => None,
+        None => versions::advice_after_success(after.iter().filter(|it| nodes.contains(&&it.status.node))),
+    };
+    for line in problem.iter().map(|problem| format!("the upgrade failed: {problem}")).chain(advice) {
+        note(format_args!("{}", line.replace(char::is_control, " ")));
     }
-    cluster.swap(&nodes, Watch::new(reports.clone()), arguments).await
+    Ok(if problem.is_none() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 struct Cluster {
@@ -87,6 +84,35 @@ struct Cluster {
 }
 
 impl Cluster {
+    /// Returns the problem that stopped the upgrade or its check, if any.
+    async fn upgrade(
+        &self,
+        nodes: &[&String],
+        reports: &[Report],
+        arguments: &Arguments,
+    ) -> Result<Option<String>> {
+        for node in nodes {
+            let count = reports.iter().filter(|report| report.status.node == **node).count();
+            ensure!(
+                count == 1,
+                "{count} processes respond as {node:?}, so no node was upgraded; to upgrade only some nodes, name them"
+            );
+        }
+        let chosen = reports.iter().filter(|report| nodes.contains(&&report.status.node));
+        let mismatch =
+            versions::mismatch(chosen.filter_map(|it| Some((&*it.status.node, versions::in_file(it)?))));
+        if arguments.check {
+            let refusals = self.check(nodes).await?;
+            return Ok((refusals > 0)
+                .then(|| format!("{refusals} of the nodes would refuse it"))
+                .or(mismatch));
+        }
+        if mismatch.is_some() {
+            return Ok(mismatch);
+        }
+        self.swap(nodes, Watch::new(reports.to_vec()), arguments).await
+    }
+
     async fn request(&self, node: &str, action: Action) -> Result<Outcome> {
         let outcome = upgrade::request(&self.client, &self.names, node, action).await;
         outcome.with_context(|| format!("cannot upgrade {node}"))
@@ -111,7 +137,7 @@ impl Cluster {
         arguments: &Arguments,
     ) -> Result<Option<String>> {
         let action = if arguments.force { Action::Force } else { Action::Swap };
-        let mut accepted = BTreeSet::new();
+        let (mut accepted, mut swapped) = (BTreeSet::new(), Vec::new());
         for (index, node) in nodes.iter().enumerate() {
             let mut outcome = self.request(node, action).await?;
             // A field that was empty during this node's check may now hold data. Retry if an earlier node has
@@ -139,10 +165,16 @@ impl Cluster {
                 _ => return Ok(Some(line)),
             }
             accepted.extend(lost_fields(&outcome.swap.text));
+            swapped.push((node.as_str(), outcome.version.clone()));
             watch.add_upgraded(node, outcome.version);
             let problems = watch.run(&self.client, &self.names, arguments.watch_for).await?;
             if !problems.is_empty() {
                 return Ok(Some(problems.join("; ")));
+            }
+            // An older host does not report its file, and a file can change during the upgrade.
+            if let Some(mismatch) = versions::mismatch(swapped.iter().map(|(node, it)| (*node, it.as_str())))
+            {
+                return Ok(Some(mismatch));
             }
         }
         for (node, failure) in watch.failures() {

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::outcomes::Outcomes;
+use super::outcomes::{Activity, ErrorReply, Outcomes};
+use super::request_types::RequestTypes;
 
 /// An event or a sync is overdue after this long. Maelstrom's clients and `host call` have timed out by then.
 const OVERDUE: Duration = Duration::from_secs(5);
@@ -41,6 +42,7 @@ pub(super) struct Indicators {
     pub degradation: Option<String>,
     /// The recent outcomes of client requests and service calls.
     pub outcomes: Outcomes,
+    pub request_types: RequestTypes,
     send_failures: Option<SendFailures>,
     /// The nodes with a different `--nodes`: when each last announced it, and a description.
     conflicts: BTreeMap<String, (Instant, String)>,
@@ -53,6 +55,31 @@ struct SendFailures {
 }
 
 impl Indicators {
+    /// Records the reply to the request with this client and `msg_id`.
+    pub fn record_reply(&mut self, now: Instant, request: (&str, &str), error: Option<ErrorReply>) {
+        let is_evidence = self.request_types.close(now, request, error.as_ref());
+        // A membership conflict is reported by itself, and its refusals must not outlast it.
+        if is_evidence && self.conflicts.is_empty() {
+            self.outcomes.record(now, Activity::Clients, error);
+        }
+    }
+
+    /// Starts to judge the new instance by its own replies.
+    pub fn record_swap(&mut self, now: Instant, is_same_version: bool) {
+        let is_outage = self.outcomes.keeps_failing(now, Activity::Clients);
+        self.request_types.record_swap(now, is_same_version, is_outage);
+        self.outcomes.clear(Activity::Clients);
+    }
+
+    /// One sentence for each kind of request or service call that keeps failing.
+    pub fn failures(&self, now: Instant) -> Vec<String> {
+        let mut failures = self.outcomes.lasting_failures(now);
+        if !self.outcomes.keeps_failing(now, Activity::Clients) {
+            failures.extend(self.request_types.lasting_failures(now));
+        }
+        failures
+    }
+
     pub fn record_send_failure(&mut self, now: Instant, reason: String) {
         let first = self.recent_send_failures(now).map_or(now, |failures| failures.first);
         self.send_failures = Some(SendFailures { first, last: now, reason });
@@ -97,7 +124,7 @@ impl Indicators {
             self.conflict(),
             self.degradation.as_ref().map(|reason| format!("the plugin is degraded and needs a corrected file: {reason}")),
         ];
-        problems.into_iter().flatten().chain(self.outcomes.lasting_failures(now)).collect()
+        problems.into_iter().flatten().chain(self.failures(now)).collect()
     }
 }
 

@@ -14,6 +14,7 @@ mod metrics;
 pub mod names;
 mod namesake;
 mod outcomes;
+mod request_types;
 mod requests;
 mod serve;
 pub mod services;
@@ -52,13 +53,15 @@ pub struct Options {
     pub plugin: Plugin,
 }
 
-/// How the NATS servers are set up. These are not fields of [`Options`], whose shape is released.
+/// How the node and its NATS servers are set up. These are not fields of [`Options`], whose shape is released.
 #[derive(Clone, Debug, Default)]
 pub struct Deployment {
     /// How a connection begins.
     pub handshake: Handshake,
     /// The JetStream domain of the buckets, if it is not that of the connected server.
     pub js_domain: Option<String>,
+    /// Whether each start unpacks the plugin's file from the executable again.
+    pub is_bundled: bool,
 }
 
 /// Runs a node until SIGTERM or SIGINT, or its plugin's death.

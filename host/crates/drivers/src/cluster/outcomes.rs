@@ -41,6 +41,7 @@ impl fmt::Display for Activity {
 }
 
 /// The code and the text of an error reply.
+#[derive(Clone)]
 pub(super) struct ErrorReply {
     pub code: ErrorCode,
     pub text: String,
@@ -55,28 +56,59 @@ impl ErrorReply {
         let text = text.unwrap_or_default().chars().take(MAX_TEXT_CHARS).collect();
         Some(ErrorReply { code: code.map_or(ErrorCode::CRASH, ErrorCode), text })
     }
+
+    /// Whether the node could not do its work, as opposed to declining the request.
+    pub fn is_failure(&self) -> bool {
+        matches!(self.code, ErrorCode::TIMEOUT | ErrorCode::TEMPORARILY_UNAVAILABLE | ErrorCode::CRASH)
+    }
 }
 
-/// For each activity, the failures since its last success.
-#[derive(Default)]
-pub(super) struct Outcomes(BTreeMap<Activity, Failures>);
+impl fmt::Display for ErrorReply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "error {}: {}", self.code.0, self.text.replace(char::is_control, " "))
+    }
+}
 
-struct Failures {
+/// Failures without a success between them.
+pub(super) struct Failures {
     first: Instant,
     last: Instant,
     count: u64,
     error: ErrorReply,
 }
 
+impl Failures {
+    /// Adds a failure to the earlier ones, unless they are too old.
+    pub fn extend(earlier: Option<&Failures>, now: Instant, error: ErrorReply) -> Failures {
+        let earlier = earlier.filter(|earlier| now - earlier.last < MAX_GAP);
+        let (first, count) = earlier.map_or((now, 1), |earlier| (earlier.first, earlier.count + 1));
+        Failures { first, last: now, count, error }
+    }
+
+    /// Whether there are several, and the last is recent.
+    pub fn is_repeating(&self, now: Instant) -> bool {
+        self.count >= MIN_FAILURES && now - self.last < REPORTED_FOR
+    }
+
+    /// A sentence about `requests`, if the failure is lasting.
+    pub fn describe(&self, now: Instant, requests: impl fmt::Display) -> Option<String> {
+        let (Failures { count, error, .. }, span) = (self, self.last - self.first);
+        (self.is_repeating(now) && span >= MIN_SPAN)
+            .then(|| format!("{requests} keep failing ({count} in {span:.0?}), most recently with {error}"))
+    }
+}
+
+/// For each activity, the failures since its last success.
+#[derive(Default)]
+pub(super) struct Outcomes(BTreeMap<Activity, Failures>);
+
 impl Outcomes {
     /// Records an error, or with `None` a success.
     pub fn record(&mut self, now: Instant, activity: Activity, error: Option<ErrorReply>) {
         let Some(error) = error else { return self.clear(activity) };
         match error.code {
-            ErrorCode::TIMEOUT | ErrorCode::TEMPORARILY_UNAVAILABLE | ErrorCode::CRASH => {
-                let earlier = self.0.get(&activity).filter(|earlier| now - earlier.last < MAX_GAP);
-                let (first, count) = earlier.map_or((now, 1), |earlier| (earlier.first, earlier.count + 1));
-                self.0.insert(activity, Failures { first, last: now, count, error });
+            _ if error.is_failure() => {
+                self.0.insert(activity, Failures::extend(self.0.get(&activity), now, error));
             }
             // A broken node can reject a bad request too, and a failed comparison writes nothing.
             ErrorCode::NOT_SUPPORTED | ErrorCode::MALFORMED_REQUEST => {}
@@ -91,16 +123,11 @@ impl Outcomes {
 
     /// One sentence for each activity that keeps failing.
     pub fn lasting_failures(&self, now: Instant) -> Vec<String> {
-        let describe = |(activity, Failures { first, last, count, error }): (&Activity, &Failures)| {
-            let (span, code, text) =
-                (*last - *first, error.code.0, error.text.replace(char::is_control, " "));
-            (*count >= MIN_FAILURES && span >= MIN_SPAN && now - *last < REPORTED_FOR).then(|| {
-                format!(
-                    "{activity} keep failing ({count} in {span:.0?}), most recently with error {code}: {text}"
-                )
-            })
-        };
-        self.0.iter().filter_map(describe).collect()
+        self.0.iter().filter_map(|(activity, failures)| failures.describe(now, activity)).collect()
+    }
+
+    pub fn keeps_failing(&self, now: Instant, activity: Activity) -> bool {
+        self.0.get(&activity).is_some_and(|failures| failures.describe(now, activity).is_some())
     }
 }
 

@@ -118,6 +118,7 @@ pub(super) async fn serve(
         health,
         reload,
         plugin: options.plugin,
+        bundled: deployment.is_bundled.then(|| plugin.version().into()),
         last_swap: None,
         order: None,
         began: Instant::now(),
@@ -185,6 +186,8 @@ struct Server {
     health: Health,
     reload: Reload,
     plugin: Plugin,
+    /// The version that each start writes to the plugin's file, if it does.
+    bundled: Option<blake3::Hash>,
     last_swap: Option<LastSwap>,
     order: Option<OpenOrder>,
     began: Instant,
@@ -413,6 +416,9 @@ impl Server {
         let (now_ns, src) = (self.node.environment().now_ns(), &message.src);
         if awaits_reply(src) && message.fields.in_reply_to.is_none() {
             self.requests.open(now_ns, src, message.body);
+        }
+        if is_client(src) && message.fields.in_reply_to.is_none() {
+            self.health.lock().request_types.open(src, message.body);
         }
         self.node.receive(now_ns, message).map_err(|trap| (format!("on a message from {src}"), trap))
     }

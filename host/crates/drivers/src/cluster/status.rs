@@ -21,6 +21,9 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// After the last answer, how long to wait for nodes that nobody has named.
 const STRAGGLERS: Duration = Duration::from_millis(200);
 
+/// The body of a status request that also asks for the [`PluginFile`]. Earlier versions ignore it.
+pub(super) const WITH_FILE: &str = "file";
+
 /// A plugin as people know it.
 #[derive(Clone, Debug)]
 pub struct Plugin {
@@ -74,6 +77,28 @@ pub struct Report {
     /// Those of the `problems` that are lasting failures of client requests or service calls.
     pub(super) failures: Vec<String>,
     pub(super) errors: Errors,
+    /// The types of request that worked before the last swap, and have only failed since.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) regressions: Vec<String>,
+    /// Whether an open request may yet show a regression.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) awaits_evidence: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) file: Option<PluginFile>,
+}
+
+/// The present contents of a node's plugin file.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PluginFile {
+    /// Its version, or `None` if it is unreadable.
+    pub version: Option<String>,
+    /// The version that the next start would run. It differs after a rollback, and for a bundled plugin.
+    pub after_restart: Option<String>,
+}
+
+/// A node's plugin file, if the report is from [`reports_with_files`] and its host is recent enough.
+pub fn plugin_file(report: &Report) -> Option<&PluginFile> {
+    report.file.as_ref()
 }
 
 /// The number of errors since a node started, by code.
@@ -145,29 +170,31 @@ pub fn is_on_probation(report: &Report) -> bool {
 impl Report {
     /// Parses twice, because serde cannot read a raw value through `flatten`.
     pub(super) fn parse(payload: &[u8]) -> serde_json::Result<Report> {
-        #[derive(Deserialize)]
+        #[derive(Default, Deserialize)]
+        #[serde(default)]
         struct Additions {
-            #[serde(default)]
             problems: Vec<String>,
             last_swap: Option<LastSwap>,
-            #[serde(default)]
             on_probation: bool,
             crashed_version: Option<String>,
-            #[serde(default)]
             failures: Vec<String>,
-            #[serde(default)]
             errors: Errors,
+            regressions: Vec<String>,
+            awaits_evidence: bool,
+            file: Option<PluginFile>,
         }
-        let Additions { problems, last_swap, on_probation, crashed_version, failures, errors } =
-            serde_json::from_slice(payload)?;
+        let more: Additions = serde_json::from_slice(payload)?;
         Ok(Report {
             status: serde_json::from_slice(payload)?,
-            problems,
-            last_swap,
-            on_probation,
-            crashed_version,
-            failures,
-            errors,
+            problems: more.problems,
+            last_swap: more.last_swap,
+            on_probation: more.on_probation,
+            crashed_version: more.crashed_version,
+            failures: more.failures,
+            errors: more.errors,
+            regressions: more.regressions,
+            awaits_evidence: more.awaits_evidence,
+            file: more.file,
         })
     }
 }
@@ -224,9 +251,18 @@ pub async fn ask(client: &Client, names: &Names) -> Result<Vec<Status>> {
 
 /// Like [`ask`], with each node's health.
 pub async fn reports(client: &Client, names: &Names) -> Result<Vec<Report>> {
+    collect(client, names, "").await
+}
+
+/// Like [`reports`], but each node also reads its plugin file.
+pub async fn reports_with_files(client: &Client, names: &Names) -> Result<Vec<Report>> {
+    collect(client, names, WITH_FILE).await
+}
+
+async fn collect(client: &Client, names: &Names, request: &'static str) -> Result<Vec<Report>> {
     let inbox = client.new_inbox();
     let mut answers = client.subscribe(inbox.clone()).await?;
-    client.publish_with_reply(names.all_status(), inbox, "".into()).await?;
+    client.publish_with_reply(names.all_status(), inbox, request.into()).await?;
     let mut found = Vec::<Report>::new();
     let until = tokio::time::Instant::now() + PATIENCE;
     loop {

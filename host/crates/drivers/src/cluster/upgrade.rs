@@ -3,14 +3,23 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use async_nats::{Client, RequestErrorKind};
+use async_nats::{Client, RequestErrorKind, Subject, Subscriber};
+use futures_util::StreamExt;
 use serde::{Deserialize, Serialize};
+use tokio::time::{sleep, timeout};
 
 use super::names::Names;
+use super::namesake::IDENTIFY;
 use super::status::LastSwap;
 
 /// How long a node may take to compile its file and to swap.
 const PATIENCE: Duration = Duration::from_secs(300);
+
+/// How often a node shows that it is still working on an order.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
+
+/// A node that has sent no heartbeat for this long has died.
+const MAX_SILENCE: Duration = Duration::from_secs(5);
 
 /// What a node is asked to do with its file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +39,12 @@ pub(super) struct Order {
     pub upgrade: Action,
 }
 
+/// A node's acknowledgement of an order. That of an earlier version is empty.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Receipt {
+    pub heartbeats: bool,
+}
+
 /// A node's reply.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Outcome {
@@ -46,18 +61,48 @@ pub async fn request(client: &Client, names: &Names, node: &str, action: Action)
     // A node acknowledges at once, because a server drops a forbidden message without a reply.
     let inbox = client.new_inbox();
     let mut outcomes = client.subscribe(format!("{inbox}.outcome")).await?;
-    match client
+    let heartbeats = client.subscribe(format!("{inbox}.alive")).await?;
+    let has_heartbeats = match client
         .send_request(subject.clone(), async_nats::Request::new().inbox(inbox).payload(order.into()))
         .await
     {
-        Ok(_) => {}
+        Ok(reply) => serde_json::from_slice(&reply.payload).is_ok_and(|it: Receipt| it.heartbeats),
         Err(error) if error.kind() == RequestErrorKind::NoResponders => {
             bail!("nothing listens on {subject}; the node is down, or its host is too old and needs SIGHUP")
         }
         Err(error) => bail!("{error}; check that this NATS user may publish to {subject}"),
-    }
-    let reply =
-        tokio::time::timeout(PATIENCE, futures_util::StreamExt::next(&mut outcomes)).await.ok().flatten();
+    };
+    let death = async {
+        if has_heartbeats { silence(heartbeats).await } else { absence(client, names.status(node)).await }
+    };
+    let reply = tokio::select! {
+        biased;
+        reply = timeout(PATIENCE, outcomes.next()) => reply.ok().flatten(),
+        () = death => bail!("it has stopped responding before it reported an outcome; see its log"),
+    };
     let reply = reply.with_context(|| format!("it reported no outcome within {PATIENCE:?}; see its log"))?;
     serde_json::from_slice(&reply.payload).context("cannot read its reply")
+}
+
+/// Runs beside the node's event loop, which a large swap can block for longer than [`MAX_SILENCE`].
+pub(super) async fn send_heartbeats(client: Client, inbox: Subject) {
+    loop {
+        sleep(HEARTBEAT_INTERVAL).await;
+        let _ = client.publish(format!("{inbox}.alive"), "".into()).await;
+    }
+}
+
+async fn silence(mut heartbeats: Subscriber) {
+    while let Ok(Some(_)) = timeout(MAX_SILENCE, heartbeats.next()).await {}
+}
+
+/// Waits until nothing listens on a node's status subject.
+async fn absence(client: &Client, subject: String) {
+    loop {
+        let reply = timeout(HEARTBEAT_INTERVAL, client.request(subject.clone(), IDENTIFY.into())).await;
+        if matches!(reply, Ok(Err(error)) if error.kind() == RequestErrorKind::NoResponders) {
+            return;
+        }
+        sleep(HEARTBEAT_INTERVAL).await;
+    }
 }

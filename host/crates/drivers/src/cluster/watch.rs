@@ -12,6 +12,9 @@ use super::status::{self, Report, last_swap};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
+/// How long a type of request may take to work again after a swap. It allows for an election and a request timeout.
+const GRACE: Duration = Duration::from_secs(10);
+
 /// The state of a cluster at the last poll, and the progress of its upgrade.
 pub struct Watch {
     reports: Vec<Report>,
@@ -48,8 +51,10 @@ impl Watch {
     }
 
     /// Polls the cluster for `period`, and at least once. Returns the problems of the first poll that has any.
+    ///
+    /// The period is extended while it is undecided whether a type of request has stopped working.
     pub async fn run(&mut self, client: &Client, names: &Names, period: Duration) -> Result<Vec<String>> {
-        let began = Instant::now();
+        let (began, mut regressed_at) = (Instant::now(), None);
         loop {
             let (is_last, elapsed) = (began.elapsed() >= period, self.reported_at.elapsed());
             let reports = status::reports(client, names).await?;
@@ -61,11 +66,30 @@ impl Watch {
             });
             let problems: Vec<_> = problems.collect();
             (self.reports, self.reported_at) = (reports, Instant::now());
-            if !problems.is_empty() || is_last {
+            if !problems.is_empty() {
                 return Ok(problems);
+            }
+            let regressions = self.regressions();
+            regressed_at = (!regressions.is_empty()).then(|| regressed_at.unwrap_or_else(Instant::now));
+            let awaits_evidence = self.upgraded_reports().any(|report| report.awaits_evidence)
+                && began.elapsed() < period.saturating_add(GRACE);
+            if regressed_at.map_or(is_last && !awaits_evidence, |at| at.elapsed() >= GRACE) {
+                return Ok(regressions);
             }
             sleep(POLL_INTERVAL).await;
         }
+    }
+
+    fn upgraded_reports(&self) -> impl Iterator<Item = &Report> {
+        self.reports.iter().filter(|report| self.upgraded.contains_key(&report.status.node))
+    }
+
+    fn regressions(&self) -> Vec<String> {
+        self.upgraded_reports()
+            .flat_map(|report| {
+                report.regressions.iter().map(|text| format!("{}: {text}", report.status.node))
+            })
+            .collect()
     }
 
     /// Compares two reports of a node, which are at least `elapsed` apart. The last poll cannot wait for the outcome of a crash.

@@ -47,10 +47,20 @@ fn directory(node: &mut Node<Process>, name: &str) -> Option<PathBuf> {
     Some(node.environment().data_directory()?.join(file_name(name)))
 }
 
+fn copy_path(directory: &Path, rejected: Hash) -> PathBuf {
+    directory.join(format!("{PREFIX}{rejected}.wasm"))
+}
+
+/// The version that the node would run if it started with this file.
+pub(crate) fn version_after_restart(node: &mut Node<Process>, name: &str, file: Hash) -> Hash {
+    let copy = directory(node, name).and_then(|directory| fs::read(copy_path(&directory, file)).ok());
+    copy.map_or(file, |contents| blake3::hash(&contents))
+}
+
 /// Switches a node that waits for `init` to its stored copy, if it has rolled back its file before.
 pub(crate) fn restore(node: &mut Node<Process>, reload: &Reload, name: &str) -> Result<(), Fatal> {
     let rejected = Hash::from(node.running_version());
-    let Some(path) = directory(node, name).map(|it| it.join(format!("{PREFIX}{rejected}.wasm"))) else {
+    let Some(path) = directory(node, name).map(|it| copy_path(&it, rejected)) else {
         return Ok(());
     };
     let loaded = match fs::read(&path) {
@@ -103,7 +113,7 @@ pub(crate) fn record(node: &mut Node<Process>, reload: &Reload) {
 
 /// Leaves only this copy in the directory, or none.
 fn replace_copy(directory: &Path, rejected: Hash, contents: Option<&[u8]>) -> io::Result<()> {
-    let path = directory.join(format!("{PREFIX}{rejected}.wasm"));
+    let path = copy_path(directory, rejected);
     if let Some(contents) = contents {
         fs::create_dir_all(directory)?;
         let file = tempfile::NamedTempFile::new_in(directory)?;

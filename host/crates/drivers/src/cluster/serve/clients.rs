@@ -7,7 +7,7 @@ use glomers_protocol::{ErrorCode, MsgId, is_client, json};
 
 use super::Server;
 use crate::cluster::names::awaits_reply;
-use crate::cluster::outcomes::{Activity, ErrorReply};
+use crate::cluster::outcomes::ErrorReply;
 
 impl Server {
     /// Records the outcomes of the client requests that the outbox replies to.
@@ -19,11 +19,7 @@ impl Server {
             };
             self.requests.close(client, request);
             let error = ErrorReply::parse(body).inspect(|error| self.metrics.error_reply(error.code));
-            let mut health = self.health.lock();
-            // A membership conflict is reported by itself, and its refusals must not outlast it.
-            if health.conflict().is_none() {
-                health.outcomes.record(Instant::now(), Activity::Clients, error);
-            }
+            self.health.lock().record_reply(Instant::now(), (client, request), error);
         }
     }
 
@@ -32,10 +28,10 @@ impl Server {
         while let Some((client, msg_id)) = self.requests.pop_expired(until_ns) {
             let (code, text) =
                 (ErrorCode::TIMEOUT, format!("{reason}; the request may or may not have taken effect"));
-            self.reply_error(&client, Some(&MsgId::Other(msg_id.into())), code, &text).await;
-            self.health.lock().outcomes.record(
+            self.reply_error(&client, Some(&MsgId::Other(msg_id.clone().into())), code, &text).await;
+            self.health.lock().record_reply(
                 Instant::now(),
-                Activity::Clients,
+                (&client, &msg_id),
                 Some(ErrorReply { code, text }),
             );
         }

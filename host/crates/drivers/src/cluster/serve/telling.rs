@@ -8,7 +8,7 @@ use serde_json::value::{RawValue, to_raw_value};
 
 use super::{FLUSH, Server};
 use crate::cluster::access::server_name;
-use crate::cluster::status::{Report, Status};
+use crate::cluster::status::{Report, Status, WITH_FILE};
 use crate::cluster::{namesake, wire};
 use crate::process::Fatal;
 
@@ -85,9 +85,10 @@ impl Server {
             memory: self.node.memory_bytes(),
             state: state.and_then(|state| RawValue::from_string(state).ok()),
         };
-        let (problems, failures) = {
+        let (problems, failures, regressions, awaits_evidence) = {
             let (health, now) = (self.health.lock(), Instant::now());
-            (health.problems(now), health.outcomes.lasting_failures(now))
+            let types = &health.request_types;
+            (health.problems(now), health.failures(now), types.regressions(), types.awaits_evidence())
         };
         let mut report = Report {
             status,
@@ -96,6 +97,9 @@ impl Server {
             on_probation: self.node.is_on_probation(),
             crashed_version: self.crashed_version(),
             failures,
+            regressions,
+            awaits_evidence,
+            file: (question.payload == WITH_FILE).then(|| self.plugin_file()),
             errors: self.metrics.errors().clone(),
         };
         let mut text = serde_json::to_vec(&report).expect("it is JSON");

@@ -1,15 +1,17 @@
 //! The node's side of a rolling upgrade, and the record of its swaps.
 
+use std::time::Instant;
+
 use async_nats::Message;
 use glomers_protocol::ErrorCode;
 use glomers_runtime::guest::Level;
 use glomers_runtime::node::{SwapEvent, SwapOptions};
+use tokio::task::JoinSet;
 
 use super::{FLUSH, Server};
-use crate::cluster::outcomes::Activity;
-use crate::cluster::status::{LastSwap, version_of};
-use crate::cluster::upgrade::{Action, Order, Outcome};
-use crate::process::{Fatal, swap};
+use crate::cluster::status::{LastSwap, PluginFile, version_of};
+use crate::cluster::upgrade::{Action, Order, Outcome, Receipt, send_heartbeats};
+use crate::process::{Fatal, fallback, swap};
 
 /// An order that has no outcome yet.
 pub(super) struct OpenOrder {
@@ -17,6 +19,8 @@ pub(super) struct OpenOrder {
     reply: String,
     /// Whether the node has got the file. Earlier outcomes belong to other swaps.
     has_started: bool,
+    /// Dropping it ends the heartbeats.
+    _heartbeats: JoinSet<()>,
 }
 
 impl Server {
@@ -30,12 +34,15 @@ impl Server {
             return self.node.log(Level::Warn, "ignored a malformed request for an upgrade");
         };
         let reply = format!("{inbox}.outcome");
-        let _ = tokio::time::timeout(FLUSH, self.client.publish(inbox, "{}".into())).await;
+        let receipt = serde_json::to_vec(&Receipt { heartbeats: true }).expect("it is JSON");
+        let _ = tokio::time::timeout(FLUSH, self.client.publish(inbox.clone(), receipt.into())).await;
         if self.order.is_some() {
             let text = "another upgrade of this node is in progress".to_owned();
             return self.send_outcome(reply, LastSwap { outcome: "refused".to_owned(), text }).await;
         }
-        self.order = Some(OpenOrder { reply, has_started: false });
+        let mut heartbeats = JoinSet::new();
+        heartbeats.spawn(send_heartbeats(self.client.clone(), inbox));
+        self.order = Some(OpenOrder { reply, has_started: false, _heartbeats: heartbeats });
         let (is_forced, is_check) = (upgrade == Action::Force, upgrade == Action::Check);
         // The operator has been told of a refusal, and does not expect a swap afterwards.
         self.reload.request(SwapOptions::default().forced(is_forced).check(is_check).single_attempt(true));
@@ -56,8 +63,8 @@ impl Server {
         while let Some(event) = self.node.take_swap_event() {
             let is_check = matches!(event, SwapEvent::Checked { .. });
             if matches!(event, SwapEvent::Swapped { .. }) {
-                // The previous version's replies say nothing about this one.
-                self.health.lock().outcomes.clear(Activity::Clients);
+                let is_same_version = self.plugin.version == version_of(self.node.running_version().into());
+                self.health.lock().record_swap(Instant::now(), is_same_version);
             }
             let swap = LastSwap::of(event);
             if !is_check {
@@ -87,6 +94,15 @@ impl Server {
     pub(super) fn crashed_version(&self) -> Option<String> {
         let running = self.node.first_crash().map(|_| self.node.running_version());
         running.or(self.node.rejected_version()).map(|hash| version_of(hash.into()))
+    }
+
+    pub(super) fn plugin_file(&mut self) -> PluginFile {
+        let file = std::fs::read(&self.plugin.path).ok().map(|contents| blake3::hash(&contents));
+        let started = |file| fallback::version_after_restart(&mut self.node, &self.member.node, file);
+        PluginFile {
+            version: file.map(version_of),
+            after_restart: self.bundled.or(file).map(started).map(version_of),
+        }
     }
 
     async fn send_outcome(&mut self, subject: String, swap: LastSwap) {

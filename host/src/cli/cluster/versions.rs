@@ -1,0 +1,57 @@
+//! Compares the versions that nodes run, have in their files, and would run after a restart.
+
+use std::collections::BTreeMap;
+
+use glomers_drivers::cluster::status::{Report, plugin_file};
+
+const UNREADABLE: &str = "an unreadable file";
+
+/// One phrase for each version, such as "0123 on n1, n2", from pairs of a node and its version.
+fn grouped<'a>(versions: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<String> {
+    let mut nodes = BTreeMap::<_, Vec<_>>::new();
+    versions.for_each(|(node, version)| nodes.entry(version).or_default().push(node));
+    nodes.iter().map(|(version, nodes)| format!("{version} on {}", nodes.join(", "))).collect()
+}
+
+/// Describes the difference, unless these nodes' files all have one version.
+pub(super) fn mismatch<'a>(files: impl Iterator<Item = (&'a str, &'a str)>) -> Option<String> {
+    let groups = Some(grouped(files)).filter(|groups| groups.len() > 1)?.join("; ");
+    Some(format!("the nodes have different plugin files ({groups}); copy the new file to every machine"))
+}
+
+/// The version in a node's file. An older host does not report it.
+pub(super) fn in_file(report: &Report) -> Option<&str> {
+    plugin_file(report).map(|file| file.version.as_deref().unwrap_or(UNREADABLE))
+}
+
+fn after_restart(report: &Report) -> Option<&str> {
+    plugin_file(report).map(|file| file.after_restart.as_deref().unwrap_or(UNREADABLE))
+}
+
+/// Names the nodes that would start with the file of a failed upgrade, given the reports from before and after it.
+pub(super) fn advice_after_failure(before: &[Report], after: &[Report]) -> Option<String> {
+    let new: Vec<_> =
+        before.iter().filter_map(|it| in_file(it).filter(|file| *file != it.status.version)).collect();
+    let groups = grouped(before.iter().filter_map(|earlier| {
+        let node = earlier.status.node.as_str();
+        let latest = after.iter().find(|report| report.status.node == node).unwrap_or(earlier);
+        match after_restart(latest) {
+            Some(version) => new.contains(&version).then_some((node, version)),
+            None => Some((node, "whichever file is now")),
+        }
+    }));
+    let advice = "Unless you finish this upgrade, restore the previous file on these nodes, and run this \
+        command again if any node has swapped";
+    (!groups.is_empty()).then(|| format!("a restart would run {}. {advice}", groups.join(", and ")))
+}
+
+/// Names the nodes that a restart would return to another version.
+pub(super) fn advice_after_success<'a>(reports: impl Iterator<Item = &'a Report>) -> Option<String> {
+    let groups = grouped(reports.filter_map(|report| {
+        let version = after_restart(report).filter(|version| *version != report.status.version)?;
+        Some((report.status.node.as_str(), version))
+    }));
+    let advice = "Keep the new version in a file outside the cache, and pass its path to --plugin";
+    (!groups.is_empty())
+        .then(|| format!("a restart would revert this upgrade, and run {}. {advice}", groups.join(", and ")))
+}
