@@ -16,6 +16,9 @@ mod health;
 mod input;
 mod large_messages;
 mod lifecycle;
+mod manual;
+#[cfg(target_os = "linux")]
+mod memory;
 mod nats_access;
 mod outside_requests;
 mod pauses;

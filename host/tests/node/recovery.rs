@@ -1,7 +1,8 @@
 //! Follows the manual's procedures for a backup, a restore and a lost disk, while clients write and record each acknowledgement.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::symlink;
+use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -15,9 +16,9 @@ use glomers_test_support::servers::{PASSWORD, Servers, USER};
 use glomers_test_support::tools;
 use rustix::process::Signal;
 use serde_json::json;
-use tempfile::TempDir;
 
 use super::cluster::Hosts;
+use super::manual::Machine;
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 
@@ -79,20 +80,17 @@ struct Cluster {
     plugin: &'static str,
     nodes: Vec<Process>,
     server: Servers,
-    directory: TempDir,
+    machines: [Machine; 3],
 }
 
 impl Cluster {
-    fn data(&self, node: &str) -> PathBuf {
-        self.directory.path().join(node)
-    }
-
-    fn start_node(&self, node: &str) -> Process {
-        self.server.node(node, &plugin(self.plugin), &["--data", self.data(node).to_str().unwrap()])
+    fn start_node(&self, index: usize) -> Process {
+        let data = self.machines[index].path("var/lib/glomers");
+        self.server.node(NODES[index], &plugin(self.plugin), &["--data", data.to_str().unwrap()])
     }
 
     fn start_nodes(&mut self) {
-        self.nodes = NODES.map(|node| self.start_node(node)).into();
+        self.nodes = (0..NODES.len()).map(|index| self.start_node(index)).collect();
     }
 
     fn start(&mut self) {
@@ -103,12 +101,6 @@ impl Cluster {
     fn stop(&mut self) {
         stop(self.nodes.drain(..));
         stop([self.server.take(0)]);
-    }
-
-    /// Each directory with data, and its place in the backup.
-    fn directories(&self) -> impl Iterator<Item = (PathBuf, PathBuf)> {
-        let all = NODES.map(|node| self.data(node)).into_iter().chain([self.server.folder(0)]);
-        all.map(|path| (path.clone(), self.directory.path().join("backup").join(path.file_name().unwrap())))
     }
 
     /// Starts a client that writes through `node` for as long as the ledger exists.
@@ -153,9 +145,12 @@ impl Cluster {
 
 fn follow_the_procedures(plugin: &'static str) {
     tools::with_nats(|program| {
-        let (server, directory) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
+        let server = Servers::start(program, 1);
+        let machines = [Machine::with_unit(), Machine::with_unit(), Machine::plain()];
+        let store = machines[0].path("var/lib/nats");
+        fs::remove_dir(&store).and_then(|()| symlink(server.folder(0), &store)).unwrap();
         let (mut cluster, ledger) =
-            (Cluster { plugin, nodes: Vec::new(), server, directory }, Arc::<Ledger>::default());
+            (Cluster { plugin, nodes: Vec::new(), server, machines }, Arc::<Ledger>::default());
         cluster.start_nodes();
         NODES.into_iter().for_each(|node| cluster.start_client(node, &ledger));
         ledger.await_progress();
@@ -163,16 +158,15 @@ fn follow_the_procedures(plugin: &'static str) {
         // Backup.
         cluster.stop();
         let (mut expected, after_backup) = (ledger.since(0), ledger.next.load(SeqCst));
-        cluster.directories().for_each(|(live, copy)| copy_directory(&live, &copy));
+        let backups = cluster.machines.each_ref().map(Machine::back_up);
         cluster.start();
         ledger.await_progress();
 
         // Restore.
         cluster.stop();
         let (undone, mut kept_from) = (ledger.since(after_backup), ledger.next.load(SeqCst));
-        for (live, copy) in cluster.directories() {
-            fs::rename(&live, live.with_extension("old")).unwrap();
-            copy_directory(&copy, &live);
+        for (machine, backup) in cluster.machines.iter().zip(&backups) {
+            machine.run("Restore", backup).unwrap();
         }
         cluster.start();
         ledger.await_progress();
@@ -185,8 +179,8 @@ fn follow_the_procedures(plugin: &'static str) {
             // It acknowledges before it replicates, so only the writes that the other nodes have returned must survive.
             kept_from = ledger.next.load(SeqCst);
         }
-        fs::remove_dir_all(cluster.data("n1")).unwrap();
-        cluster.nodes.push(cluster.start_node("n1"));
+        cluster.machines[0].run("A lost disk", "").unwrap();
+        cluster.nodes.push(cluster.start_node(0));
         ledger.await_progress();
         eventually("health", || output(&mut cluster.server.host(&["cluster", "status"])).status.success());
 

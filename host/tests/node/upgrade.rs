@@ -2,17 +2,26 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::process::Command;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
+use std::time::Duration;
 
+use futures_util::StreamExt;
+use glomers_drivers::cluster::names::Names;
+use glomers_drivers::cluster::upgrade::{self, Action};
 use glomers_test_support::nats_client::Client;
-use glomers_test_support::process::{Process, eventually, output};
+use glomers_test_support::plugins::component;
+use glomers_test_support::process::{PATIENCE, Process, eventually, output};
 use glomers_test_support::servers::{PASSWORD, Servers};
 use glomers_test_support::{tools, unstable};
 use glomers_toolchains::Found;
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::cluster::Hosts;
+use super::manual;
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 
@@ -73,6 +82,26 @@ impl Cluster {
             let (reply, _) = self.servers.call(node, r#"{"type":"read"}"#);
             assert!(reply.contains(r#""count":1"#), "{node}: {reply}");
         }
+    }
+
+    /// Runs `action` while each node gets these requests in a loop.
+    fn under_load(&self, requests: &[Value], action: impl FnOnce()) {
+        let client = Client::connect(&self.servers);
+        let round = || {
+            for node in NODES {
+                requests.iter().for_each(|request| drop(client.call(node, request.clone())));
+            }
+        };
+        round();
+        thread::scope(|scope| {
+            let (_running, ended) = mpsc::channel::<()>();
+            scope.spawn(move || {
+                while ended.recv_timeout(Duration::from_millis(50)) == Err(RecvTimeoutError::Timeout) {
+                    round();
+                }
+            });
+            action();
+        });
     }
 
     fn statuses(&self) -> Vec<Value> {
@@ -276,7 +305,7 @@ fn in_a_shared_account_only_the_operator_can_upgrade() {
             .replace("# { user: operator", "{ user: operator")
             .replace("$NATS_OPERATOR_PASSWORD", PASSWORD);
         let cluster = Cluster::start(Servers::with_config(program, 1, &config), &unstable::version('A'), &[]);
-        let new = [unstable::version('A'), vec![0, 2, 1, b'v']].concat();
+        let new = edition(&unstable::version('A'), 0);
         cluster.distribute(&new);
         assert!(
             cluster
@@ -286,5 +315,144 @@ fn in_a_shared_account_only_the_operator_can_upgrade() {
         assert_eq!(cluster.runs(&new), [false; 3]);
         cluster.upgrade("--watch-for 0s --user operator", 0);
         eventually("the new version", || cluster.runs(&new) == [true; 3]);
+    });
+}
+
+/// The same code with another hash.
+fn edition(wasm: &[u8], number: u8) -> Vec<u8> {
+    [wasm, &[0, 3, 1, b'v', number]].concat()
+}
+
+fn version(wasm: &[u8]) -> String {
+    blake3::hash(wasm).to_hex()[..12].to_owned()
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn twenty_good_upgrades_pass_despite_failing_comparisons_and_malformed_requests() {
+    tools::with_nats(|program| {
+        let (wasm, data) = (component("lin-kv"), tempfile::tempdir().unwrap());
+        let flags = ["--data", data.path().to_str().unwrap(), "--set", "deadline-ms=4400"];
+        let cluster = Cluster::start(Servers::start(program, 1), &wasm, &flags);
+        for node in NODES {
+            eventually("a write", || cluster.servers.call(node, r#"{"type":"write","key":1,"value":1}"#).1);
+            eventually("a cas", || cluster.servers.call(node, r#"{"type":"cas","key":1,"from":1,"to":1}"#).1);
+        }
+        let requests = [
+            json!({"type": "write", "key": 2, "value": 2}),
+            json!({"type": "read", "key": 1}),
+            json!({"type": "cas", "key": 1, "from": 7, "to": 8}),
+            json!({"type": "cas"}),
+            json!({"type": "unknown"}),
+        ];
+        cluster.under_load(&requests, || {
+            for number in 0..20 {
+                let new = edition(&wasm, number % 2);
+                cluster.distribute(&new);
+                for command in manual::commands("Upgrading") {
+                    let flags =
+                        command.strip_prefix("host cluster upgrade").unwrap().split('#').next().unwrap();
+                    let text = cluster.upgrade(&flags.replace("1m", "200ms"), 0);
+                    assert!(!text.contains("a restart would"), "{text}");
+                }
+                assert_eq!(cluster.runs(&new), [true; 3]);
+            }
+        });
+        assert!(cluster.statuses().iter().all(|status| status["errors"]["replies"]["22"].as_u64() > Some(0)));
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn a_type_of_request_that_stops_working_stops_the_upgrade() {
+    tools::with_nats(|program| {
+        let (good, bad) = (unstable::version('A'), unstable::version('I'));
+        for code in ["code=13", "code=10"] {
+            let cluster = Cluster::start(Servers::start(program.clone(), 1), &good, &["--set", code]);
+            cluster.under_load(&[json!({"type": "read"}), json!({"type": "generate"})], || {
+                cluster.distribute(&bad);
+                assert_fails(cluster.watch_after_n1(), r#"n1: requests of type "generate""#);
+                assert_eq!(cluster.runs(&bad), [true, false, false]);
+                cluster.distribute(&good);
+                cluster.upgrade("--watch-for 0s", 0);
+            });
+        }
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn a_machine_without_the_new_file_stops_the_upgrade_unless_it_is_left_out() {
+    tools::with_nats(|program| {
+        let (cluster, old, new) = (idioms_cluster(program), idioms('A'), idioms('C'));
+        cluster.distribute(&new);
+        fs::write(cluster.file("n2"), &old).unwrap();
+        for flags in ["--check", ""] {
+            let text = cluster.upgrade(flags, 1);
+            assert!(text.contains(&format!("{} on n2", version(&old))), "{text}");
+            assert!(text.contains(&format!("a restart would run {} on n1, n3.", version(&new))), "{text}");
+        }
+        assert_eq!(cluster.runs(&old), [true; 3]);
+        cluster.upgrade("--watch-for 0s n1 n3", 0);
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn after_a_rollback_the_command_names_the_nodes_that_would_restart_with_the_bad_file() {
+    tools::with_nats(|program| {
+        let data = tempfile::tempdir().unwrap();
+        let flags =
+            ["--set", "start=no-flush", "--set", "crash=add", "--data", data.path().to_str().unwrap()];
+        let cluster = Cluster::start(Servers::start(program, 1), &idioms('A'), &flags);
+        cluster.distribute(&idioms('B'));
+        let upgrade = cluster.watch_after_n1();
+        cluster.send("n1", &["add"]);
+        assert_fails(upgrade, &format!("a restart would run {} on n2, n3.", version(&idioms('B'))));
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn an_upgrade_of_an_unpacked_plugin_says_that_a_restart_would_revert_it() {
+    tools::with_nats(|program| {
+        let (servers, directory) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
+        let old = unstable::version('A');
+        let file = directory.path().join(format!("plugin-{}/unstable.wasm", blake3::hash(&old)));
+        fs::create_dir(file.parent().unwrap()).and_then(|()| fs::write(&file, &old)).unwrap();
+        let cluster = Cluster { nodes: vec![servers.node("n1", &file, &[])], servers, directory };
+        fs::write(&file, edition(&old, 0)).unwrap();
+        let text = cluster.upgrade("--watch-for 0s n1", 0);
+        assert!(
+            text.contains(&format!("would revert this upgrade, and run {} on n1", version(&old))),
+            "{text}"
+        );
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn a_node_that_dies_or_freezes_during_its_swap_stops_the_upgrade() {
+    tools::with_nats(|program| {
+        let (servers, directory) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
+        let client = Client::connect(&servers);
+        for (name, signal) in [("n1", Signal::KILL), ("n2", Signal::STOP)] {
+            let file = directory.path().join(format!("{name}.wasm"));
+            fs::write(&file, unstable::version('A')).unwrap();
+            let node = servers.node(name, &file, &[]);
+            // The node cannot finish reading a pipe, so its order stays open.
+            fs::remove_file(&file).unwrap();
+            assert!(output(Command::new("mkfifo").arg(&file)).status.success());
+            client.runtime.block_on(async {
+                let mut heartbeats = client.nats.subscribe("_INBOX.*.alive").await.unwrap();
+                let names = Names::new("glomers");
+                let (outcome, ()) =
+                    tokio::join!(upgrade::request(&client.nats, &names, name, Action::Swap), async {
+                        tokio::time::timeout(PATIENCE, heartbeats.next()).await.unwrap();
+                        node.signal(signal);
+                    });
+                assert!(outcome.unwrap_err().to_string().contains("it has stopped responding"));
+            });
+        }
     });
 }
