@@ -78,7 +78,7 @@
 //! | | handle a crash | `probation`, `attribution`, `recovery`, `rollback`, `degraded` |
 //! | `runner` | find lost work | `copies`, `forecast`, `lost_work`, `traffic` |
 //! | | start and verify a successor | `handover`, `startup`, `verification`, `comparison` |
-//! | | check what its start changes | `start_checks`, `first_tick` |
+//! | | check its start, and that it could restart | `start_checks`, `first_tick`, `restart` |
 //! | | rebuild an instance | `recording`, `standby`, `omission`, `crashed` |
 //!
 //! A step that returns a `Trap` has ended the node. Steps are re-entrant: an event that one of them delivers
@@ -114,6 +114,7 @@ mod recording;
 mod recovery;
 mod reports;
 mod request;
+mod restart;
 mod rollback;
 mod runner;
 mod saving;
@@ -131,6 +132,7 @@ pub use self::model::SwapModel;
 pub use self::outcome::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
 pub(super) use self::probation::{record, run_recorded};
 pub(super) use self::recovery::recover;
+pub use self::restart::require_restartable;
 pub(super) use self::runner::Runner;
 pub use self::saving::{Protection, Subprocess};
 pub(super) use self::state::Swapper;
