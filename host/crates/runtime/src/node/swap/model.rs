@@ -31,7 +31,8 @@ pub(super) struct Rules {
     pub awaits_lossy_calls: bool,
     /// Whether equal calls to two key-value services count as different calls.
     pub distinguishes_services: bool,
-    /// Whether copies show what a start does with the values that it removes. Otherwise any message counts as their use.
+    /// Whether copies show what a start does with the values that it removes. Otherwise any message counts
+    /// as their use.
     pub examines_first_tick: bool,
     /// Whether a crash is tried in the earlier versions before it is rolled back.
     pub attributes_crashes: bool,
