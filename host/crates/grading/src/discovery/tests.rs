@@ -9,7 +9,9 @@ const RUST_MAIN: &str = "#[tokio::main]\nasync fn main() {}\n";
 /// Searches these files, and returns the texts that `describe` gives, with paths relative to their directory.
 fn search(files: &[(&str, &str)], describe: fn(Discovery) -> Vec<String>) -> Vec<String> {
     let directory = tempfile::tempdir().unwrap();
-    let root = dunce::canonicalize(directory.path()).unwrap();
+    // The random name of the directory could be read as that of a challenge, such as `5a`.
+    let root = dunce::canonicalize(directory.path()).unwrap().join("project");
+    fs::create_dir(&root).unwrap();
     for (path, text) in files {
         fs::create_dir_all(root.join(path).parent().unwrap()).unwrap();
         fs::write(root.join(path), text).unwrap();
