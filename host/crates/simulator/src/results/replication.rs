@@ -12,6 +12,9 @@ use crate::Run;
 /// A conclusion needs this many reads.
 const MIN_READS: usize = 50;
 
+/// How long after a fault a node may still be catching up with its peers.
+const CATCH_UP_NS: u64 = 2_000_000_000;
+
 /// A kind of write that some read of each node must return. The more basic ones come first.
 #[derive(Clone, Copy)]
 enum Evidence {
@@ -77,9 +80,7 @@ pub(super) fn doubt(run: &Run) -> Option<String> {
         let Some(node) = run.history.node_of(op.process) else { continue };
         let origin = |invocation| Origin { invocation, process: op.process, node };
         match (op.kind, run.history.partner(op.index)) {
-            (Kind::Invoke, _) => {
-                scan.begin(&op, origin(op.index), !is_disturbed(run, op.time_ns, op.time_ns))
-            }
+            (Kind::Invoke, _) => scan.begin(run, &op, origin(op.index)),
             (Kind::Ok, Some(invocation)) => {
                 let request = run.history.op(invocation)?;
                 scan.complete(&request, &op, origin(invocation));
@@ -132,7 +133,10 @@ impl Evidence {
 }
 
 impl<'h> Scan<'h> {
-    fn begin(&mut self, request: &Op, origin: Origin<'h>, is_calm: bool) {
+    fn begin(&mut self, run: &Run, request: &Op, origin: Origin<'h>) {
+        let was_calm_for =
+            |span_ns| !is_disturbed(run, request.time_ns.saturating_sub(span_ns), request.time_ns);
+        let is_calm = was_calm_for(0);
         let mut chances = Counts::default();
         for (f, key, value) in steps(request) {
             let Register { writes, acknowledged } = self.registers.entry(key).or_default();
@@ -145,6 +149,9 @@ impl<'h> Scan<'h> {
                         usize::from(acknowledged.iter().any(|write| evidence.is_possible(write, origin)));
                 }
             }
+        }
+        if !was_calm_for(CATCH_UP_NS) {
+            chances[Evidence::OtherNode as usize] = 0;
         }
         self.open.insert(origin.invocation, chances);
     }
