@@ -67,7 +67,7 @@ pub fn simulate(versions: &[PathBuf; 2], design: &Design, flags: &str, schedule:
     fs::write(&file, json!({"test": test, "schedule": schedule}).to_string()).unwrap();
     let run = test_with(&["--schedule", file.path().to_str().unwrap(), "--no-report", "--log-stderr"]);
     let journal = run.file("journal.jsonl");
-    let sent = journal.lines().filter(|line| line.contains(r#""body""#));
+    let sent = journal.lines().filter(|line| line.contains(r#""body""#) && !line.contains(r#""ping"#));
     let sent: Vec<Value> = sent.map(|line| serde_json::from_str(line).unwrap()).collect();
     let (log, results) = (run.stderr(), run.results());
     NODES.map(|node| {

@@ -74,6 +74,7 @@ pub(super) fn resolve<E: Environment>(
     obstacle: &Obstacle,
 ) -> Result<Resolution, Trap> {
     node.core().send_withheld();
+    let is_compared = matches!(obstacle, Obstacle::Lost(..));
     let obstacle = match (obstacle, node.swapper.finding()) {
         // Calls come and go, so the last finding is the better explanation.
         (Obstacle::Calls(_), Some(finding)) => &finding.obstacle(),
@@ -89,7 +90,7 @@ pub(super) fn resolve<E: Environment>(
     let (readiness, requests) = state_for_force(node, request, readiness);
     // An open call prevents a comparison, but the verification needs to know which changes are due.
     if node.runner.rules.examines_first_tick
-        && node.swapper.finding().is_none()
+        && !is_compared
         && let Readiness::With(saved) = &readiness
     {
         let world = node.core().present();
