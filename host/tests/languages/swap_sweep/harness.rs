@@ -65,6 +65,8 @@ pub struct Sweep {
     model: SwapModel,
     test: Test,
     entries: Vec<Entry>,
+    /// How long a run with swaps continues after its load.
+    tail_ns: u64,
 }
 
 /// The time of an event since the load began, and its node.
@@ -77,7 +79,7 @@ impl Sweep {
             .map(|it| load::plugin(plugin, &it, 1).unwrap());
         let spec = FLAGS.parse::<TestSpec>().unwrap().overlay(&flags.parse().unwrap()).unwrap();
         let test = spec.test(Files.workload(&spec.workload, spec.setup().limits).unwrap(), Seed(1)).unwrap();
-        let mut sweep = Sweep { versions, spec, model, test, entries: Vec::new() };
+        let mut sweep = Sweep { versions, spec, model, test, entries: Vec::new(), tail_ns: 0 };
         let (outcome, _) = sweep.run(&sweep.test, None);
         assert_ne!(outcome.results.valid, Valid::False, "{flags}: {}", summary(&outcome.results));
         sweep.entries = Candidate::of(&sweep.test, &outcome).entries;
@@ -95,6 +97,10 @@ impl Sweep {
                 until_ns,
                 action: Action::StartPartition(None, cut.clone()),
             }));
+        }
+        // This workload has no final phase, so its run would end before a lost call has timed out and been retried.
+        if self.spec.workload == "txn-rw-register" {
+            self.tail_ns = 2_000_000_000;
         }
         self
     }
@@ -145,6 +151,7 @@ impl Sweep {
 
     fn try_once(&self, tally: &mut Tally, swaps: &[Event], crash: Option<Event>) {
         let mut test = self.with(swaps);
+        test.time_limit_ns += self.tail_ns;
         let (mut outcome, mut seen) = self.run(&test, crash);
         // A node releases its clients while it waits for a retry, so a run without a final phase can end first.
         if outcome.results.valid != Valid::False
