@@ -109,7 +109,10 @@ impl Tally {
             }
         }
         self.overdue += usize::from(nodes.iter().any(|node| !node.errors.is_empty()));
-        if has_logged("erases state") || has_logged("lose state") {
+        // A swap that stays pending also names what force would drop in the middle of a job.
+        let lines = nodes.iter().flat_map(|node| node.log.lines());
+        let mut outcomes = lines.filter(|line| !line.contains("The node swaps when that has ended"));
+        if outcomes.any(|line| line.contains("erases state") || line.contains("lose state")) {
             return Err("a correct plugin was refused".to_owned());
         }
         Ok(())
