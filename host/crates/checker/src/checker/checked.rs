@@ -10,12 +10,17 @@ use super::verdict::{Explain, Finding};
 use super::{Anomaly, Valid};
 use crate::history::Lacks;
 
-/// The [`Finding::which`] of a warning that a consistency model is checked in part or not at all. The
-/// simulator recognizes this name.
-pub(super) const PARTIAL_CHECK: &str = "partial-check";
+/// The [`Finding::which`] of a [`partial_check`].
+const PARTIAL_CHECK: &str = "partial-check";
 
 /// The [`Finding::which`] of a warning that only a strict verdict takes a consistency model into account.
 pub(super) const NEEDS_STRICT: &str = "needs-strict";
+
+/// A warning that a property was checked in part or not at all, for which the system is not to blame. It
+/// never becomes a violation.
+pub(super) fn partial_check(text: String) -> Finding {
+    Finding { which: Some(PARTIAL_CHECK.to_owned()), ..Finding::overall(Anomaly::NothingJudged, text) }
+}
 
 /// What a checker found, in the form all workloads share. It serializes as its `result`.
 #[derive(Debug, Serialize)]
@@ -191,11 +196,13 @@ impl Checked {
     /// with any is invalid. The result map stays what Maelstrom says.
     pub fn hold_strictly(&mut self) {
         self.warnings.retain(|warning| warning.which.as_deref() != Some(NEEDS_STRICT));
-        // A gap in the checker is not a fault of the system.
-        let is_violation =
-            |warning: &mut Finding| warning.is_strict && warning.which.as_deref() != Some(PARTIAL_CHECK);
-        let strict = self.warnings.extract_if(.., is_violation);
-        self.violations.extend(strict);
+        let is_partial = |warning: &Finding| warning.which.as_deref() == Some(PARTIAL_CHECK);
+        self.violations
+            .extend(self.warnings.extract_if(.., |warning| warning.is_strict && !is_partial(warning)));
+        // A strict verdict claims the whole property, so a partial check leaves it unproven.
+        for warning in &mut self.warnings {
+            warning.is_strict |= is_partial(warning);
+        }
         if !self.violations.is_empty() {
             self.valid = Valid::False;
         }

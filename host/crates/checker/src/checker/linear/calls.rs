@@ -4,6 +4,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::negative::{self, NegativeReplies};
 use super::prefixes::{Prefixes, SuffixId};
 use crate::checker::verdict::Unjudgeable;
 use crate::history::{History, Kind, Op, Value};
@@ -37,6 +38,8 @@ pub(super) type CallId = usize;
 pub(super) enum Effect {
     /// Observes this value and changes nothing. Also a compare-and-set of a value to itself.
     Read(ValueId),
+    /// Observes any other value than this one: a compare-and-set that reported a mismatch.
+    Differs(ValueId),
     Write(ValueId),
     Cas {
         from: ValueId,
@@ -51,14 +54,14 @@ impl Effect {
     pub fn needs(self) -> Option<ValueId> {
         match self {
             Effect::Read(value) | Effect::Cas { from: value, .. } => Some(value),
-            Effect::Write(_) | Effect::Append(_) => None,
+            Effect::Differs(_) | Effect::Write(_) | Effect::Append(_) => None,
         }
     }
 
     /// What the register holds after the call, if the call sets it.
     pub fn leaves(self) -> Option<ValueId> {
         match self {
-            Effect::Read(_) | Effect::Append(_) => None,
+            Effect::Read(_) | Effect::Differs(_) | Effect::Append(_) => None,
             Effect::Write(value) | Effect::Cas { to: value, .. } => Some(value),
         }
     }
@@ -122,14 +125,14 @@ impl Calls {
 
     /// Sorts the operations of `history` by key, keys in order of appearance. Fails on an operation whose key cannot be
     /// determined.
-    pub fn by_key(history: &History) -> Result<Vec<(Value, Calls)>, Unjudgeable> {
+    pub fn by_key(history: &History, negative: NegativeReplies) -> Result<Vec<(Value, Calls)>, Unjudgeable> {
         let mut keys: Vec<(Value, Builder)> = Vec::new();
         let mut place_of: FxHashMap<Value, usize> = FxHashMap::default();
         let parts = parts_of(history);
         for invocation in history.invocations() {
             let (key, argument) = parts(invocation)?;
             let place = *place_of.entry(key.clone()).or_insert_with(|| {
-                keys.push((key.clone(), Builder::of(Object::default())));
+                keys.push((key.clone(), Builder { negative, ..Builder::of(Object::default()) }));
                 keys.len() - 1
             });
             let builder = &mut keys[place].1;
@@ -234,6 +237,7 @@ pub(super) fn key_and_rest(op: &Op) -> Result<(&Value, &Value), Unjudgeable> {
 #[derive(Default)]
 struct Builder {
     object: Object,
+    negative: NegativeReplies,
     calls: Vec<Call>,
     oks: Vec<usize>,
     failed: Vec<usize>,
@@ -265,8 +269,8 @@ impl Builder {
         }
     }
 
-    /// Adds a call unless it has no bearing on any other: a failed one, a read of null (always legal), a read or a
-    /// comparison of a value with itself that nobody saw succeed. What an ok completion says was done, was done.
+    /// Adds a call if it observes the register or may change it. If an `ok` completion has a value, that
+    /// replaces the argument of the invocation.
     fn add<'h>(
         &mut self,
         invocation: &Op,
@@ -277,6 +281,16 @@ impl Builder {
         let completion = completion.filter(|op| op.kind != Kind::Info);
         if let Some(failure) = completion.filter(|op| op.kind == Kind::Fail) {
             self.failed.push(failure.index);
+            if self.negative == NegativeReplies::Checked
+                && let Some(effect) = negative::observation(failure, argument, |value| self.id(value))
+            {
+                self.calls.push(Call {
+                    effect,
+                    invoked: invocation.index,
+                    returned: Some(failure.index),
+                    slot: 0,
+                });
+            }
             return Ok(());
         }
         self.oks.extend(completion.map(|op| op.index));
@@ -286,7 +300,8 @@ impl Builder {
             Object::Register(_) => self.on_register(invocation, argument)?,
             Object::Mutex => self.on_mutex(invocation)?,
         };
-        if invocation.f == "read" && (completion.is_none() || argument.is_null()) {
+        let is_ignored = argument.is_null() && self.negative == NegativeReplies::Ignored;
+        if invocation.f == "read" && (completion.is_none() || is_ignored) {
             return Ok(());
         }
         let returned = completion.map(|op| op.index);
@@ -343,6 +358,10 @@ impl Builder {
     /// Drops the calls without a known outcome whose result no call could ever need: taking such a call to have
     /// never happened is always as good. Returns the writes among them.
     fn drop_useless(&mut self) -> Vec<(usize, ValueId)> {
+        // Any write can explain a mismatch.
+        if self.calls.iter().any(|call| matches!(call.effect, Effect::Differs(_))) {
+            return Vec::new();
+        }
         let certain = self.calls.iter().filter(|call| call.returned.is_some());
         let mut needed: FxHashSet<ValueId> = certain.filter_map(|call| call.effect.needs()).collect();
         let mut sources: FxHashMap<ValueId, Vec<ValueId>> = FxHashMap::default();

@@ -121,6 +121,7 @@ impl<'c> Register<'c> {
                 Effect::Write(value) => heads.push(value),
                 Effect::Cas { from, to } if next[from as usize].replace(to).is_some() => return None,
                 Effect::Cas { .. } => {}
+                Effect::Differs(_) => return None,
                 Effect::Append(_) => unreachable!("a key with appends is no register"),
                 Effect::Read(value) => values[value as usize] = values[value as usize].and(begins, returns),
             }

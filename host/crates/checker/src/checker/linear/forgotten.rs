@@ -6,10 +6,8 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::super::Anomaly;
 use super::super::verdict::{Finding, at_time};
 use super::calls::{Parts, left_by};
+use super::negative::{NO_KEY, error_name};
 use crate::history::{History, Kind, Op, Value};
-
-/// How histories name the error of a key that was never written.
-const NO_KEY: &str = "key-does-not-exist";
 
 /// The first such read, and how many others there are.
 pub(super) fn of(history: &History, parts: Parts) -> Option<Finding> {
@@ -52,11 +50,7 @@ pub(super) fn of(history: &History, parts: Parts) -> Option<Finding> {
 fn found_nothing(read: &Op, found: &Value) -> bool {
     match read.kind {
         Kind::Ok => found.is_null(),
-        _ => {
-            let error = read.error.as_deref();
-            let name = error.map(|error| error.as_list().and_then(|parts| parts.first()).unwrap_or(error));
-            name.and_then(Value::as_str).is_some_and(|name| name.trim_start_matches(':') == NO_KEY)
-        }
+        _ => error_name(read) == Some(NO_KEY),
     }
 }
 

@@ -14,6 +14,7 @@ mod forgotten;
 mod frontier;
 pub mod kv;
 pub(super) mod multi_register;
+mod negative;
 pub mod object;
 mod prefixes;
 mod report;
@@ -31,6 +32,9 @@ use crate::history::{History, Value};
 pub use calls::Object;
 use calls::{Call, Calls};
 use conflict::Roles;
+use negative::NegativeReplies;
+#[doc(hidden)]
+pub use negative::check_negative_replies;
 pub use report::{Configuration, Failure, Model, Transition};
 use search::Outcome;
 
@@ -165,7 +169,7 @@ explained_by_fields!(LinearResult: violations, unjudged, warnings);
 /// Reads of null are always legal, failed operations never happened, and those without a known outcome may take
 /// effect at any time after their invocation or never (spec §9.7).
 pub fn check(history: &History, budget: &Budget) -> LinearResult {
-    match Calls::by_key(history) {
+    match Calls::by_key(history, NegativeReplies::Ignored) {
         Ok(keys) => {
             let warnings = forgotten::of(history, calls::parts_of(history)).into_iter().collect();
             LinearResult { warnings, ..check_keys(history, keys, budget) }

@@ -217,6 +217,7 @@ impl<'a> Story<'a> {
             Effect::Read(value) | Effect::Write(value) => {
                 format!("can't read {} from register {}", self.value(value).told(), state.told())
             }
+            Effect::Differs(value) => format!("the register is {}", self.value(value).told()),
             Effect::Append(_) => "can't append".to_owned(),
         };
         let end = Transition { op: Some(self.op(stuck).clone()), model: Model::Msg(contradiction) };
@@ -225,6 +226,9 @@ impl<'a> Story<'a> {
 
     /// What the register may hold just before the call: also what those writes leave that have not ended, for each may come last.
     fn left(&self, stuck: &Stuck) -> Vec<ValueId> {
+        if let Effect::Differs(value) = self.calls.calls[stuck.call].effect {
+            return vec![value];
+        }
         let (needed, at) = (self.calls.calls[stuck.call].effect.needs(), self.op(stuck.call).index);
         let open = self.calls.calls.iter().filter(|call| call.returned.is_none_or(|returned| returned > at));
         let open = open.filter_map(|call| match call.effect {

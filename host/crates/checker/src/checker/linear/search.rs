@@ -161,7 +161,8 @@ impl<'c> Search<'c> {
         for config in configs {
             match call.effect {
                 Effect::Read(value) if value == config.state => continue,
-                Effect::Read(_) => {}
+                Effect::Differs(value) if value != config.state => continue,
+                Effect::Read(_) | Effect::Differs(_) => {}
                 Effect::Write(_) | Effect::Cas { .. } | Effect::Append(_) => config.open.insert(call.slot),
             }
             if call.returned.is_some() {
@@ -264,7 +265,7 @@ impl<'c> Search<'c> {
         next.open.remove(call.slot);
         next.owed.remove(call.slot);
         match call.effect {
-            Effect::Read(_) => {}
+            Effect::Read(_) | Effect::Differs(_) => {}
             Effect::Cas { to, .. } => next.state = to,
             Effect::Append(suffix) => next.state = self.appended(config.state, suffix),
             Effect::Write(value) => {
@@ -272,7 +273,10 @@ impl<'c> Search<'c> {
                 next.owed.subtract(&self.now.pending_writes);
             }
         }
-        for read in self.now.pending.get(&Effect::Read(next.state)).into_iter().flatten() {
+        // Only a mismatch with the previous value can still be owed.
+        let mismatches =
+            self.now.pending.get(&Effect::Differs(config.state)).filter(|_| next.state != config.state);
+        for read in self.now.pending.get(&Effect::Read(next.state)).into_iter().chain(mismatches).flatten() {
             next.owed.remove(self.calls.calls[*read].slot);
         }
         next
@@ -298,14 +302,17 @@ impl<'c> Search<'c> {
     /// that must be placed needs.
     fn candidates(&self, config: &Config) -> Vec<CallId> {
         let needed = self.needed(config);
+        let mismatches = self.now.pending.get(&Effect::Differs(config.state));
+        let must_change = mismatches.is_some_and(|peers| self.is_any_owed(config, peers));
+        let is_needed = |value| needed.contains(&value) || must_change && value != config.state;
         let mut candidates = Vec::new();
         for (effect, peers) in &self.now.pending {
             let is_useful = match *effect {
-                Effect::Read(_) => false,
-                Effect::Write(value) => needed.contains(&value) || self.is_read_later(value),
+                Effect::Read(_) | Effect::Differs(_) => false,
+                Effect::Write(value) => is_needed(value) || self.is_read_later(value),
                 Effect::Append(suffix) => self.is_read_later(self.appended(config.state, suffix)),
                 Effect::Cas { from, to } => {
-                    from == config.state && (needed.contains(&to) || self.is_any_owed(config, peers))
+                    from == config.state && (is_needed(to) || self.is_any_owed(config, peers))
                 }
             };
             if is_useful {

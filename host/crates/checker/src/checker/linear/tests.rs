@@ -250,7 +250,7 @@ fn history(lines: &[String]) -> History {
 }
 
 fn spent(history: &History, budget: &Budget) -> u64 {
-    let keys = Calls::by_key(history).unwrap();
+    let keys = Calls::by_key(history, NegativeReplies::Ignored).unwrap();
     search::search(&keys[0].1, None, budget).1
 }
 

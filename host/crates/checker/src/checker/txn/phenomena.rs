@@ -4,6 +4,7 @@
 use rustc_hash::FxHashMap;
 
 use super::transaction::{Action, Key, MicroOp, Outcome, Seen, Shape, Transaction, Transactions, Version};
+use crate::checker::checked::partial_check;
 use crate::checker::cycles::evidence::{Case, Field, named};
 use crate::checker::places::Places;
 use crate::checker::verdict::Finding;
@@ -191,7 +192,7 @@ pub(super) fn blindness(transactions: &Transactions) -> Option<Finding> {
     let text = format!(
         "every read was empty, including {missed} after a write of the same key, so nothing was checked"
     );
-    (missed > 0).then(|| Finding::nothing_judged(&text))
+    (missed > 0).then(|| partial_check(text).strictly())
 }
 
 /// A read that should have shown something else; `expected` is that in Elle's notation, `should` in words.

@@ -5,7 +5,7 @@ use super::causality::{self, OverBudget, Sessions};
 use super::transaction::{Shape, Transactions};
 use super::{Anomalies, Options, visibility};
 use crate::checker::Anomaly;
-use crate::checker::checked::{NEEDS_STRICT, PARTIAL_CHECK};
+use crate::checker::checked::{NEEDS_STRICT, partial_check};
 use crate::checker::cycles::model::Model;
 use crate::checker::verdict::Finding;
 use crate::history::History;
@@ -149,8 +149,4 @@ fn coverage(options: &Options, has_strict_check: bool, uncovered: &[Model]) -> V
         )));
     }
     warnings
-}
-
-fn partial_check(text: String) -> Finding {
-    Finding { which: Some(PARTIAL_CHECK.to_owned()), ..Finding::overall(Anomaly::NothingJudged, text) }
 }

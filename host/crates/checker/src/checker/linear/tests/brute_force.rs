@@ -211,7 +211,7 @@ proptest! {
         decisions in prop::collection::vec((0..3u64, 0..3u8, 0..12u8, 0..3u8, 0..12u8), 0..40),
     ) {
         let history = simulated(&decisions, true);
-        let keys = Calls::by_key(&history).unwrap();
+        let keys = Calls::by_key(&history, NegativeReplies::Ignored).unwrap();
         prop_assert!(keys.iter().all(|(_, calls)| distinct::judge(calls).is_some()));
         let result = check(&history, &Budget::default());
         prop_assert_eq!(failing_op(&result), failing_op_by_brute_force(&history, Freshness::Fresh));
