@@ -20,7 +20,7 @@ pub struct Plugin {
     pub(super) exports: Exports,
     /// The hash of the file, which identifies a version.
     pub(crate) digest: blake3::Hash,
-    pub(super) toolchain: Toolchain,
+    pub(crate) toolchain: Toolchain,
 }
 
 impl Plugin {

@@ -24,6 +24,11 @@ impl<E: Environment> Node<E> {
         if self.is_too_large {
             return Ok(Some(TOO_LARGE.to_owned()));
         }
+        // If the observer fails, the running instance fails too, and the node reports that as usual.
+        if let Some(Ok(state)) = self.runner.observed_state().map(|text| checked(Some(text))) {
+            self.is_too_large = state.as_deref() == Some(TOO_LARGE);
+            return Ok(state);
+        }
         self.core().begin_inspection();
         let mark = self.core().begin_event();
         let state = self.runner.guest.state();

@@ -37,7 +37,7 @@ pub use self::outbox::Outbox;
 use self::recorder::Recorder;
 pub use self::swap::{
     Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped,
-    require_restartable,
+    is_changed_by_inspection, isolate_inspection, require_restartable,
 };
 use self::swap::{Runner, Swapper};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};

@@ -35,6 +35,8 @@ pub(super) struct Recording {
     pub(super) work_ns: u64,
     /// The size of the tape after the last event.
     tape_bytes: usize,
+    /// The number of the observer that replays this recording, or zero.
+    pub(super) observer_number: u64,
 }
 
 /// Whether a recording can take more events.
@@ -60,6 +62,7 @@ impl Recording {
             steps: self.steps.clone(),
             events: Vec::new(),
             imports: Vec::new(),
+            observer_number: 0,
             ..*self
         };
         let (mut omitted, mut shift) = (Vec::new(), 0);
@@ -153,12 +156,21 @@ impl<E: Environment> Runner<E> {
     /// Repeats the events before the index `end`, in the standby or else in a new instance. The result has
     /// the guest's host.
     pub(super) fn replay_until(&mut self, end: usize) -> Result<Replica<E>, String> {
+        let standby = self.standby.replica.take();
+        self.replay_in(standby.map(|replica| *replica), end)
+    }
+
+    /// Like [`Runner::replay_until`], in the given replica or else in a new instance.
+    pub(super) fn replay_in(
+        &mut self,
+        replica: Option<Replica<E>>,
+        end: usize,
+    ) -> Result<Replica<E>, String> {
         let (Some(recording), Some(tape)) = (&self.recording, &mut self.guest.host().tape) else {
             return Err("its events were not recorded".to_owned());
         };
-        let standby = self.standby.replica.take();
-        tape.begin_replay(standby.as_ref().map_or(0, |replica| replica.position));
-        let (mut guest, first, started) = match standby {
+        tape.begin_replay(replica.as_ref().map_or(0, |replica| replica.position));
+        let (mut guest, first, started) = match replica {
             Some(replica) => (replica.guest.borrow_host(&mut self.guest), replica.events, Ok(())),
             None => match self.guest.successor(&self.plugin) {
                 Ok(mut guest) => {

@@ -7,6 +7,7 @@ use super::super::environment::Environment;
 use super::super::recorder::Recorder;
 use super::handover::Baseline;
 use super::model::{Rules, SwapModel};
+use super::observer::Observer;
 use super::recording::Recording;
 use super::saving::Protection;
 use super::standby::Standby;
@@ -26,6 +27,7 @@ pub(in crate::node) struct Runner<E: Environment> {
     /// The guest's events, while they are needed. Between events, it exists exactly if the guest has a tape.
     pub(super) recording: Option<Box<Recording>>,
     pub(super) standby: Standby<E>,
+    pub(super) observer: Option<Box<Observer<E>>>,
     pub(super) baseline: Option<Baseline>,
     pub(super) init_calls: InitCalls,
     /// Whether a new version must be able to start from the disk.
@@ -52,6 +54,7 @@ impl<E: Environment> Runner<E> {
             protection,
             recording: is_recorded.then(|| Box::new(Recording::new(None, vec![Step::Init]))),
             standby: Standby::default(),
+            observer: None,
             baseline: None,
             init_calls: InitCalls::default(),
             must_be_restartable: false,
