@@ -271,7 +271,13 @@ impl<'s> Assignment<'s> {
             contender.candidate.hint.number != Some(number) && !contender.candidate.solution.is_native()
         };
         let other = || usable().filter(is_other).find(is_handled);
-        (Claim::Borrowed, Vec::from_iter(later.or_else(earlier).or_else(other)))
+        // If the user names the challenge, a crash on its requests says more than `not started`.
+        let is_failed = |contender: &&Contender| {
+            self.probes(contender, challenge).is_some_and(|probes| probes.works_except_on(number))
+        };
+        let failing =
+            || usable().filter(|it| is_requested && it.candidate.hint.number.is_none()).find(is_failed);
+        (Claim::Borrowed, Vec::from_iter(later.or_else(earlier).or_else(other).or_else(failing)))
     }
 
     /// Whether only a number names its workload, and it handles another one instead.

@@ -108,6 +108,11 @@ impl Probes {
         self.with(Response::Fails)
     }
 
+    /// Whether it handles some workload, and neither handles nor refuses this one.
+    pub fn works_except_on(&self, number: u8) -> bool {
+        !self.handled().is_empty() && [self.failed(), self.with(Response::Dies)].concat().contains(&number)
+    }
+
     /// The workloads that the solution is meant for, broken or not. Its source mentions the replies of `mentioned`.
     pub fn attempted(&self, mentioned: &[u8]) -> Vec<u8> {
         let (handled, failed) = (self.handled(), [self.failed(), self.with(Response::Dies)].concat());

@@ -24,12 +24,22 @@ pub(super) fn programs(tree: &Tree) -> (Vec<Program<'_>>, Vec<Omission>) {
     let packages: Vec<_> =
         directories.into_iter().map(|(directory, sources)| Package::new(directory, sources)).collect();
     let (mut programs, mut excluded) = (Vec::new(), Vec::new());
-    for package in packages.iter().filter(|package| !package.files.all_mains().is_empty()) {
+    let commands = packages.iter().filter(|package| !package.files.all_mains().is_empty());
+    let commands: Vec<_> = commands.map(|package| (package, reachable(package, &packages, tree))).collect();
+    let is_unshared = |library: &&&Package<'_>| {
+        let importers =
+            commands.iter().filter(|(_, all)| all.iter().any(|it| it.directory == library.directory));
+        importers.map(|(command, _)| command.files.all_mains().len()).sum::<usize>() == 1
+    };
+    for (package, libraries) in &commands {
         // A single-file program also has the files beside it that are not programs.
-        let imports_node = is_node(&package.shared())
-            || reachable(package, &packages, tree).iter().any(|other| is_node(&other.sources));
+        let imports_node =
+            is_node(&package.shared()) || libraries.iter().any(|other| is_node(&other.sources));
         for (list, found) in [&mut programs, &mut excluded].into_iter().zip(package.programs()) {
             for mut program in found {
+                program
+                    .sources
+                    .extend(libraries.iter().filter(is_unshared).flat_map(|library| library.shared()));
                 let is_node = is_node(&program.sources);
                 program.speaks_protocol = is_node || has_protocol(tree, package.directory, &["go", "mod"]);
                 if program.standing == Standing::Node && !is_node && !imports_node {

@@ -31,24 +31,32 @@ pub(super) fn programs(tree: &Tree) -> Vec<Program<'_>> {
         .filter(|file| file.text.contains("fn main(") && is_target(file))
         .collect();
     let libraries = manifests.iter().filter(|manifest| is_node(&manifest.library(tree)));
-    let libraries: Vec<_> = libraries.filter_map(Manifest::crate_name).collect();
+    let libraries: Vec<_> =
+        libraries.filter_map(|manifest| Some((manifest.crate_name()?, manifest.library(tree)))).collect();
+    let uses = |main: &Source, library: &str| {
+        own_sources(main, tree).iter().any(|source| source.text.contains(&format!("{library}::")))
+    };
     let mut programs = Vec::new();
     for main in &mains {
         let mut program = Program::new(main.path.clone(), own_sources(main, tree));
         program.speaks_protocol =
             has_protocol(tree, &main.path, &["rs", "toml"]) || is_node(&program.sources);
-        let uses =
-            |name: &String| program.sources.iter().any(|source| source.text.contains(&format!("{name}::")));
+        let used = || libraries.iter().filter(|(name, _)| uses(main, name));
+        let unshared = used().filter(|(name, _)| mains.iter().filter(|other| uses(other, name)).count() == 1);
+        program.sources.extend(unshared.flat_map(|(_, sources)| sources));
         // The modules beside a shared `main.rs` may be its own.
         let has_modules = main.has_line(&["mod ", "pub mod "]);
         let modules = || tree.with_extension(&["rs"]).filter(|file| file.path.starts_with(main.directory()));
-        let imports_node = libraries.iter().any(uses) || has_modules && is_node(&Vec::from_iter(modules()));
+        let imports_node = used().next().is_some() || has_modules && is_node(&Vec::from_iter(modules()));
         if !is_node(&program.sources) && !imports_node {
             program.standing = Standing::Uncertain;
         }
         if let Some(manifest) = manifest_of(main) {
             let is_only =
                 mains.iter().filter(|other| other.path.starts_with(manifest.directory())).count() == 1;
+            if is_only && has_modules {
+                program.sources.extend(manifest.library(tree));
+            }
             let is_general = is_only || main.path == manifest.directory().join("src/main.rs");
             programs.extend(manifest.variants(&mut program, is_general, tree));
         }

@@ -38,13 +38,19 @@ pub(super) fn entry_points(tree: &Tree) -> Vec<Program<'_>> {
         loads: imports(source, import_lines(source).filter(|line| !is_type_import(line)), &sources),
     };
     let scripts: Vec<_> = sources.iter().copied().map(script).collect();
-    let importers = |at: usize| scripts.iter().filter(move |script| script.imports.contains(&at));
+    let importers = |at: usize| {
+        scripts
+            .iter()
+            .zip(0..)
+            .filter_map(move |(script, place)| script.imports.contains(&at).then_some(place))
+    };
     let reach: Vec<_> = (0..scripts.len()).map(|at| reachable(&scripts, at)).collect();
     let mut programs = Vec::new();
     for (at, Script { source, .. }) in scripts.iter().enumerate() {
         let Some(standing) = standing(at, &scripts, &reach) else { continue };
         let reached = &reach[at];
-        let is_own = |other: &&usize| **other == at || importers(**other).count() == 1;
+        let is_own =
+            |other: &&usize| **other == at || importers(**other).all(|importer| reached.contains(&importer));
         let own: Vec<_> = reached.iter().filter(is_own).map(|other| scripts[*other].source).collect();
         let all: Vec<_> = reached.iter().map(|other| scripts[*other].source).collect();
         if !source.mentions("subprocess") && !source.mentions("childprocess") || mentions_reply(&own) {

@@ -341,3 +341,32 @@ fn a_main_class_serves_only_its_own_challenges() {
     let pins = with(&[("a/App.java", NATIVE_MAIN), ("a/Echo.java", ""), ("a/Kafka.java", "")]);
     assert_eq!(pins.matches("bin/a <TODO: arguments, if any>").count(), 2, "{pins}");
 }
+
+#[test]
+fn a_program_owns_the_libraries_that_no_other_program_uses() {
+    let mentions = |files: &[(&str, &str)]| {
+        search(files, |found| found.candidates.iter().map(|it| format!("{:?}", it.mentions)).collect())
+    };
+    let go_main = "package main\n\nimport \"glomers/node\"\n\nfunc main() {}\n";
+    let go_library = "package node\n\nconst reply = \"broadcast_ok\"\n";
+    let rust_main = "fn main() { node::serve() }";
+    let script = "import node\nimport helper\nnode.run()\n";
+    for files in [
+        [("go.mod", GO_MOD), ("node/node.go", go_library), ("main.go", go_main), ("other/main.go", go_main)],
+        [
+            ("Cargo.toml", "[package]\nname = \"node\"\n"),
+            ("src/lib.rs", "enum Reply { BroadcastOk }"),
+            ("src/main.rs", rust_main),
+            ("src/bin/other.rs", rust_main),
+        ],
+        [
+            ("helper.py", "import node\n"),
+            ("node.py", "OK = 'broadcast_ok'\n"),
+            ("main.py", script),
+            ("other.py", script),
+        ],
+    ] {
+        assert_eq!(mentions(&files[..3]), ["[3]"], "{files:?}");
+        assert_eq!(mentions(&files), ["[]", "[]"], "{files:?}");
+    }
+}
