@@ -39,7 +39,17 @@ impl Trial {
     /// What the nodes declare when they start. `None` if they fail before they declare anything, which every run will report.
     pub(crate) fn declaration(&self) -> Option<Declaration> {
         let (liveness, inspection) = (Default::default(), Inspection::default());
-        let test = Test { time_limit_ns: 1, seed: Seed(1), liveness, inspection, ..self.test.clone() };
+        // A swap in this run would add the declarations of the next version.
+        let (faults, adversary) = Default::default();
+        let test = Test {
+            time_limit_ns: 1,
+            seed: Seed(1),
+            liveness,
+            inspection,
+            faults,
+            adversary,
+            ..self.test.clone()
+        };
         let run = self.run_as(&test, &mut |_| {}).run;
         // A set-up that fails with this seed may succeed with others.
         let is_known = run.aborted.is_none() || run.declaration != Declaration::default();
@@ -51,7 +61,10 @@ impl Trial {
         versions.extend((!versions.is_empty()).then(|| self.subject.clone()));
         for version in versions {
             let own = version.run(&alone, &mut |_| {}).run.declaration;
-            declaration.settings.retain(|key, _| own.settings.contains_key(key));
+            declaration.settings.retain(|key, values| {
+                values.retain(|value| own.settings.get(key).is_some_and(|own| own.contains(value)));
+                !values.is_empty()
+            });
             declaration.invariants.retain(|name, expression| own.invariants.get(name) == Some(expression));
         }
         Some(declaration)
