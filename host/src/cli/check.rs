@@ -16,9 +16,9 @@ use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Checked, Valid};
 use glomers_checker::history::{History, Process, Recorded};
 use glomers_report::findings::Groups;
-use glomers_report::{store, verdict};
+use glomers_report::{findings, verdict};
 use glomers_runtime::sandbox::Limits;
-use glomers_simulator::results::{StoredVerdict, Verdict, checker_doubt, partial_check};
+use glomers_simulator::results::{StoredVerdict, Verdict, checker_doubt};
 use glomers_simulator::workload::{Definition, Errors};
 use serde::Serialize;
 
@@ -74,14 +74,9 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
     let options = arguments.options.resolve();
     let worst = Cell::new(Valid::True);
     let check = |input: Input<'_>| {
-        // The history alone does not show every reason for an unproven verdict, so read the stored one.
-        let results = input.file.with_file_name(store::RESULTS);
-        let stored = store::file::read_json(&results).ok();
-        let doubt = stored.and_then(|text| StoredVerdict::parse(&text)?.doubt);
         input.check_each(judge, |recorded, judge, checked| {
-            let doubt = doubt.as_deref().filter(|_| options.workload.is_none() || input.is_own_run(judge));
-            let is_strict = input.is_strict(judge);
-            let text = format_result(arguments, &recorded, &judge.name, &checked, is_strict, doubt)?;
+            let stored = input.stored_verdict(judge, &checked);
+            let text = format_result(arguments, &recorded, &judge.name, &checked, stored)?;
             if arguments.json {
                 return print_verbatim(&text);
             }
@@ -123,18 +118,19 @@ struct JsonLine<'a> {
     verdict: Verdict,
 }
 
-/// Formats the result for one history as text or JSON. `doubt` is why its stored run was unproven.
+/// Formats the result for one history as text or JSON. `stored` is the verdict of its run.
 fn format_result(
     arguments: &Arguments,
     recorded: &Recorded,
     workload: &str,
     checked: &Checked,
-    is_strict: bool,
-    doubt: Option<&str>,
+    stored: Option<&StoredVerdict>,
 ) -> Result<String> {
-    let partial = partial_check(&checked.warnings).filter(|_| is_strict);
-    let is_doubtful = doubt.or(checker_doubt(&checked.warnings, is_strict)).is_some();
-    let verdict = Verdict::of_check(checked.valid, is_doubtful);
+    let verdict = match Verdict::of_check(checked.valid, checker_doubt(&checked.warnings).is_some()) {
+        // `--strict` can leave a valid run unproven.
+        Verdict::Unproven if arguments.options.strict => Verdict::Unproven,
+        verdict => stored.map_or(verdict, |stored| stored.verdict),
+    };
     let errors = Errors::of(&recorded.history, checked.valid, &[]);
     let id = recorded.id.as_deref();
     let Checked { valid, violations, unjudged, warnings, .. } = checked;
@@ -160,13 +156,10 @@ fn format_result(
         return Ok(serde_json::to_string(&line)?);
     }
     let id = id.map(|id| format!("{id} ")).unwrap_or_default();
-    let word = if partial.is_some() && verdict == Verdict::Unproven {
-        verdict.word()
-    } else {
-        verdict::word(*valid)
-    };
-    let mut text = format!("{id}{workload}: {word}\n");
-    text.extend(doubt.filter(|_| verdict == Verdict::Unproven).map(|doubt| format!("  unproven: {doubt}\n")));
+    let mut text = format!("{id}{workload}: {}\n", verdict::heading(verdict, *valid));
+    // No finding gives the reason for a doubt or a missed target.
+    let reason = stored.filter(|_| *valid == Valid::True).and_then(|stored| stored.reason.as_deref());
+    text.extend(reason.map(|reason| findings::line("  ", &format!("{}: {reason}", verdict.word()))));
     let groups = Groups {
         violations,
         errors: &errors.findings,

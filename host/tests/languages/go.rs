@@ -40,6 +40,31 @@ fn goroutines_wait_for_the_host_for_each_other_and_for_the_garbage_collector() {
     });
 }
 
+#[test]
+#[ignore = "suite: go"]
+fn inspection_does_not_move_the_garbage_collections_of_a_run() {
+    with_language("go", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let dir = new_project(place.path(), "busy", "go");
+        fs::write(dir.join("plugin.go"), include_str!("go/many_goroutines.go")).unwrap();
+        host_ok(&dir, &["build"]);
+        let test = "test -w echo --plugin busy --node-count 1 --rate 50 --time-limit 2 --seed 1 --no-report";
+        let journal = |flags: &str, status: i32| {
+            let output = host(&dir, &format!("{test} {flags}").split_whitespace().collect::<Vec<_>>());
+            assert_eq!(output.status.code(), Some(status), "{output:?}");
+            glomers_report::store::file::read(&dir.join("store/latest/journal.jsonl")).unwrap()
+        };
+        let plain = journal("", 0);
+        assert!(journal("--inspect", 0) == plain);
+        // The invariant breaks late, so the inspected states are still current after several collections.
+        let invariant = "nodes.all(n,n.state.Texts==null||n.state.Texts.size()<80)";
+        assert!(journal(&format!("--invariant {invariant}"), 1) == plain);
+        assert!(journal("--inspect --run-model 1", 0) != plain, "the plugin is sensitive to collections");
+        let swaps = "--nemesis swap=busy --nemesis-interval 0.5";
+        assert!(journal(&format!("{swaps} --inspect"), 0) == journal(swaps, 0));
+    });
+}
+
 /// What its nodes answer late is in their state, and so is who waits for it.
 #[test]
 #[ignore = "suite: go"]

@@ -198,7 +198,8 @@ fn strictness_makes_suspicions_violations() {
         ("g-set", phantom, "element 2 that no client ever added"),
     ] {
         let (status, stdout) = judged(&["-", "-w", workload], &input);
-        assert!(status == 0 && stdout.starts_with(&format!("{workload}: valid\n  warning: ")), "{stdout}");
+        let word = if warning.contains("nothing was checked") { "unproven" } else { "valid" };
+        assert!(status == 0 && stdout.starts_with(&format!("{workload}: {word}\n  warning: ")), "{stdout}");
         assert!(stdout.contains(warning), "{stdout}");
         let (status, stdout) = judged(&["-", "-w", workload, "--strict"], &input);
         assert!(status == 1 && stdout.contains("INVALID") && !stdout.contains("warning"), "{stdout}");

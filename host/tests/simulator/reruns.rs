@@ -1,5 +1,6 @@
 //! Commands that run a test again show the same run, or say that they do not.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
@@ -92,5 +93,60 @@ fn every_replay_says_when_it_is_not_the_stored_run() {
             said.contains("differs from the stored run") && said.contains("journal.jsonl"),
             "{words}: {said}"
         );
+    }
+}
+
+#[test]
+fn nodes_that_start_together_get_different_seeds_from_their_clocks() {
+    let seeds = |run: &Finished| -> BTreeSet<String> {
+        let logs = ["n0", "n1", "n2"].map(|node| run.file(&format!("node-logs/{node}.log"))).concat();
+        logs.lines().filter_map(|line| Some(line.split_once("seed: ")?.1.to_owned())).collect()
+    };
+    let run = observed("--set clocks=true --node-count 3 --start-spread 0");
+    assert_eq!(seeds(&run).len(), 6, "{}", run.stderr());
+    let (schedule, file) = (run.file("schedule.json"), run.store.path().join("copy.json"));
+    let replay = |schedule: &str| {
+        fs::write(&file, schedule).unwrap();
+        seeds(&test(&format!("--no-report --schedule {}", file.display())))
+    };
+    assert_eq!(replay(&schedule), seeds(&run));
+    assert_eq!(
+        replay(&schedule.replace(" --run-model 2", "")).len(),
+        2,
+        "an older schedule keeps its clocks"
+    );
+}
+
+#[test]
+fn every_reader_heads_a_run_with_its_stored_verdict() {
+    for (flags, word) in [
+        (
+            "-w g-counter --plugin g-counter --node-count 3 --rate 10 --latency 800 --latency-dist exponential --time-limit 20 --seed 1",
+            "unproven",
+        ),
+        (
+            "-w unique-ids --plugin unique-ids --node-count 5 --nemesis kill --time-limit 10 --seed 5",
+            "UNKNOWN",
+        ),
+        ("-w broadcast --plugin broadcast --time-limit 2 --seed 1 --target msgs-per-op=0.01", "missed"),
+    ] {
+        let run = test(&format!("{flags} --no-report"));
+        assert_eq!(run.results()["verdict"], word.to_lowercase());
+        // The debugger's branches have no targets.
+        let session = (word != "missed").then(|| host(&run, "debug latest --terminal", b""));
+        for text in [run.stdout(), host(&run, "check latest", b"")].into_iter().chain(session) {
+            assert!(text.lines().next().unwrap().ends_with(&format!(": {word}")), "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_hunt_varies_only_the_settings_that_both_versions_of_a_swap_have() {
+    let run = observed("");
+    for (first, next) in [("broadcast-flood", "broadcast"), ("broadcast", "broadcast-flood")] {
+        let flags = format!("-w broadcast --plugin {first} --nemesis swap={next} --node-count 2");
+        let text = host(&run, &format!("hunt {flags} --runs 3 --for 1h --seed 1 --no-report"), b"");
+        assert!(text.contains("3 runs") && !text.contains("could not be checked"), "{text}");
+        assert!(!text.contains("refused to start") && !text.contains("inconclusive"), "{text}");
     }
 }

@@ -106,6 +106,7 @@ impl Plan {
         if let Goal::Replay(scenario) = goal
             && scenario.header.plugin.as_ref().is_some_and(|plugin| plugin.hash.is_some())
         {
+            spec.run_model.get_or_insert(1);
             if spec.successor().is_some() {
                 spec.swap_model.get_or_insert(1);
             }

@@ -129,8 +129,16 @@ impl Grader<'_> {
 
     fn run_challenge(&self, challenge: &'static Challenge, solution: &Solution) -> Result<Row> {
         let spec = &if solution.is_native() { challenge.exact_spec() } else { challenge.spec() };
-        let (start, may_start) = mpsc::channel();
         let has_failed = &AtomicBool::new(false);
+        let first = if solution.is_native() { &[] } else { challenge.first };
+        let first = self.run_series(challenge, first, solution, spec, has_failed)?;
+        // Crashes and missing replies are easier to understand in a run with the challenge's own flags.
+        if first.iter().any(|run| run.has_only_wrong_results()) {
+            return Ok(
+                Row::without_run(challenge, Some(solution), Grade::Pass).with_further(&first, self.frontend)
+            );
+        }
+        let (start, may_start) = mpsc::channel();
         thread::scope(|scope| {
             let further = scope.spawn(move || match may_start.recv() {
                 Ok(()) => self.run_further(challenge, solution, spec, has_failed),
@@ -217,7 +225,11 @@ impl Grader<'_> {
         let runs = self.slots.map(&jobs, |(at, job)| {
             let is_needed = || *at < first_failure.load(Relaxed) && !has_failed.load(Relaxed);
             let run = self.run(challenge, job, solution, Role::Further(&is_needed));
-            let run = run.filter(|run| run.verdict <= Grade::Missed || job.series.is_failed_by(&run.results));
+            let run = run.filter(|run| {
+                run.verdict <= Grade::Missed
+                    || run.has_unresponsive_node
+                    || job.series.is_failed_by(&run.results)
+            });
             if run.as_ref().is_some_and(|run| run.verdict > Grade::Missed) {
                 first_failure.fetch_min(*at, Relaxed);
             }

@@ -27,6 +27,8 @@ pub struct Challenge {
     pub metrics: &'static [Figure],
     /// The partitions of the main run.
     pub(super) pattern: Pattern,
+    /// Short runs that precede the main run, because they find a common bug at a small part of its cost.
+    pub(super) first: &'static [Series],
     /// The runs that follow the main run. They must be valid, and their metrics do not count.
     pub(super) further: &'static [Series],
 }
@@ -54,7 +56,8 @@ pub(super) struct Series {
 pub(super) enum Demand {
     /// A valid verdict without a doubt.
     Proof,
-    /// No wrong result. Such a search is too short or too hard for every correct design to complete its operations.
+    /// No wrong result, and no node that stops answering for good.
+    /// Such a search is too short or too hard for every correct design to complete its operations.
     NoAnomaly,
     /// The same for runs that are also worth repeating in real time.
     NoAnomalyInAllSeeds,
@@ -283,6 +286,7 @@ const PLAIN: Challenge = Challenge {
     targets: &[],
     metrics: &[],
     pattern: Pattern::None,
+    first: &[],
     further: &[],
 };
 
@@ -418,6 +422,7 @@ pub const CHALLENGES: &[Challenge] = &[
         plugin: "kafka-lin-kv",
         flags: "-w kafka --node-count 2 --concurrency 2n --time-limit 20 --rate 1000",
         metrics: &[Figure::MsgsPerOp, Figure::LatencyMaxMs("send")],
+        first: &[Series { seeds: 1, ..BUSY_LOG }],
         further: SHARED_LOG,
         ..PLAIN
     },
@@ -427,6 +432,7 @@ pub const CHALLENGES: &[Challenge] = &[
         plugin: "kafka",
         flags: "-w kafka --node-count 2 --concurrency 2n --time-limit 20 --rate 1000",
         metrics: &[Figure::MsgsPerOp, Figure::LatencyMaxMs("send")],
+        first: &[Series { seeds: 1, ..BUSY_LOG }],
         further: SHARED_LOG,
         ..PLAIN
     },

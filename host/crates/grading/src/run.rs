@@ -11,7 +11,7 @@ use glomers_checker::history::Kind;
 use glomers_report::findings;
 use glomers_simulator::readiness::Failure;
 use glomers_simulator::rejection::{ProtocolViolations, is_protocol_violation};
-use glomers_simulator::results::Results;
+use glomers_simulator::results::{Results, unresponsive_node};
 use glomers_simulator::strategies::{Budget, MessageLoops};
 use glomers_simulator::{Progress, Strict, Test, log};
 
@@ -49,6 +49,8 @@ pub(super) struct Run {
     pub misses: BTreeMap<&'static str, Vec<String>>,
     /// Whether it has several nodes, which never tried to send a message to each other or to a service, and did not fail either.
     pub is_solitary: bool,
+    /// Whether a node stopped answering for good. That fails a challenge in every series.
+    pub has_unresponsive_node: bool,
     /// Whether it passes although IDs were equal, because a real client could not have sent its requests that fast.
     has_instant_duplicates: bool,
 }
@@ -118,6 +120,7 @@ impl Run {
             evidence: if verdict > Grade::Missed { evidence(&outcome) } else { Vec::new() },
             misses: misses.filter(|(_, lines)| !lines.is_empty()).collect(),
             is_solitary,
+            has_unresponsive_node: verdict > Grade::Missed && unresponsive_node(test, run).is_some(),
             has_instant_duplicates,
             wall_seconds: outcome.wall.as_secs_f64(),
             results: outcome.results,
@@ -143,6 +146,12 @@ impl Run {
             && results.violations.iter().all(is_unseen)
             && has_timeouts("poll")
             && !has_timeouts("send")
+    }
+
+    /// Whether the workload's checker found a violation, although the nodes ran and served every kind of operation.
+    pub fn has_only_wrong_results(&self) -> bool {
+        let Results { workload, nodes, stats, .. } = &self.results;
+        workload.valid == Valid::False && nodes.crashes.is_empty() && stats.total.valid == Valid::True
     }
 
     /// A warning if, without any fault, the nodes were so slow that the clients could send only a small part of the load.
@@ -175,7 +184,10 @@ impl Run {
         };
         match &results.aborted {
             Some(aborted) => matches!(aborted.failure, Failure::Unanswered { .. }),
-            None => results.valid == Valid::False && results.violations.iter().all(is_late),
+            None => {
+                (results.valid == Valid::False || self.has_unresponsive_node)
+                    && results.violations.iter().all(is_late)
+            }
         }
     }
 }

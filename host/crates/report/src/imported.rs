@@ -141,10 +141,9 @@ impl Imported {
         let process_names = history.file_notes().process_names.clone();
         let has_count =
             |net: &Value, part: &str| net.get(part).and_then(|it| it.get("msg-count")?.as_i64()).is_some();
-        let is_strict = self.options.get("strict").is_some_and(|strict| strict == true);
         Results {
             valid: *valid,
-            doubt: checker_doubt(warnings, is_strict).filter(|_| *valid == Valid::True),
+            doubt: checker_doubt(warnings).filter(|_| *valid == Valid::True),
             imported: Traits { has_times, requires_success: self.requires_success, process_names },
             stats: &self.stats,
             availability: &self.availability,

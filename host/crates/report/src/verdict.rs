@@ -1,10 +1,10 @@
 //! The verdict on the terminal: what was checked, what was found, the figures people compare, and how to replay it.
 
-use glomers_checker::checker::Valid;
 use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Valid};
 use glomers_checker::history::History;
 use glomers_protocol::excerpt;
-use glomers_simulator::results::Results;
+use glomers_simulator::results::{Results, Verdict};
 
 use super::findings::{Groups, line};
 
@@ -49,6 +49,16 @@ pub fn word(valid: Valid) -> &'static str {
     }
 }
 
+/// The verdict as a heading shows it. That of a scenario also says what its checkers found.
+pub fn heading(verdict: Verdict, valid: Valid) -> String {
+    match verdict {
+        Verdict::Expected => format!("{}, as expected", word(valid)),
+        Verdict::Unexpected => format!("{}, which is unexpected", word(valid)),
+        Verdict::Unknown => word(Valid::Unknown).to_owned(),
+        _ => verdict.word().to_owned(),
+    }
+}
+
 /// The verdict without the operations of its findings. [`describe`] lists them.
 pub fn tell(occasion: &Occasion<'_>, results: &Results) -> String {
     describe(occasion, results, None)
@@ -56,6 +66,16 @@ pub fn tell(occasion: &Occasion<'_>, results: &Results) -> String {
 
 /// The verdict: the violated properties with their evidence, then the statistics and the command that replays the run.
 pub fn describe(occasion: &Occasion<'_>, results: &Results, history: Option<&History>) -> String {
+    describe_as(Verdict::of(results), occasion, results, history)
+}
+
+/// Like [`describe`], for a verdict that also depends on targets or on the expectation of a scenario.
+pub fn describe_as(
+    verdict: Verdict,
+    occasion: &Occasion<'_>,
+    results: &Results,
+    history: Option<&History>,
+) -> String {
     let Occasion {
         workload,
         nodes,
@@ -68,7 +88,8 @@ pub fn describe(occasion: &Occasion<'_>, results: &Results, history: Option<&His
         replay,
     } = occasion;
     let plural = if *nodes == 1 { "" } else { "s" };
-    let mut text = line("", &format!("{workload} on {nodes} node{plural}: {}", word(results.valid)));
+    let mut text =
+        line("", &format!("{workload} on {nodes} node{plural}: {}", heading(verdict, results.valid)));
     let groups = Groups {
         violations: &results.violations,
         errors: &results.errors.findings,
@@ -85,7 +106,10 @@ pub fn describe(occasion: &Occasion<'_>, results: &Results, history: Option<&His
         false => format!("simulated {seconds:.1} s in {wall_seconds:.2} s"),
     });
     lines.extend(figures(results));
-    if let Some(wanted) = wanted.filter(|wanted| *wanted > 2.0 * results.stats.total.count as f64) {
+    let is_outage = results.unjudged.iter().any(|finding| finding.kind == Anomaly::NoSuccess);
+    if let Some(wanted) =
+        wanted.filter(|wanted| !is_outage && *wanted > 2.0 * results.stats.total.count as f64)
+    {
         let why = "the clients were waiting for replies or had no work; --concurrency sets their number";
         lines.push(format!("note: --rate asked for about {wanted:.0} operations, but {why}"));
     }

@@ -27,6 +27,7 @@ pub mod readiness;
 pub mod rejection;
 pub mod results;
 mod run;
+pub mod run_model;
 pub mod schedule;
 mod scheduler;
 pub mod server_profile;
@@ -195,6 +196,11 @@ impl Test {
     /// Whether the run has the further swaps of swap model 3.
     pub(crate) fn varies_swaps(&self) -> bool {
         self.variation.varies_swaps && self.faults.successor().is_some()
+    }
+
+    /// Whether the verdict depends on the replies that Maelstrom's checkers ignore.
+    pub(crate) fn checks_ignored_replies(&self) -> bool {
+        self.strict.is_some() && self.variation.model.uses_all_evidence()
     }
 
     /// Every kind of fault that there may be.

@@ -6,10 +6,14 @@ mod doubt;
 mod fault_coverage;
 mod inside;
 mod nodes;
+mod outage;
 mod protocol;
 mod replication;
 mod server;
 mod swaps;
+#[cfg(test)]
+mod tests;
+mod unresponsive;
 mod verdict;
 mod watched;
 
@@ -35,7 +39,8 @@ pub use self::fault_coverage::is_harmless;
 pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
 use self::nodes::offence_findings;
 pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
-pub use self::verdict::{Conditions, StoredVerdict, Verdict, checker_doubt, is_limitation, partial_check};
+pub use self::unresponsive::unresponsive_node;
+pub use self::verdict::{Conditions, StoredVerdict, Verdict, checker_doubt, is_limitation};
 
 /// Next to another violation, an operation that never succeeded is reported only if the load tried it this often.
 const MIN_TRIES: usize = 30;
@@ -216,7 +221,17 @@ impl Results {
         }
         server::qualify(&mut checked, test, run);
         if test.strict.is_some() {
-            checked.hold_strictly();
+            let checks_replies = is_complete && test.checks_ignored_replies();
+            let check = || if checks_replies { workload.check_ignored_replies(history) } else { Vec::new() };
+            workload::apply_strict_checks(&mut checked, check);
+        }
+        let considers_outages = is_complete && test.variation.model.uses_all_evidence();
+        let outage = if considers_outages { outage::findings(run, &stats) } else { Vec::new() };
+        if !outage.is_empty() {
+            stats.total.valid = Valid::Unknown;
+            checked.withdraw(|finding| {
+                finding.kind.is_mere_unavailability().then(|| "faults may explain that".to_owned())
+            });
         }
         let (assertions, invariants) = (Assertions::of(run), Invariants::of(run));
         let liveness = run.recovery.as_ref().map(LivenessResult::of);
@@ -238,8 +253,9 @@ impl Results {
         violations.extend_from_slice(availability.violations());
         let incidental = if violations.is_empty() { Vec::new() } else { rarely_tried(history, &stats) };
         let is_incidental = |f: &str| incidental.iter().any(|name| name == f);
-        let is_relevant =
-            |finding: &&Finding| is_complete && !finding.which.as_deref().is_some_and(is_incidental);
+        let is_relevant = |finding: &&Finding| {
+            stats.total.valid == Valid::False && !finding.which.as_deref().is_some_and(is_incidental)
+        };
         violations.extend(stats.violations().iter().filter(is_relevant).cloned());
         let offences = offence_findings(&oddities)
             .chain(nodes.refusals())
@@ -263,7 +279,12 @@ impl Results {
         required.by_f.retain(|f, _| !left_out.contains(&f.as_str()));
         let doubt =
             (valid == Valid::True).then(|| doubt::of(test, run, workload, &required, &errors, &warnings));
-        let unjudged = checked.unjudged.iter().cloned().chain(invariants.findings(run, true)).chain(no_swap);
+        // Beside a violation, it does not matter that an operation never succeeded.
+        let outage = outage.into_iter().filter(|_| violations.is_empty());
+        let unjudged = outage
+            .chain(checked.unjudged.iter().cloned())
+            .chain(invariants.findings(run, true))
+            .chain(no_swap);
         let unjudged =
             unjudged.chain(liveness.iter().flat_map(|liveness| liveness.unjudged.clone())).collect();
         Results {

@@ -1,17 +1,22 @@
 //! A cluster of plugins in this process, in virtual time: waiting costs nothing, and one seed decides everything.
 
+mod wall_clock;
+
 use std::time::Duration;
 
 use glomers_protocol::{Envelope, quote};
 use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
-    DroppedReply, Environment, Node, OPERATOR, Otherwise, SwapEvent, SwapModel, Timeouts, new_node,
+    DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, SwapModel, Timeouts,
+    is_changed_by_inspection, isolate_inspection, new_node,
 };
 use glomers_runtime::sandbox::shortage::Watch;
 use rand::Rng;
 use smol_str::SmolStr;
 
+use self::wall_clock::WallClock;
+use super::Test;
 use super::cluster::{Cluster, Death, Delivery, Output, SwapIncident, Written};
 use super::compat::Unrecovered;
 use super::disks::SimulatedDisk;
@@ -41,6 +46,11 @@ struct Logged {
 pub struct Simulated {
     now_ns: u64,
     skew: Option<(Skew, u64)>,
+    /// The origin of the monotonic clock. It differs between nodes, because libraries use that clock as a seed.
+    origin_ns: u64,
+    /// The cluster's wall clock during this event, and whether the node has read it.
+    wall_clock: Option<WallClock>,
+    has_read_wall_clock: bool,
     random: Stream,
     log_level: Level,
     log: Logged,
@@ -53,14 +63,12 @@ pub struct Simulated {
 
 impl Environment for Simulated {
     fn now_ns(&mut self) -> u64 {
-        match self.skew {
-            Some((skew, since_ns)) => skew.reading_ns(self.now_ns, since_ns),
-            None => self.now_ns,
-        }
+        self.local_ns() + self.origin_ns
     }
 
     fn wall_clock_ns(&mut self) -> u64 {
-        EPOCH_NS + self.now_ns()
+        self.has_read_wall_clock = true;
+        EPOCH_NS + self.local_ns() + self.wall_clock.map_or(0, |clock| clock.lead_ns)
     }
 
     fn random(&mut self) -> u64 {
@@ -124,6 +132,9 @@ pub struct SimulatedCluster<'p> {
     upgrade: Option<&'p Plugin>,
     setup: Setup,
     swap_model: SwapModel,
+    /// `None` in the first run model, in which all nodes have equal clocks.
+    wall_clock: Option<WallClock>,
+    isolates_inspection: bool,
     /// The incidents that the event loop has not taken yet, with their nodes.
     swap_incidents: Vec<(usize, SwapIncident)>,
     seed: Seed,
@@ -178,6 +189,18 @@ impl Slot {
 }
 
 impl Simulated {
+    /// Virtual time with the node's clock skew.
+    fn local_ns(&self) -> u64 {
+        self.skew.map_or(self.now_ns, |(skew, since_ns)| skew.reading_ns(self.now_ns, since_ns))
+    }
+
+    /// Advances the cluster's wall clock, if the node has read it.
+    fn update(&mut self, shared: &mut Option<WallClock>) {
+        if std::mem::take(&mut self.has_read_wall_clock) {
+            *shared = self.wall_clock;
+        }
+    }
+
     fn has_nothing_to_say(&self) -> bool {
         self.said.is_empty() && self.declarations.is_empty() && self.disk.asked.is_empty()
     }
@@ -186,6 +209,14 @@ impl Simulated {
 /// Selects the rules of swaps. It is not a method, which would become released API.
 pub fn set_swap_model(cluster: &mut SimulatedCluster<'_>, model: SwapModel) {
     cluster.swap_model = model;
+}
+
+/// Applies the run model of a test. A new cluster has the first model.
+pub fn set_run_model(cluster: &mut SimulatedCluster<'_>, test: &Test) {
+    let model = test.variation.model;
+    let inspects = test.inspection.looks() || !test.liveness.invariants.is_empty();
+    cluster.wall_clock = model.has_distinct_clocks().then(WallClock::default);
+    cluster.isolates_inspection = inspects && model.isolates_inspection();
 }
 
 impl<'p> SimulatedCluster<'p> {
@@ -200,6 +231,8 @@ impl<'p> SimulatedCluster<'p> {
             upgrade: None,
             setup,
             swap_model: SwapModel::Unverified,
+            wall_clock: None,
+            isolates_inspection: false,
             swap_incidents: Vec::new(),
             seed,
             nodes,
@@ -238,11 +271,15 @@ impl<'p> SimulatedCluster<'p> {
         let slot = &mut self.nodes[node];
         let Some(running) = &mut slot.node else { return };
         running.environment().now_ns = now_ns;
+        let is_starting = running.id().is_empty();
+        running.environment().wall_clock =
+            self.wall_clock.map(|clock| clock.read_by(node, now_ns, is_starting));
         let shortage = Watch::start();
         if let Err(trap) = event(running) {
             slot.death = Some(death(trap));
             slot.trap_cause = running.trap_cause();
         }
+        running.environment().update(&mut self.wall_clock);
         while let Some(event) = running.take_swap_event() {
             let direction = if slot.is_returning { "on the way back to the first plugin, " } else { "" };
             match event {
@@ -301,6 +338,9 @@ impl Cluster for SimulatedCluster<'_> {
         let environment = Simulated {
             now_ns,
             skew: slot.skew,
+            origin_ns: self.wall_clock.map_or(0, |_| node as u64),
+            wall_clock: self.wall_clock.map(|clock| clock.read_by(node, now_ns, true)),
+            has_read_wall_clock: false,
             random: self.seed.stream(&format!("node/{node}"), slot.starts),
             log_level: self.setup.log_level,
             log: std::mem::take(&mut slot.log),
@@ -316,17 +356,26 @@ impl Cluster for SimulatedCluster<'_> {
         slot.starts += 1;
         slot.death = None;
         slot.trap_cause = None;
-        let successor = self.successor.filter(|_| slot.runs_successor);
+        let plugin = self.successor.filter(|_| slot.runs_successor).unwrap_or(first);
+        let needs_recording = self.isolates_inspection && is_changed_by_inspection(plugin);
+        let protection =
+            if needs_recording { Protection::Replay } else { self.swap_model.simulated_protection() };
         let shortage = Watch::start();
         match new_node(
-            successor.unwrap_or(first),
+            plugin,
             environment,
             self.setup.limits,
             timeouts,
             self.setup.settings.clone(),
-            (self.swap_model, self.swap_model.simulated_protection()),
+            (self.swap_model, protection),
         ) {
-            Ok(running) => slot.node = Some(running),
+            Ok(mut running) => {
+                running.environment().update(&mut self.wall_clock);
+                if self.isolates_inspection {
+                    isolate_inspection(&mut running);
+                }
+                slot.node = Some(running);
+            }
             Err(trap) => {
                 slot.death = Some(death(trap));
                 slot.note_shortage(shortage);
@@ -458,6 +507,8 @@ impl Cluster for SimulatedCluster<'_> {
         let mut state = None;
         self.event(node, now_ns, |running| {
             state = running.inspect()?;
+            // Inspection must not advance the clock of the other nodes.
+            running.environment().has_read_wall_clock = false;
             Ok(())
         });
         state

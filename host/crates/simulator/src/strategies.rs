@@ -7,6 +7,7 @@ use std::str::FromStr;
 use super::network::LinkMode;
 use super::random::Seed;
 use super::rejection::ProtocolViolations;
+use super::run_model::RunModel;
 #[cfg(feature = "wasm")]
 use super::versions::Versions;
 
@@ -193,6 +194,9 @@ pub struct Variation {
     /// Whether swaps also hit open calls and all nodes at once, and return to the first plugin.
     #[doc(hidden)]
     pub varies_swaps: bool,
+    /// The version of the rules that apply to every run.
+    #[doc(hidden)]
+    pub model: RunModel,
     /// The plugins besides the main one.
     #[cfg(feature = "wasm")]
     pub versions: Versions,

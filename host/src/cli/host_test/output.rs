@@ -65,7 +65,7 @@ pub(super) fn store_and_print(
         complaint: quotes_log.then(|| log::complaint(&outcome.run.logs)).flatten(),
         replay,
     };
-    let description = verdict::describe(&occasion, &outcome.results, Some(&outcome.run.history));
+    let description = verdict::describe_as(verdict, &occasion, &outcome.results, Some(&outcome.run.history));
     let conclusion = verdict::last_words(valid, outcome.results.doubt.as_deref());
     let (description, conclusion) = match missed[..] {
         [] => (description, conclusion),

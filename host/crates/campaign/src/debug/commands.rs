@@ -4,7 +4,6 @@ use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
 use glomers_protocol::{HOST, with_command_name};
-use glomers_report::verdict::word;
 use glomers_simulator::inspection::turns::Cause;
 use glomers_simulator::journal::MessageId;
 use glomers_simulator::nemesis::{Backup, Description, FaultAction, Outage, Requirement, describe_named};
@@ -42,8 +41,7 @@ impl Session {
     pub fn greeting(&self) -> Vec<String> {
         let track = self.track();
         let about = &track.recording.about;
-        let mut lines =
-            vec![format!("{} on {}: {}", about.workload, about.nodes.join(", "), word(track.valid))];
+        let mut lines = vec![format!("{} on {}: {}", about.workload, about.nodes.join(", "), track.verdict)];
         lines.extend(track.violations.iter().take(3).map(|violation| format!("  {violation}")));
         lines.push(format!("{} events; type `help` for the commands", track.turns().len()));
         lines.extend(self.warnings());
@@ -356,7 +354,7 @@ impl Session {
                 0 => "original run".to_owned(),
                 _ => format!("{}, from branch {}", branch.change, branch.parent),
             };
-            format!("{here} {number}  {}  {from}", word(branch.track.valid))
+            format!("{here} {number}  {}  {from}", branch.track.verdict)
         };
         self.branches.iter().enumerate().map(told).collect()
     }
@@ -372,7 +370,7 @@ impl Session {
         for (name, run) in names.iter().zip(runs) {
             let violation =
                 run.violations.first().map(|violation| format!(", {}", telling::short(violation)));
-            lines.push(format!("{name}: {}{}", word(run.valid), violation.unwrap_or_default()));
+            lines.push(format!("{name}: {}{}", run.verdict, violation.unwrap_or_default()));
         }
         let comparison = comparison::compare(runs);
         lines.extend(telling::comparison(runs, names.each_ref().map(String::as_str), &comparison));

@@ -147,7 +147,7 @@ impl Session {
             ..self.keeping.header(run.test.seed)
         };
         let workload = run.test.workload.begin(&run.test.options).map_err(anyhow::Error::msg)?;
-        header.record_liveness_model(&run.test, &*workload);
+        header.record_models(&run.test, &*workload);
         let write = || -> Result<()> {
             let mut out = BufWriter::new(File::create_new(file)?);
             let names = Names::new(&run.test.options, &*workload);

@@ -8,7 +8,6 @@ use std::thread;
 use anyhow::Result;
 use glomers_report::live;
 use glomers_report::port::{Port, Response, page, plain, refused};
-use glomers_report::verdict::word;
 use glomers_simulator::inspection::turns::Cause;
 use glomers_simulator::journal::MessageId;
 use serde::Serialize;
@@ -50,7 +49,7 @@ struct Told<'a> {
 struct Branch<'a> {
     change: &'a str,
     parent: usize,
-    verdict: &'static str,
+    verdict: String,
     /// The first thing that is wrong.
     violation: Option<&'a String>,
     /// Since when it differs from its parent, in milliseconds since the load began.
@@ -184,7 +183,7 @@ impl<'a> Branch<'a> {
         Branch {
             change: &branch.change,
             parent: branch.parent,
-            verdict: word(branch.track.valid),
+            verdict: branch.track.verdict.clone(),
             violation: branch.track.violations.first(),
             parts: comparison.and_then(|comparison| Some(comparison.first.as_ref()?.time_ns as f64 / 1e6)),
             operations: comparison.map_or(&[], |comparison| &comparison.operations),

@@ -7,10 +7,11 @@ use std::sync::Arc;
 use glomers_checker::checker::verdict::{Finding, InvolvedNode};
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_report::recording::{About, Recording};
+use glomers_report::verdict::heading;
 use glomers_runtime::guest::Claim;
 use glomers_simulator::inspection::turns::{Cause, Turn};
 use glomers_simulator::journal::{Happening, MessageId, Moment};
-use glomers_simulator::results::Results;
+use glomers_simulator::results::{Results, Verdict};
 use glomers_simulator::{Run, Test};
 use serde_json::Value;
 
@@ -22,6 +23,8 @@ pub struct Track {
     pub recording: Recording,
     /// The verdict.
     pub valid: Valid,
+    /// The verdict as a heading shows it.
+    pub(super) verdict: String,
     /// What is wrong, a line each.
     pub violations: Vec<String>,
     /// What must come out when it is done again: `valid`, or the first thing that is wrong; none if nobody knows.
@@ -71,6 +74,7 @@ impl Track {
         };
         Ok(Track {
             valid: results.valid,
+            verdict: heading(Verdict::of(results), results.valid),
             violations: violations.iter().map(Finding::headline).collect(),
             outcome,
             marks,

@@ -11,10 +11,12 @@ use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Checked, Valid};
 use glomers_checker::history::{Contacts, History, Recorded, read_histories};
 use glomers_report::store::{self, edn};
+use glomers_simulator::results::StoredVerdict;
 
 use super::judge::{Judge, Tested};
 use super::log::RunLog;
 use super::maelstrom::{self, MaelstromRun};
+use super::stored::StoredResults;
 use super::{Options, doubts, order};
 use crate::Loader;
 
@@ -171,13 +173,27 @@ impl<'o> Input<'o> {
     }
 
     /// Whether the check is strict, because the options or the stored run ask for it.
-    pub fn is_strict(&self, judge: &Judge) -> bool {
+    pub(super) fn is_strict(&self, judge: &Judge) -> bool {
         self.options.strict || judge.is_strict()
     }
 
     /// Whether this is a run of `host test`, checked by its own workload. Its verdict must then stay the same.
     pub fn is_own_run(&self, judge: &Judge) -> bool {
         self.tested.as_ref().is_some_and(|run| run.is_meant_by(Some(&judge.name)))
+    }
+
+    /// The results of the run, unless the options ask for another check.
+    fn stored_results(&self, judge: &Judge) -> Option<&StoredResults> {
+        let is_own_check =
+            judge.has_run() && self.options.consistency_models.is_none() && self.options.options.is_empty();
+        self.tested.as_ref().filter(|_| is_own_check)?.results.as_ref()
+    }
+
+    /// The verdict of the run, unless this check of its history has another result.
+    pub fn stored_verdict(&self, judge: &Judge, checked: &Checked) -> Option<&StoredVerdict> {
+        self.stored_results(judge)
+            .filter(|stored| stored.valid == checked.valid)
+            .map(|stored| &stored.verdict)
     }
 
     /// Checks a history as if its order were certain.
@@ -192,7 +208,17 @@ impl<'o> Input<'o> {
             run.qualify(&mut checked, self.options.consistency_models.is_some());
         }
         if self.is_strict(judge) {
-            checked.hold_strictly();
+            // The results of a strict run already have these findings. They need the whole history.
+            let is_whole = !recorded.lacks.beginning
+                && !recorded.lacks.pairs
+                && recorded.history.requests().all(|op| judge.operations().contains(&op.f));
+            judge.apply_strict_checks(
+                &mut checked,
+                (self.options.strict && is_whole).then_some(&recorded.history),
+            );
+        }
+        if let Some(stored) = self.stored_results(judge) {
+            stored.apply(&mut checked);
         }
         doubts::require_evidence(&mut checked, &recorded.history, judge);
         checked

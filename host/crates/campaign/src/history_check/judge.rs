@@ -18,6 +18,7 @@ use glomers_simulator::workload::{self, RegisterLevel, Workload};
 
 use super::Options;
 use super::maelstrom::MaelstromRun;
+use super::stored::{self, StoredResults};
 use crate::Loader;
 use crate::trial::spec::TestSpec;
 
@@ -127,6 +128,13 @@ impl Judge {
         self.run.as_ref().is_some_and(|run| run.is_strict)
     }
 
+    /// Makes a result strict. `replies` is the history, if its ignored replies are to be checked too.
+    pub(super) fn apply_strict_checks(&self, checked: &mut Checked, replies: Option<&History>) {
+        let Kind::Workload(workload) = &self.kind else { return checked.hold_strictly() };
+        let check = || replies.map(|history| workload.check_ignored_replies(history)).unwrap_or_default();
+        workload::apply_strict_checks(checked, check);
+    }
+
     pub(super) fn check(&self, history: &History) -> Checked {
         match &self.kind {
             Kind::Workload(workload) => {
@@ -154,6 +162,7 @@ pub(super) struct Tested {
     left_out: Vec<String>,
     /// How many operations were completed.
     completed: Option<usize>,
+    pub results: Option<StoredResults>,
 }
 
 impl Tested {
@@ -171,11 +180,18 @@ impl Tested {
             if !spec.is_set("workload") {
                 spec.workload.clone_from(&about.workload);
             }
-            let results = store::file::read_json(&history.with_file_name(store::RESULTS)).unwrap_or_default();
-            let results: serde_json::Value = serde_json::from_str(&results).unwrap_or_default();
+            let text = store::file::read_json(&history.with_file_name(store::RESULTS)).unwrap_or_default();
+            let results: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
             let completed = results["stats"]["count"].as_u64().map(|count| count as usize);
             let wrong = wrong_with_nodes(&results);
-            anyhow::Ok(Tested { flags: spec, about, wrong, left_out: left_out(&results), completed })
+            anyhow::Ok(Tested {
+                flags: spec,
+                about,
+                wrong,
+                left_out: left_out(&results),
+                completed,
+                results: StoredResults::of(&text, &results),
+            })
         };
         read().map(Some).with_context(|| format!("cannot read {}", path.display()))
     }
@@ -198,13 +214,8 @@ impl Tested {
 
 /// What `results.json` says is wrong with nodes: that they died, or broke an assertion or an invariant.
 fn wrong_with_nodes(results: &serde_json::Value) -> Vec<Finding> {
-    let finding = |violation: &serde_json::Value| {
-        let nodes = violation["nodes"].as_array()?;
-        let kind = Anomaly::ALL.iter().copied().find(|kind| violation["kind"] == kind.name())?;
-        (!nodes.is_empty())
-            .then(|| Finding::overall(kind, violation["text"].as_str().unwrap_or_default().to_owned()))
-    };
-    results["violations"].as_array().into_iter().flatten().filter_map(finding).collect()
+    let violations = results["violations"].as_array().into_iter().flatten();
+    violations.filter(|violation| violation["nodes"].get(0).is_some()).filter_map(stored::finding).collect()
 }
 
 /// The operations that the warnings of `results.json` name as left out.

@@ -8,6 +8,7 @@ mod log;
 mod maelstrom;
 mod order;
 mod recording;
+mod stored;
 
 use glomers_checker::checker::cycles::isolation::AnomalySet;
 use glomers_checker::history::Value;

@@ -8,7 +8,7 @@ use glomers_runtime::guest::Plugin;
 use glomers_runtime::node::SwapModel;
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
-use glomers_simulator::simulated::{Setup, SimulatedCluster, set_swap_model};
+use glomers_simulator::simulated::{Setup, SimulatedCluster, set_run_model, set_swap_model};
 use glomers_toolchains::coverage::{self, Probes};
 
 use super::{Capabilities, Optimizer, Source, Subject};
@@ -116,6 +116,7 @@ impl Subject for PluginSubject {
         let (mut setup, nodes) = (self.setup.clone(), &test.options.nodes);
         setup.settings.extend_from_slice(&test.variation.settings);
         let mut cluster = SimulatedCluster::new(&self.plugin, nodes.len(), setup, test.seed);
+        set_run_model(&mut cluster, test);
         if self.successor.is_some() {
             set_swap_model(&mut cluster, self.swap_model);
         }

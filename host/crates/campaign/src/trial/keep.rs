@@ -72,8 +72,8 @@ impl Keeping {
     pub fn new(store: &Path, spec: &TestSpec, file: &Path, plugin: Option<PluginName>) -> Keeping {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let mut spec = spec.clone();
-        // `write_schedule` records this version for the runs that depend on it.
-        spec.liveness_model = None;
+        // `write_schedule` records these versions.
+        (spec.liveness_model, spec.run_model) = (None, None);
         if spec.successor().is_some() {
             spec.swap_model.get_or_insert(SWAP_MODEL);
         }
@@ -228,7 +228,7 @@ fn write_schedule(test: &Test, header: &Header, run: &Run, folder: &Path) -> Res
     if test.variation.protocol_violations.is_none() && has_muted_node(run) {
         header.test.push_str(" --protocol-violations auto");
     }
-    header.record_liveness_model(test, &*workload);
+    header.record_models(test, &*workload);
     scenario::write(&mut out, &header, names, run.decisions(&test.options, &*workload))?;
     Ok(out.finish()?)
 }

@@ -121,8 +121,8 @@ pub(crate) fn fingerprint(Outcome { run, results, .. }: &Outcome) -> blake3::Has
     blake3::keyed_hash(run.journal.hash().as_bytes(), problems.join("\n").as_bytes())
 }
 
-const SIDE_EFFECT: &str = "the run differs when node state is inspected: `inspect` has a side effect, or in Go it has \
-    moved a garbage collection, which can reorder goroutines";
+const SIDE_EFFECT: &str = "the run differs when node state is inspected: `inspect` has a side effect, or in a long run \
+    of a Go plugin it has moved a garbage collection, which can reorder goroutines";
 
 /// How inspection changed a run, if it did.
 fn side_effect(plain: &Run, inspected: &Run) -> Option<String> {

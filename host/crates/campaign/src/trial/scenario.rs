@@ -11,6 +11,7 @@ use glomers_report::store;
 use glomers_simulator::Test;
 use glomers_simulator::liveness::awaits_late_values;
 use glomers_simulator::results::Results;
+use glomers_simulator::run_model::RunModel;
 use glomers_simulator::schedule::{Entry, Names, Schedule, complaint};
 use glomers_simulator::workload::Workload;
 use serde::de::IgnoredAny;
@@ -76,8 +77,11 @@ impl Header {
         self.program.split_first().filter(|_| self.plugin.is_some())
     }
 
-    /// Adds the version of the liveness check to the flags, if a replay can depend on it.
-    pub(crate) fn record_liveness_model(&mut self, test: &Test, workload: &dyn Workload) {
+    /// Adds the run model to the flags, and the liveness model if a replay can depend on it.
+    pub(crate) fn record_models(&mut self, test: &Test, workload: &dyn Workload) {
+        if test.variation.model == RunModel::Second {
+            self.test.push_str(" --run-model 2");
+        }
         if awaits_late_values(&test.liveness) && workload.has_final_phase() {
             self.test.push_str(" --liveness-model 2");
         }

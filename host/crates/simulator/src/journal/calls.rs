@@ -87,6 +87,15 @@ pub(crate) fn since(journal: &Journal, first: MessageId) -> Vec<Call<'_>> {
     calls
 }
 
+/// The longest time that a node took to answer a client, even if the client had given up.
+pub(crate) fn longest_latency_ns(calls: &[Call<'_>]) -> u64 {
+    let requests = calls.iter().filter(|call| is_client(call.src));
+    requests
+        .filter_map(|call| Some(call.reply_delivery?.time_ns.saturating_sub(call.sent_ns)))
+        .max()
+        .unwrap_or(0)
+}
+
 /// Identifies a call. A client accepts its reply from any node.
 fn key<'j>(caller: &'j str, callee: &'j str, id: &str) -> (&'j str, Option<&'j str>, SmolStr) {
     (caller, (!is_client(caller)).then_some(callee), id.into())

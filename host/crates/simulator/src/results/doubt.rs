@@ -8,7 +8,7 @@ use glomers_checker::checker::stats::StatsResult;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::history::{Kind, Outline};
 
-use super::{checker_doubt, replication};
+use super::{checker_doubt, replication, unresponsive_node};
 use crate::nemesis::Span;
 use crate::workload::{Errors, RPC_TIMEOUT_MS, Workload, must_succeed};
 use crate::{Run, Test};
@@ -31,7 +31,7 @@ pub(super) fn of(
     errors: &Errors,
     warnings: &[Finding],
 ) -> Option<String> {
-    if let Some(reason) = checker_doubt(warnings, test.strict.is_some()) {
+    if let Some(reason) = checker_doubt(warnings) {
         return Some(reason.to_owned());
     }
     let is_refused = |f: &str| {
@@ -46,6 +46,7 @@ pub(super) fn of(
     let forgets_commits =
         |warning: &&Finding| warning.kind == Anomaly::ImpossibleCommit && warning.which.is_some();
     (descriptor.is_served_by_every_node.then(has_idle_node).flatten())
+        .or_else(|| unresponsive_node(test, run))
         .or_else(|| constant_reads(run, descriptor.spread_request?.0))
         .or_else(|| warnings.iter().find(forgets_commits).map(|warning| warning.text.clone()))
         .or_else(|| descriptor.expects_replication.then(|| replication::doubt(run))?)

@@ -112,18 +112,11 @@ pub fn is_limitation(results: &Results) -> bool {
     matches!(failure, Some(Failure::Unsupported { .. } | Failure::Workload { .. }))
 }
 
-/// The checker's warning that it covers a consistency model only in part. A strict verdict is then unproven.
-pub fn partial_check(warnings: &[Finding]) -> Option<&str> {
-    let warning = warnings.iter().find(|warning| warning.which.as_deref() == Some("partial-check"))?;
-    Some(&warning.text)
-}
-
 /// Why a history without anomalies is unproven, as far as its checker's warnings show.
-pub fn checker_doubt(warnings: &[Finding], is_strict: bool) -> Option<&str> {
-    if warnings.iter().any(Finding::says_that_nothing_was_judged) {
-        return Some("nothing was checked");
-    }
-    partial_check(warnings).filter(|_| is_strict)
+pub fn checker_doubt(warnings: &[Finding]) -> Option<&str> {
+    let warning = warnings.iter().find(|warning| warning.says_that_nothing_was_judged())?;
+    // A warning with a `which` is about one part of the check, which its text names.
+    Some(if warning.which.is_some() { &warning.text } else { "nothing was checked" })
 }
 
 /// The verdict in a `results.json`.

@@ -3,7 +3,7 @@
 use std::mem;
 
 use glomers_checker::checker::verdict::seconds;
-use glomers_protocol::interface::{DroppedReply, Origin, TrapCause};
+use glomers_protocol::interface::{DropCause, DroppedReply, Origin, TrapCause};
 use glomers_protocol::{json, quote};
 
 use super::{Event, INIT_TIMEOUT_NS, Life, Loop, NS_PER_MS, Phase, notes};
@@ -211,7 +211,10 @@ impl Loop<'_> {
             let is_idle = is_simulated && cluster.next_alarm_ns(node).is_none();
             let max_delay_ns =
                 if is_simulated { 4 * self.test.scheduling_jitter_ns } else { NATIVE_DELAY_NS };
-            let waiting = Waiting { is_idle, max_delay_ns, tasks: cluster.blocked_tasks(node) };
+            let has_replied_late =
+                cluster.dropped_reply(node).is_some_and(|reply| reply.cause == DropCause::TooLate);
+            let waiting =
+                Waiting { is_idle, has_replied_late, max_delay_ns, tasks: cluster.blocked_tasks(node) };
             self.world.journal.waiting.insert(self.nodes.names[node].clone(), waiting);
         }
     }

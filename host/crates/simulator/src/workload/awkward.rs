@@ -214,6 +214,10 @@ impl Workload for AwkwardWorkload {
         }
         checked
     }
+
+    fn check_ignored_replies(&self, history: &History) -> Vec<Finding> {
+        self.inner.check_ignored_replies(history)
+    }
 }
 
 #[cfg(test)]

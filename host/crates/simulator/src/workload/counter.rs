@@ -1,13 +1,15 @@
 //! g-counter and pn-counter: one number to which all nodes add (spec §9.5, §9.6). They differ only in the sign of what
 //! is added.
 
-use glomers_checker::checker::counter;
-use glomers_checker::history::{History, Value};
+use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::checker::{Anomaly, counter};
+use glomers_checker::history::{History, Kind, Value};
 use rand::RngExt;
 
 use super::final_reads::FinalReads;
 use super::probes::Probes;
 use super::reply::Type;
+use super::strict::with_definite_failures;
 use super::{
     Checked, Clients, Descriptor, Draws, Final, Invocation, Malformed, OperationKind, Options,
     RPC_TIMEOUT_MS, Schema, Step, Workload,
@@ -103,6 +105,48 @@ impl Workload for Counter {
         let result = counter::check(history);
         Checked::new(result.valid, &result)
     }
+
+    fn check_ignored_replies(&self, history: &History) -> Vec<Finding> {
+        let Some(history) = with_definite_failures(history) else {
+            return Vec::from_iter(read_out_of_range(history));
+        };
+        let mut finding =
+            self.check(&history).violations.into_iter().next().or_else(|| read_out_of_range(&history));
+        if let Some(finding) = &mut finding {
+            finding
+                .details
+                .push("an `add` that got a definite error, such as 11, must have no effect".to_owned());
+        }
+        Vec::from_iter(finding.map(Finding::strictly))
+    }
+}
+
+/// The first read outside the range of the additions that had begun. A stale read is within that range.
+fn read_out_of_range(history: &History) -> Option<Finding> {
+    let (mut lowest, mut highest) = (0_i128, 0_i128);
+    for op in history.client_ops() {
+        let value = op.value.as_i64().map(i128::from);
+        match (&*op.f, op.kind) {
+            ("add", Kind::Invoke)
+                if history.completion_of(op.index).is_none_or(|end| end.kind != Kind::Fail) =>
+            {
+                lowest += value?.min(0);
+                highest += value?.max(0);
+            }
+            ("read", Kind::Ok) if !(lowest..=highest).contains(&value?) => {
+                let text = format!(
+                    "the read by process {} at {} returned {}; the additions until then allow only {lowest} to \
+                     {highest}",
+                    op.process,
+                    seconds(op.time_ns),
+                    op.value
+                );
+                return Some(Finding::at(Anomaly::ImpossibleSum, op, text).strictly());
+            }
+            _ => {}
+        }
+    }
+    None
 }
 
 #[cfg(test)]

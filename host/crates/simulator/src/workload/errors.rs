@@ -246,8 +246,14 @@ fn times(count: usize) -> String {
     if count == 1 { "once".to_owned() } else { format!("{count} times") }
 }
 
+/// The code of the error with which an operation ended. A client's own timeout counts as error 0.
+pub(crate) fn error_code(op: &Op) -> Option<ErrorCode> {
+    let (name, _) = parts(op.error.as_deref()?);
+    if name == NO_ANSWER { Some(ErrorCode::TIMEOUT) } else { ErrorCode::named(&name) }
+}
+
 /// Whether a correct node gives this answer to this operation as well.
-fn is_expected(f: &str, code: ErrorCode) -> bool {
+pub(crate) fn is_expected(f: &str, code: ErrorCode) -> bool {
     use ErrorCode as E;
     let expected: &[ErrorCode] = match f {
         "read" | "write" | "cas" => &[E::KEY_DOES_NOT_EXIST, E::KEY_ALREADY_EXISTS, E::PRECONDITION_FAILED],

@@ -1,6 +1,7 @@
 //! g-set: a set that only grows (spec §9.4).
 
-use glomers_checker::checker::set_full;
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, set_full};
 use glomers_checker::history::{History, Value};
 use rand::RngExt;
 
@@ -8,6 +9,7 @@ use super::awkward::{Layout, Slot, items};
 use super::final_reads::FinalReads;
 use super::probes::{Probes, join_as_set};
 use super::reply::Type;
+use super::strict::with_definite_failures;
 use super::{
     Checked, Clients, Descriptor, Draws, Final, Invocation, Malformed, OperationKind, Options,
     RPC_TIMEOUT_MS, Schema, Step, Workload,
@@ -107,6 +109,12 @@ impl Workload for GSet {
     fn check(&self, history: &History) -> Checked {
         let result = set_full::check(history, "add");
         Checked::new(result.valid, &result)
+    }
+
+    fn check_ignored_replies(&self, history: &History) -> Vec<Finding> {
+        let warnings =
+            with_definite_failures(history).into_iter().flat_map(|history| self.check(&history).warnings);
+        warnings.filter(|warning| warning.kind == Anomaly::G1a).collect()
     }
 }
 

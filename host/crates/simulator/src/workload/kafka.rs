@@ -2,6 +2,7 @@
 //! it is assigned, and forgets it when it crashes.
 
 mod commits;
+mod ignored;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -10,6 +11,7 @@ use commits::Commits;
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, kafka};
 use glomers_checker::history::{History, Kind, Op, Value};
+use ignored::IgnoredReplies;
 use rand::{Rng, RngExt};
 
 use super::awkward::{Layout, Slot, Visitor, entries, items};
@@ -111,6 +113,7 @@ pub(super) struct Kafka {
     polled: Offsets,
     /// What was committed and what nodes say of it.
     commits: Commits,
+    ignored: IgnoredReplies,
     /// Workers whose client has crashed once more, at the end.
     is_renewed: Vec<bool>,
     /// The first poll that returned messages and failed all the same, when their offsets were to be committed; and how many did.
@@ -142,6 +145,7 @@ impl Kafka {
             sent: Offsets::new(),
             polled: Offsets::new(),
             commits: Commits::new(options.concurrency, options.nodes.len()),
+            ignored: IgnoredReplies::default(),
             is_renewed: vec![false; options.concurrency],
             uncommitted: None,
         }
@@ -194,6 +198,7 @@ impl Kafka {
         let (key, message) = sending(invocation);
         if let (Value::Str(key), Value::Int(offset)) = (&key, &offset) {
             raise(&mut self.sent, &Offsets::from([(key.to_string(), *offset)]));
+            self.ignored.note_send(key, *offset);
         }
         let placed = Value::List(vec![offset, message]);
         Ok(Step::Ok(Value::List(vec![Value::List(vec!["send".into(), key, placed])])))
@@ -213,7 +218,10 @@ impl Kafka {
             let key = key.as_str().unwrap_or_default();
             let next = client.next_offsets.entry(key.to_owned()).or_insert(0);
             let offsets = || log.elements().into_iter().flatten().filter_map(offset_of);
-            if let (Some(last), Some(max)) = (offsets().last(), offsets().max()) {
+            if let (Some(first), Some(last), Some(max)) =
+                (offsets().next(), offsets().last(), offsets().max())
+            {
+                self.ignored.note_poll(worker, key, *next, first);
                 *next = last.saturating_add(1).max(*next);
                 highest.insert(key.to_owned(), max);
             }
@@ -229,6 +237,7 @@ impl Kafka {
     }
 
     fn commit_replied(&mut self, worker: usize, polled: Polled, body: Value) -> Result<Step, Malformed> {
+        self.ignored.note_commit(&polled.highest);
         COMMIT_OK.accept(body)?;
         self.commits.acknowledge(worker);
         raise(&mut self.polled, &polled.highest);
@@ -244,6 +253,9 @@ impl Kafka {
     ) -> Result<Step, Malformed> {
         let committed = LIST_OK.accept(body)?;
         self.commits.answer(worker, &committed);
+        let in_flight: Vec<_> =
+            self.clients.iter().filter_map(|client| Some(&client.polled.as_ref()?.highest)).collect();
+        self.ignored.note_listing(worker, &committed, &in_flight);
         let client = &mut self.clients[worker];
         let next_offset = |key: &str| {
             let local = client.next_offsets.get(key).copied();
@@ -338,6 +350,7 @@ impl Workload for Kafka {
             self.uncommitted.get_or_insert((completion.clone(), 0)).1 += 1;
         }
         self.commits.place(worker, completion);
+        self.ignored.complete(worker, completion, self.clients[worker].polled.take());
     }
 
     fn check(&self, history: &History) -> Checked {
@@ -346,6 +359,10 @@ impl Workload for Kafka {
         checked.warnings.extend(self.commits.warnings());
         checked.warnings.extend(self.uncommitted.as_ref().map(|(first, count)| uncommitted(first, *count)));
         checked
+    }
+
+    fn check_ignored_replies(&self, history: &History) -> Vec<Finding> {
+        Vec::from_iter(self.ignored.check(history))
     }
 }
 

@@ -7,6 +7,7 @@ mod level;
 
 use clap::Args;
 use glomers_checker::checker::linear::{self, Budget};
+use glomers_checker::checker::verdict::Finding;
 use glomers_checker::history::{History, Kind, Op, Value};
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
@@ -269,6 +270,15 @@ impl Workload for LinKv {
         }
         let result = linear::check(history, &Budget::default());
         Checked::new(result.valid, &result)
+    }
+
+    fn check_ignored_replies(&self, history: &History) -> Vec<Finding> {
+        // At the weaker level, an error may rest on a stale read.
+        if self.fresh_keys.is_some() {
+            Vec::new()
+        } else {
+            linear::check_negative_replies(history, &Budget::default())
+        }
     }
 }
 

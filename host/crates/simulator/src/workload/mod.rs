@@ -12,7 +12,7 @@ mod counter;
 mod definition;
 mod descriptor;
 mod echo;
-mod errors;
+pub(crate) mod errors;
 mod final_reads;
 mod g_set;
 mod kafka;
@@ -24,6 +24,7 @@ pub(crate) mod probes;
 mod reply;
 #[cfg(test)]
 mod simulation;
+mod strict;
 mod topology;
 mod txn;
 mod txn_list_append;
@@ -32,6 +33,7 @@ mod unique_ids;
 
 use glomers_checker::checker::availability::{self, Availability, AvailabilityResult};
 use glomers_checker::checker::stats::{self, StatsResult};
+use glomers_checker::checker::verdict::Finding;
 use glomers_checker::history::{History, Op, Process, Value};
 use glomers_protocol::interface::Trap;
 use glomers_protocol::quote;
@@ -46,6 +48,8 @@ pub use lin_kv::RegisterLevel;
 pub use operation::{Clients, Draws, Final, Invocation, OperationKind, Step};
 pub use options::{Flags, KafkaStart, Options};
 pub use reply::{Malformed, Schema, Type, said, told_error};
+#[doc(hidden)]
+pub use strict::apply_strict_checks;
 pub use topology::Topology;
 
 // The location of these items in the first release.
@@ -167,6 +171,14 @@ pub trait Workload {
 
     /// Judges the history.
     fn check(&self, history: &History) -> Checked;
+
+    /// Checks the replies that [`check`](Workload::check) ignores, for a history in which that found no
+    /// violation. Only a strict verdict calls this. The results are warnings, which count if they are strict.
+    #[doc(hidden)]
+    fn check_ignored_replies(&self, history: &History) -> Vec<Finding> {
+        let _ = history;
+        Vec::new()
+    }
 
     /// What it watches that no client sees.
     fn watches(&self) -> Watched {

@@ -1,8 +1,10 @@
 //! An echo server whose `inspect` builds a `json!` value, and which sends itself the iteration order of a new `HashMap` with every
 //! request. With `--set shy=true`, inspection has a real side effect: the echo is wrong until the node has been inspected.
+//! With `--set clocks=true`, it logs the clocks from which libraries take their seeds.
 
 use std::cell::Cell;
 use std::collections::HashSet;
+use std::time::{Instant, UNIX_EPOCH};
 
 use guest_sdk::{Context, Handler, Inspect, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
@@ -33,6 +35,10 @@ impl Handler for Observed {
     type Response = Response;
 
     fn init(context: &Context) -> Result<Self> {
+        if context.settings.get_or("clocks", false)? {
+            eprintln!("seed: {:?}", Instant::now());
+            eprintln!("seed: {}", UNIX_EPOCH.elapsed().unwrap_or_default().as_micros());
+        }
         Ok(Observed { echoes: 0, is_wrong: Cell::new(context.settings.get_or("shy", false)?) })
     }
 

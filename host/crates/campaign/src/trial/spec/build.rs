@@ -13,6 +13,7 @@ use glomers_simulator::liveness::{Liveness, Scope, keep_first_final_reads};
 use glomers_simulator::network::{self, Latency, LinkMode};
 use glomers_simulator::operator::{self, Declaration, NO_ACTIONS};
 use glomers_simulator::random::Seed;
+use glomers_simulator::run_model::RunModel;
 use glomers_simulator::simulated::Setup;
 use glomers_simulator::strategies::{Branch, Strategies, Variation};
 use glomers_simulator::{Test, workload};
@@ -204,6 +205,9 @@ impl TestSpec {
             .extend(self.branch.iter().map(|&(at_ns, seed)| Branch { at_ns, seed: Seed(seed) }));
         variation.branches.sort_by_key(|branch| branch.at_ns);
         variation.varies_swaps = self.successor().is_some() && !matches!(self.swap_model, Some(1 | 2));
+        if self.run_model == Some(1) {
+            variation.model = RunModel::First;
+        }
         variation.keeps_in_flight = self.keep_in_flight;
         variation.slow_timers.clone_from(&self.slow_timers);
         Ok(variation)

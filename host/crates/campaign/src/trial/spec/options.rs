@@ -322,7 +322,8 @@ pub struct TestOptions {
     ///
     /// `--strict=answers` rejects results that no correct system returns: a value that no client wrote, a
     /// missing value after an acknowledged write, a counter without a final read, an element that is in only
-    /// some of the final reads, or an echo that timed out without a fault.
+    /// some of the final reads, an error that contradicts what happened, or an echo that timed out without a
+    /// fault.
     ///
     /// `--strict` or `--strict=all` also rejects output that makes Maelstrom stop reading from a node: a line
     /// that is not a message, a wrong `src`, or a message to an unknown destination, to a node that has not
@@ -380,6 +381,10 @@ pub struct TestOptions {
     /// Version of the liveness check. Schedules record it; version 1 does not wait for late values.
     #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=2))]
     pub(crate) liveness_model: Option<u8>,
+
+    /// Version of the rules for clocks, inspection and verdicts. Schedules record it.
+    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=2))]
+    pub(crate) run_model: Option<u8>,
 
     /// How long the cluster takes to serve requests again after it loses a node.
     ///

@@ -44,7 +44,7 @@ impl Loop<'_> {
         let history = self.history_with_final_reads_from(first_final);
         let reads =
             if check.data.resumes_final_phase() { None } else { Some(self.final_reads(check, &history)?) };
-        if !has_late_finding(&self.operations.workload.check(&history), self.test.strict.is_some()) {
+        if !has_late_finding(&self.check_reads(&history), self.test.strict.is_some()) {
             return None;
         }
         self.end_faults();
@@ -62,7 +62,7 @@ impl Loop<'_> {
             if self.is_cut_short() || self.operations.records.len() == start {
                 return Some(repetition);
             }
-            let checked = self.operations.workload.check(&self.history_with_final_reads_from(start));
+            let checked = self.check_reads(&self.history_with_final_reads_from(start));
             // Strict warnings count here, because a set would otherwise pass whenever the last node to answer
             // happens to have the element.
             if is_answered && checked.valid != Valid::Unknown && !has_late_finding(&checked, true) {
@@ -74,6 +74,18 @@ impl Loop<'_> {
             self.pause_until(self.world.now_ns.saturating_add(pause_ns), deadline);
             pause_ns = pause_ns.saturating_mul(2);
         }
+    }
+
+    /// The workload's result, with the warnings that a strict verdict would add.
+    fn check_reads(&self, history: &History) -> Checked {
+        let workload = &self.operations.workload;
+        let mut checked = workload.check(history);
+        if self.test.checks_ignored_replies() && checked.violations.is_empty() {
+            let is_final = |op: usize| history.outline(op).is_some_and(|op| op.is_final);
+            let findings = workload.check_ignored_replies(history).into_iter();
+            checked.warnings.extend(findings.filter(|finding| finding.op_index.is_some_and(is_final)));
+        }
+        checked
     }
 
     /// The final reads with their workers. `None` if a final operation writes, as one that drains a queue

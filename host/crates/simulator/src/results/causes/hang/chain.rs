@@ -3,7 +3,7 @@
 //! The journal does not say which call a handler waits for. Many programs give every message a `msg_id` and never
 //! expect a reply, so a call joins the chain only if the rest of the run fits a sender that waits for it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use glomers_protocol::{is_client, services};
 
@@ -20,7 +20,11 @@ pub(super) struct Chain<'c> {
     pub links: Vec<&'c Call<'c>>,
     /// The last answered call that the receiver of the last link made for it.
     pub last_answered: Option<&'c Call<'c>>,
-    /// What that receiver did with later requests of clients.
+    /// Whether every link followed a request that stayed unanswered. Otherwise a link may be background work.
+    pub is_caused_by_requests: bool,
+    /// Whether the type of every link gets replies elsewhere in the run. Otherwise a link may be one-way.
+    pub expects_replies: bool,
+    /// What the receiver of the last link did with later requests of clients.
     pub progress: Progress,
     /// How long after a delivery a message counted as its effect.
     pub reaction_ns: u64,
@@ -44,8 +48,14 @@ impl<'c> Chain<'c> {
             .find(|call| is_client(call.src) && call.delivery.is_some() && call.reply.is_none())?;
         let reaction_ns = REACTION_NS + max_delay_ns;
         let search = Search::new(calls, root, reaction_ns);
-        let mut chain =
-            Chain { links: vec![root], last_answered: None, progress: Progress::Unknown, reaction_ns };
+        let mut chain = Chain {
+            links: vec![root],
+            last_answered: None,
+            is_caused_by_requests: true,
+            expects_replies: true,
+            progress: Progress::Unknown,
+            reaction_ns,
+        };
         while let Some(arrival) =
             chain.last().delivery.filter(|_| !services::NAMES.contains(&chain.last().dest))
         {
@@ -61,6 +71,8 @@ impl<'c> Chain<'c> {
                 chain.last_answered = effect;
                 break;
             };
+            chain.is_caused_by_requests &= search.follows_unanswered_request(next);
+            chain.expects_replies &= search.usage[next.kind.as_str()].is_ever_answered;
             chain.links.push(next);
         }
         Some(chain)
@@ -79,8 +91,26 @@ impl<'c> Chain<'c> {
 /// How nodes use one type of call in the whole run.
 struct Usage {
     is_ever_answered: bool,
+    /// Whether nodes send it from a timer, so that a call can follow a request by chance.
+    is_background: bool,
     first_ns: u64,
     last_ns: u64,
+}
+
+/// Whether some node sent its first call of this type to a peer without a trigger: a request other than those
+/// of the set-up, or a reply. Later calls show less, because a handler retries from a timer too.
+fn is_background(kind: &str, calls: &[Call<'_>], reaction_ns: u64) -> bool {
+    let triggers = |earlier: &Call<'_>, call: &Call<'_>| {
+        let is_request = earlier.dest == call.src && !matches!(earlier.kind.as_str(), "init" | "topology");
+        let reply = earlier.reply_delivery.filter(|_| earlier.src == call.src);
+        let arrival = if is_request { earlier.delivery } else { reply };
+        arrival.is_some_and(|it| it.next <= call.message && call.sent_ns <= it.time_ns + reaction_ns)
+    };
+    let mut senders = BTreeSet::new();
+    let is_to_peer = |call: &Call<'_>| !is_client(call.src) && !services::NAMES.contains(&call.dest);
+    let of_kind = calls.iter().enumerate().filter(|(_, call)| call.kind == kind && is_to_peer(call));
+    let mut firsts = of_kind.filter(|(_, call)| senders.insert(call.src));
+    firsts.any(|(at, call)| !calls[..at].iter().rev().any(|earlier| triggers(earlier, call)))
 }
 
 struct Search<'c> {
@@ -94,8 +124,12 @@ impl<'c> Search<'c> {
     fn new(calls: &'c [Call<'c>], root: &'c Call<'c>, reaction_ns: u64) -> Search<'c> {
         let mut usage = BTreeMap::new();
         for call in calls.iter().filter(|call| !is_client(call.src)) {
-            let first = Usage { is_ever_answered: false, first_ns: call.sent_ns, last_ns: 0 };
-            let usage = usage.entry(call.kind.as_str()).or_insert(first);
+            let usage = usage.entry(call.kind.as_str()).or_insert_with(|| Usage {
+                is_ever_answered: false,
+                is_background: is_background(&call.kind, calls, reaction_ns),
+                first_ns: call.sent_ns,
+                last_ns: 0,
+            });
             usage.is_ever_answered |= call.reply.is_some();
             usage.last_ns = call.sent_ns;
         }
@@ -107,11 +141,11 @@ impl<'c> Search<'c> {
         requests.filter_map(|call| Some((call, call.delivery?)))
     }
 
-    /// The calls that a node sent just after a delivery.
+    /// The calls that a node sent just after a delivery, apart from background traffic.
     fn reactions(&self, node: &str, arrival: Arrival) -> impl Iterator<Item = &'c Call<'c>> {
         let later = &self.calls[self.calls.partition_point(|call| call.message < arrival.next)..];
         let prompt = later.iter().take_while(move |call| call.sent_ns <= arrival.time_ns + self.reaction_ns);
-        prompt.filter(move |call| call.src == node)
+        prompt.filter(move |call| call.src == node && !self.usage[call.kind.as_str()].is_background)
     }
 
     /// Follows a handler from one call to the next, up to an unanswered one or to its last.
@@ -127,6 +161,35 @@ impl<'c> Search<'c> {
             let Some((call, reply)) = answered.max_by_key(|(_, reply)| reply.next) else { return last };
             (last, arrival) = (Some(call), reply);
         }
+    }
+
+    /// Whether the handler of a request that never got a reply made this call.
+    fn follows_unanswered_request(&self, call: &Call<'_>) -> bool {
+        let earlier = self.calls.iter().take_while(|request| request.message < call.message);
+        let requests = earlier.filter(|request| request.dest == call.src && request.reply.is_none());
+        requests
+            .filter_map(|request| self.last_effect(call.src, request.delivery?))
+            .any(|it| it.message == call.message)
+    }
+
+    /// Whether a background task may hold up the node while it waits for this call: it made the call before the
+    /// node stopped answering, and none of its type afterwards.
+    fn may_block(&self, call: &Call<'_>) -> bool {
+        let is_ignored = |request: &Call<'_>| {
+            let expects_reply = is_client(request.src) || self.usage[request.kind.as_str()].is_ever_answered;
+            request.dest == call.src
+                && expects_reply
+                && request.reply.is_none()
+                && request.delivery.is_some_and(|arrival| arrival.time_ns + self.reaction_ns < call.sent_ns)
+        };
+        let is_next = |other: &Call<'_>| {
+            other.src == call.src
+                && other.kind == call.kind
+                && other.sent_ns > call.sent_ns + self.reaction_ns
+        };
+        // A type that first appears after the request may come from a handler that paused before its call.
+        let is_new = self.usage[call.kind.as_str()].first_ns >= self.root.sent_ns;
+        !self.calls.iter().any(|other| is_next(other) || !is_new && is_ignored(other))
     }
 
     /// Whether calls of this type get no replies, and did not keep any earlier client waiting.
@@ -150,27 +213,31 @@ impl<'c> Search<'c> {
             // Calls that continue although none is ever answered are gossip, unless a stuck handler retries them.
             let usage = &self.usage[call.kind.as_str()];
             let is_awaited = usage.is_ever_answered || usage.last_ns <= call.sent_ns + PAUSE_NS;
-            alike <= Some(call.message) && (is_awaited || of_stuck == Some(call.message))
+            alike <= Some(call.message)
+                && (is_awaited || of_stuck == Some(call.message))
+                && (!usage.is_background || call.is_dropped || self.may_block(call))
         })
     }
 
     fn progress(&self, node: &str, since: Arrival) -> Progress {
+        let later = || {
+            let requests = self.client_requests(node);
+            requests.filter(|(_, arrival)| arrival.time_ns > since.time_ns + self.reaction_ns)
+        };
         let (mut unanswered, mut with_effect) = (0, 0);
-        let later = self
-            .client_requests(node)
-            .filter(|(_, arrival)| arrival.time_ns > since.time_ns + self.reaction_ns);
-        for (request, arrival) in later {
-            if request.reply.is_none() {
-                unanswered += 1;
-                with_effect += usize::from(self.reactions(node, arrival).any(|call| !self.is_one_way(call)));
-            } else if request.kind == self.root.kind {
+        for (request, arrival) in later().filter(|(request, _)| request.kind == self.root.kind) {
+            if request.reply.is_some() {
                 return Progress::Continues;
             }
+            unanswered += 1;
+            with_effect += usize::from(self.reactions(node, arrival).any(|call| !self.is_one_way(call)));
         }
-        match unanswered {
-            0 => Progress::Unknown,
-            _ if 2 * with_effect > unanswered => Progress::Continues,
-            _ => Progress::Stopped,
+        if 2 * with_effect > unanswered {
+            Progress::Continues
+        } else if later().any(|(request, _)| request.reply.is_none()) {
+            Progress::Stopped
+        } else {
+            Progress::Unknown
         }
     }
 }

@@ -63,6 +63,7 @@ pub(super) fn first(run: &Run) -> Option<Finding> {
         details.splice(omitted.clone(), [format!("  … {} more calls", omitted.len())]);
     }
     details.extend(ending(&chain, run));
+    details.extend(alternative(&chain));
     details.extend(waiting_tasks(&chain, run).unwrap_or_default());
     Some(Finding {
         which: Some(HANG.to_owned()),
@@ -103,10 +104,7 @@ fn may_be_slow(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     if run.journal.waiting.values().all(|waiting| waiting.is_idle) {
         return false;
     }
-    let latencies = calls.iter().filter(|call| is_client(call.src));
-    let latencies =
-        latencies.filter_map(|call| Some(call.reply_delivery?.time_ns.saturating_sub(call.sent_ns)));
-    run.ended_ns.saturating_sub(chain.links[0].sent_ns) < 2 * latencies.fold(TIMEOUT_NS, u64::max)
+    run.ended_ns.saturating_sub(chain.links[0].sent_ns) < 2 * calls::longest_latency_ns(calls).max(TIMEOUT_NS)
 }
 
 /// Whether a message was lost or a node was hit before the chain had settled. A node can wait for anything that
@@ -156,7 +154,22 @@ fn has_bad_output(chain: &Chain<'_>, run: &Run) -> bool {
 }
 
 fn is_deadlock(chain: &Chain<'_>) -> bool {
-    chain.start_of_cycle().is_some() && chain.progress == Progress::Stopped
+    chain.start_of_cycle().is_some() && chain.progress == Progress::Stopped && chain.is_caused_by_requests
+}
+
+/// Names the first handler too, unless the run shows that the senders wait for their calls.
+fn alternative(chain: &Chain<'_>) -> Option<String> {
+    let [root, call, ..] = chain.links[..] else { return None };
+    let is_awaited = is_deadlock(chain) || chain.is_caused_by_requests && chain.expects_replies;
+    (!is_awaited).then(|| {
+        format!(
+            "if {} does not wait for that `{}`, its `{}` handler forgot to reply, or needs a lock that was never \
+             released",
+            call.src,
+            kind(call),
+            kind(root)
+        )
+    })
 }
 
 /// The lines about the end of the chain.
@@ -185,6 +198,10 @@ fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
         return vec![if is_deadlock(chain) {
             format!(
                 "the calls form a cycle, {cycle}: a deadlock, as when a node holds a lock or stops reading its input while it waits for a reply"
+            )
+        } else if chain.progress == Progress::Stopped {
+            format!(
+                "the nodes may wait for each other, {cycle}: a deadlock, if each holds a lock during its call"
             )
         } else {
             format!(

@@ -1,129 +1,18 @@
 //! Runs small models of nodes that hang in different ways, and of nodes that only seem to.
 
 use glomers_checker::checker::availability::Availability;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::Test;
-use crate::cluster::{Cluster, Delivery, Output, Written};
-use crate::log::Log;
-use crate::nemesis::Skew;
 use crate::random::Probability;
-use crate::results::Results;
-
-const SECOND_NS: u64 = 1_000_000_000;
-
-/// Handles a message other than `init`. A timer arrives as a `tick`.
-type Handler = fn(&mut Node, &Message);
-
-#[derive(Clone)]
-struct Message {
-    src: String,
-    body: Value,
-}
-
-impl Message {
-    fn kind(&self) -> &str {
-        self.body["type"].as_str().unwrap()
-    }
-}
-
-#[derive(Default)]
-struct Node {
-    name: String,
-    next: String,
-    now_ns: u64,
-    alarm_ns: Option<u64>,
-    last_id: u64,
-    open: Vec<Message>,
-    output: Vec<(String, Value)>,
-}
-
-impl Node {
-    fn call(&mut self, dest: &str, mut body: Value) {
-        self.last_id += 1;
-        body["msg_id"] = self.last_id.into();
-        self.output.push((dest.to_owned(), body));
-    }
-
-    fn ask_next(&mut self) {
-        self.call(&self.next.clone(), json!({"type": "ask"}));
-    }
-
-    fn reply(&mut self, to: &Message) {
-        let body = json!({"type": format!("{}_ok", to.kind()), "in_reply_to": to.body["msg_id"], "echo": to.body["echo"]});
-        self.output.push((to.src.clone(), body));
-    }
-
-    /// Takes a lock that is never released.
-    fn lock(&mut self, message: &Message) -> bool {
-        self.open.push(message.clone());
-        self.open.len() == 1
-    }
-
-    fn tick_in(&mut self, duration_ns: u64) {
-        self.alarm_ns.get_or_insert(self.now_ns + duration_ns);
-    }
-}
-
-struct Ring(Vec<Node>, Handler);
-
-impl Cluster for Ring {
-    fn start(&mut self, _node: usize, _now_ns: u64) {}
-    fn kill(&mut self, _node: usize) {}
-    fn pause(&mut self, _node: usize, _paused: bool) {}
-    fn skew(&mut self, _node: usize, _skew: Option<Skew>, _now_ns: u64) {}
-    fn swap(&mut self, _node: usize, _again: bool, _now_ns: u64) {}
-
-    fn deliver(&mut self, node: usize, now_ns: u64, Delivery { src, body, .. }: Delivery<'_>) {
-        let (node, message) = (&mut self.0[node], Message { src: src.into(), body: body.parse().unwrap() });
-        node.now_ns = now_ns;
-        if message.kind() == "init" { node.reply(&message) } else { self.1(node, &message) }
-    }
-
-    fn fire(&mut self, node: usize, now_ns: u64) {
-        if self.0[node].alarm_ns.take_if(|alarm_ns| *alarm_ns <= now_ns).is_some() {
-            self.deliver(node, now_ns, Delivery { id: 0, src: "", dest: "", body: r#"{"type":"tick"}"# });
-        }
-    }
-
-    fn next_alarm_ns(&mut self, node: usize) -> Option<u64> {
-        self.0[node].alarm_ns
-    }
-
-    fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>)) {
-        for (index, node) in self.0.iter_mut().enumerate() {
-            for (dest, body) in node.output.drain(..) {
-                take(index, Output::Message { src: &node.name, dest: &dest, body: &body.to_string() });
-            }
-        }
-    }
-
-    fn wait(&mut self, until_ns: u64) -> u64 {
-        until_ns
-    }
-
-    fn written(&mut self, _node: usize) -> Written {
-        Written::default()
-    }
-
-    fn stop(&mut self) -> Vec<Log> {
-        self.0.iter().map(|_| Log::Lines(Vec::new())).collect()
-    }
-}
+use crate::results::tests::ring::{self, Handler, Message, Node, SECOND_NS};
 
 /// The causes of a failed `echo` test on three nodes.
 fn explain_with(change: impl FnOnce(&mut Test), handler: Handler) -> String {
     let plain = crate::run::tests::test("echo", 3);
     let mut test = Test { time_limit_ns: 20 * SECOND_NS, strict: Some(crate::Strict::Answers), ..plain };
     change(&mut test);
-    let node = |index: usize| Node {
-        name: format!("n{index}"),
-        next: format!("n{}", (index + 1) % 3),
-        ..Node::default()
-    };
-    let mut workload = test.workload.begin(&test.options).unwrap();
-    let run = crate::run(&test, &mut *workload, &mut Ring((0..3).map(node).collect(), handler), &mut |_| {});
-    let results = Results::of(&test, &*workload, &run);
+    let (run, results) = ring::run(&test, handler);
     assert!(!results.violations.is_empty(), "only a failed run is examined");
     run.aborted.map_or_else(|| results.explanation().join("\n"), |aborted| aborted.details.join("\n"))
 }
@@ -333,4 +222,42 @@ fn handlers_that_retry_under_their_locks_are_a_deadlock() {
         }
     });
     assert!(text.contains("a deadlock"), "{text}");
+}
+
+#[test]
+fn a_forgotten_reply_beside_one_way_gossip_names_the_first_handler() {
+    assert_explained(&["its `echo` handler forgot to reply"], &["deadlock"], |node, message| {
+        if message.kind() == "echo" {
+            node.ask_next();
+        }
+    });
+}
+
+#[test]
+fn a_leaked_lock_beside_polls_is_no_cycle() {
+    /// Every handler needs the lock, and the first `echo` after two seconds keeps it.
+    fn leaks(node: &mut Node, message: &Message) {
+        if matches!(message.kind(), "echo" | "ask") && node.open.is_empty() {
+            node.reply(message);
+            if message.kind() == "echo" && node.now_ns > 2 * SECOND_NS {
+                node.lock(message);
+            }
+        }
+    }
+    assert_explained(&["the `echo` got no further"], &["deadlock", "`ask`"], |node, message| {
+        leaks(node, message);
+        node.tick_in(SECOND_NS / 50);
+        if message.kind() == "tick" {
+            node.ask_next();
+        }
+    });
+    // This poller waits for each reply, without the lock.
+    assert_explained(&["never replied"], &["form a cycle"], |node, message| {
+        leaks(node, message);
+        match message.kind() {
+            "tick" => node.ask_next(),
+            kind if kind == "ask_ok" || node.last_id == 0 => node.tick_in(3 * SECOND_NS),
+            _ => {}
+        }
+    });
 }

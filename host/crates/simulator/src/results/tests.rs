@@ -1,0 +1,94 @@
+//! The verdicts on small models of nodes, each in a correct and a wrong form.
+
+mod replies;
+pub(super) mod ring;
+
+use serde_json::json;
+
+use self::ring::{Handler, Message, Node, SECOND_NS};
+use super::*;
+use crate::run_model::RunModel;
+
+fn test_of(workload: &str, nodes: usize, seconds: u64) -> Test {
+    Test { time_limit_ns: seconds * SECOND_NS, rate: 20.0, ..crate::run::tests::test(workload, nodes) }
+}
+
+/// A correct counter for one node.
+fn counter(node: &mut Node, message: &Message) {
+    let sum = node.state.as_i64().unwrap_or(0) + message.body["delta"].as_i64().unwrap_or(0);
+    node.state = sum.into();
+    node.reply_with(message, if message.kind() == "read" { json!({"value": sum}) } else { json!({}) });
+}
+
+/// Keeps a timer running, so that the node is never idle. Returns whether the message is a request.
+fn is_request(node: &mut Node, message: &Message) -> bool {
+    node.tick_in(SECOND_NS);
+    message.kind() != "tick"
+}
+
+#[test]
+fn a_node_that_stops_answering_is_unproven() {
+    let stops_adding: Handler = |node, message| {
+        if is_request(node, message) && (node.now_ns < 2 * SECOND_NS || message.kind() == "read") {
+            counter(node, message);
+        }
+    };
+    let stops_after_the_load: Handler = |node, message| {
+        if is_request(node, message) && node.now_ns < 8 * SECOND_NS {
+            counter(node, message);
+        }
+    };
+    let mut test = test_of("g-counter", 1, 4);
+    for (handler, f) in [(stops_adding, "add"), (stops_after_the_load, "read")] {
+        let (run, results) = ring::run(&test, handler);
+        assert_eq!(Verdict::of(&results), Verdict::Unproven);
+        let text = unresponsive_node(&test, &run).unwrap();
+        assert!(text.starts_with(&format!("n0 stopped answering `{f}` requests at ")), "{text}");
+    }
+    test.variation.model = RunModel::First;
+    assert_eq!(Verdict::of(&ring::run(&test, stops_adding).1), Verdict::Valid);
+}
+
+#[test]
+fn a_node_that_is_slow_or_recovers_has_not_stopped() {
+    let is_slow: Handler = |node, message| {
+        if message.kind() != "tick" {
+            node.open.insert(0, message.clone());
+        } else if let Some(oldest) = node.open.pop() {
+            counter(node, &oldest);
+        }
+        node.tick_in(8 * SECOND_NS);
+    };
+    let ignores_one: Handler = |node, message| {
+        if !node.lock(message) {
+            counter(node, message);
+        }
+    };
+    for (handler, seconds) in [(is_slow, 1), (is_slow, 12), (is_slow, 60), (ignores_one, 12)] {
+        let test = test_of("g-counter", 1, seconds);
+        let (run, results) = ring::run(&test, handler);
+        assert!(results.stats.total.info_count > 0);
+        assert_eq!(unresponsive_node(&test, &run), None, "{seconds} s");
+    }
+}
+
+#[test]
+fn a_run_in_which_no_node_could_serve_has_no_verdict() {
+    let verdicts = |fault: &str, handler: Handler| -> BTreeSet<Verdict> {
+        let verdict = |seed| {
+            let mut test = Test { faults: fault.parse().unwrap(), ..test_of("echo", 3, 4) };
+            test.seed.0 = seed;
+            let results = ring::run(&test, handler).1;
+            let names_fault = results.reason().contains(&format!("the fault `{fault}`"));
+            assert_eq!(results.valid == Valid::Unknown, names_fault, "{}", results.reason());
+            Verdict::of(&results)
+        };
+        (1..=30).map(verdict).collect()
+    };
+    assert_eq!(verdicts("kill", Node::reply), [Verdict::Valid, Verdict::Unknown].into());
+    assert!(!verdicts("pause", Node::reply).contains(&Verdict::Invalid));
+    assert_eq!(verdicts("kill", |_, _| {}), [Verdict::Unknown, Verdict::Invalid].into());
+    for fault in ["partition", "loss", "skew"] {
+        assert_eq!(verdicts(fault, |_, _| {}), [Verdict::Invalid].into(), "{fault}");
+    }
+}

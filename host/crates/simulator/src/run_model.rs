@@ -1,0 +1,30 @@
+//! The version of the rules that apply to every run. A stored schedule names its version, so that it keeps
+//! its messages and its verdict in later releases.
+
+/// A version of the rules.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum RunModel {
+    /// The model of a recorded schedule that names none.
+    First,
+    /// The model of new runs.
+    #[default]
+    Second,
+}
+
+impl RunModel {
+    /// Whether plugins that read a clock at the same virtual time get different values.
+    pub(crate) fn has_distinct_clocks(self) -> bool {
+        self != RunModel::First
+    }
+
+    /// Whether a Go plugin is inspected in a second instance.
+    pub(crate) fn isolates_inspection(self) -> bool {
+        self != RunModel::First
+    }
+
+    /// Whether a verdict considers outages, nodes that stop answering, and the replies that Maelstrom ignores.
+    pub(crate) fn uses_all_evidence(self) -> bool {
+        self != RunModel::First
+    }
+}

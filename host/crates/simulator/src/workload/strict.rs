@@ -1,0 +1,38 @@
+//! Turns a workload's result into a strict one, for a run and for `host check` alike. The manual's
+//! `testing.md` lists the replies that Maelstrom's checkers ignore, and which of them are checked here.
+
+use std::collections::BTreeSet;
+
+use glomers_checker::checker::Checked;
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::history::{History, Kind, Op};
+use glomers_protocol::ErrorCode;
+
+use super::errors::error_code;
+
+/// Makes the strict warnings violations. If there is no violation even then, does the same with the findings
+/// of `check_ignored_replies`.
+pub fn apply_strict_checks(checked: &mut Checked, check_ignored_replies: impl FnOnce() -> Vec<Finding>) {
+    let count = checked.violations.len();
+    checked.hold_strictly();
+    if checked.violations.iter().all(|finding| finding.kind.is_mere_unavailability()) {
+        checked.warnings.extend(check_ignored_replies());
+        checked.hold_strictly();
+    }
+    // Outputs print the first finding of each kind.
+    let mut kinds = BTreeSet::new();
+    for finding in checked.violations[count..].iter_mut().filter(|finding| kinds.insert(finding.kind)) {
+        finding.details.push("Maelstrom accepts this; only a strict check rejects it".to_owned());
+    }
+}
+
+/// The history in which each `add` that got a definite error has failed, if there is such an `add`.
+/// Maelstrom's clients of counters and of `g-set` record every error as an unknown outcome.
+pub(super) fn with_definite_failures(history: &History) -> Option<History> {
+    let has_failed = |op: &Op| {
+        op.kind == Kind::Info && op.f == "add" && error_code(op).is_some_and(ErrorCode::is_definite)
+    };
+    history.ops().iter().any(has_failed).then_some(())?;
+    let corrected = |op: &Op| Op { kind: if has_failed(op) { Kind::Fail } else { op.kind }, ..op.clone() };
+    history.derive(history.ops().iter().map(corrected).collect()).ok()
+}
