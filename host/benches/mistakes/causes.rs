@@ -2,6 +2,8 @@
 
 /// The name by which a mistake declares a cause, and words that only this cause prints.
 const PHRASES: &[(&str, &str)] = &[
+    ("background", "`heartbeat`"),
+    ("background", "`status`"),
     ("deadlock", "the calls form a cycle"),
     ("dropped-call", "the network dropped that"),
     ("dropped-message", " was dropped "),
@@ -31,9 +33,13 @@ pub fn is_known(name: &str) -> bool {
     PHRASES.iter().any(|(known, _)| *known == name)
 }
 
+pub fn unwrapped(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 /// The names of the causes in a text, whose lines may be wrapped.
 pub fn named_in(text: &str) -> Vec<&'static str> {
-    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = unwrapped(text);
     let mut names: Vec<_> =
         PHRASES.iter().filter(|(_, phrase)| text.contains(phrase)).map(|(name, _)| *name).collect();
     names.dedup();

@@ -6,12 +6,14 @@
 //! A plain seed is a `host test` with the challenge's own flags.
 //!
 //! A cause is false if a grade shows it although the mistake does not declare it. A correct design has no causes. A mistake that
-//! declares causes must show one of them, so that a reworded cause cannot escape this check.
+//! declares causes must show one of them, so that a reworded cause cannot escape this check. A mistake that hangs is graded
+//! again beside background traffic, which no cause may blame.
 //!
 //! The exit status is 1 if a mistake survives or is unexplained, a design fails, or a cause is false.
 
 mod causes;
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
@@ -20,6 +22,9 @@ use clap::Parser;
 use glomers_test_support::design::{self, Design, Mistake};
 use glomers_test_support::host_executable;
 use serde::Deserialize;
+
+/// The code that adds background traffic to a design.
+const BACKGROUND: &str = "require(\"./background.js\");\n";
 
 #[derive(Parser)]
 struct Arguments {
@@ -76,9 +81,13 @@ fn main() -> Result<ExitCode> {
             tally.add_design(&arguments, &name, &design)?;
         }
         for mistake in &design.mistakes {
-            let name = format!("{}/{}", design.name, mistake.name);
-            if is_selected(&name) {
-                tally.add_mistake(&arguments, &name, &design, mistake)?;
+            let noisy =
+                mistake.causes.iter().any(|cause| cause == "hang").then_some(("+background", BACKGROUND));
+            for (suffix, addition) in [("", "")].into_iter().chain(noisy) {
+                let name = format!("{}/{}{suffix}", design.name, mistake.name);
+                if is_selected(&name) {
+                    tally.add_mistake(&arguments, &name, &design, mistake, addition)?;
+                }
             }
         }
     }
@@ -117,12 +126,14 @@ impl Tally {
         name: &str,
         design: &Design,
         mistake: &Mistake,
+        addition: &str,
     ) -> Result<()> {
         if let Some(cause) = mistake.causes.iter().find(|cause| !causes::is_known(cause)) {
             bail!("{name} declares the cause `{cause}`, which causes.rs does not list");
         }
         let directory = tempfile::tempdir()?;
         let program = design.write(Some(mistake), directory.path())?;
+        fs::write(&program, fs::read_to_string(&program)? + addition)?;
         let rows = grade(arguments, &program, std::slice::from_ref(&mistake.challenge))?;
         let [row] = &rows[..] else { bail!("{name} must name one part of a challenge") };
         self.mistakes += 1;
@@ -143,6 +154,8 @@ impl Tally {
             verdict => bail!("{name} is `{verdict}`: {}", row.reason),
         }
         self.check_causes(name, row, &mistake.causes);
+        self.unexplained
+            .extend((!causes::unwrapped(&row.text()).contains(&mistake.mentions)).then(|| name.to_owned()));
         Ok(())
     }
 

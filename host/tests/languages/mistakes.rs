@@ -122,3 +122,12 @@ fn a_node_that_crashed_before_the_setup_is_not_told_to_check_its_handlers() {
         assert!(reason.contains("TypeError") && !reason.contains("check that"), "{reason}");
     });
 }
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_deadlock_that_only_a_search_reaches_fails_its_challenge() {
+    with_language("js", |_| {
+        let row = &run("challenges 3b", "broadcast-gossip/deadlocks-if-two-broadcasts-overlap")[0];
+        assert!(row["verdict"] != "pass" && row["evidence"].to_string().contains("deadlock"), "{row}");
+    });
+}

@@ -35,6 +35,9 @@ pub struct Mistake {
     /// The causes that are true of it, by their names in `benches/mistakes/causes.rs`. Its grade may show no other.
     #[serde(default)]
     pub causes: Vec<String>,
+    /// A text that its grade must contain, such as the name of the wrong handler.
+    #[serde(default)]
+    pub mentions: String,
     edits: Vec<Edit>,
 }
 
