@@ -1,16 +1,16 @@
-//! Message bodies: the few reserved fields the host reads, and bodies on their way out with those fields spliced in
-//! (spec §3.2). A body is never rebuilt.
+//! Reads the reserved fields of incoming message bodies, and splices them into outgoing ones (spec §3.2). A
+//! body is never deserialized, so its key order and number spelling survive.
 
 use super::json::{self, RawStr, Scanner, SyntaxError};
 
-/// The fields of an incoming body that the host reads. Of a key that occurs twice the last counts.
+/// The fields of an incoming body that the host reads. If a key occurs twice, its last value is used.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Body<'a> {
     /// `type`, when it is a string.
     pub kind: Option<RawStr<'a>>,
-    /// `msg_id`: present when the sender wants an answer.
+    /// `msg_id`, which is present if the sender expects a reply.
     pub msg_id: Option<MsgId>,
-    /// `in_reply_to`, when it is an integer the host can have given out.
+    /// `in_reply_to`, if it is a `u64`. The host assigns no other kind of message ID.
     pub in_reply_to: Option<u64>,
 }
 
@@ -22,7 +22,7 @@ impl<'a> Body<'a> {
         Ok(fields)
     }
 
-    /// Scans a body, which must be an object, where it stands in a larger text.
+    /// Scans the body at the scanner's position in a larger text. The next value must be an object.
     #[inline]
     pub(super) fn scan_within(scanner: &mut Scanner<'a>) -> Result<Body<'a>, SyntaxError> {
         let mut fields = Body::default();
@@ -44,23 +44,24 @@ impl<'a> Body<'a> {
         Ok(())
     }
 
-    /// Whether `type` is this.
+    /// Whether the body's `type` equals `kind`.
     pub fn is(&self, kind: &str) -> bool {
         self.kind.is_some_and(|k| k.is(kind))
     }
 }
 
-/// A sender's message number. Kept as it was spelt: the answer's `in_reply_to` must be the same JSON value.
+/// A request's `msg_id`. It keeps its spelling, because the reply's `in_reply_to` must be the same JSON
+/// value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MsgId {
-    /// The ordinary case, an integer in its ordinary spelling.
+    /// The usual case: an integer in canonical decimal form.
     Int(i64),
     /// Any other JSON value.
     Other(Box<str>),
 }
 
 impl MsgId {
-    /// Reads a `msg_id`; `null` is none.
+    /// Parses the JSON text of a `msg_id`. Returns `None` for `null`.
     fn from_json(text: &str) -> Option<MsgId> {
         if text == "null" {
             return None;
@@ -80,20 +81,21 @@ impl MsgId {
     }
 }
 
-/// The reserved field the host adds to a body on its way out.
+/// The reserved field that the host adds to an outgoing body.
 #[derive(Clone, Copy, Debug)]
 pub enum Stamp<'a> {
-    /// A message that expects no answer.
+    /// Adds no field, because the message expects no reply.
     None,
-    /// A request, with the number its answer will quote.
+    /// Adds this number as `msg_id`, which makes the message a request.
     Request(u64),
-    /// An answer to the request with this number; none when the request had none.
+    /// Adds this ID as `in_reply_to`, which makes the message a reply.
     Reply(&'a MsgId),
 }
 
-/// Appends one line, `{"src":…,"dest":…,"body":…}` and a line break, and returns where in `out` the body stands. The
-/// body is checked, freed of the reserved fields its author wrote, and stamped; all else is copied as it stands.
-/// Nothing is appended when the body is not a JSON object.
+/// Appends `{"src":…,"dest":…,"body":…}` and a newline to `out`, and returns the body's range in `out`.
+///
+/// `stamp` replaces any `msg_id` and `in_reply_to` in the body, and all other members are copied unchanged.
+/// If the body is not a JSON object, nothing is appended.
 pub fn write_message(
     out: &mut Vec<u8>,
     src: &str,
@@ -130,7 +132,7 @@ pub fn write_message(
     Ok(start..end)
 }
 
-/// Appends an error body (spec §7.1), not yet stamped.
+/// Appends an error body (spec §7.1) without `in_reply_to`.
 pub fn write_error_body(out: &mut Vec<u8>, code: u32, text: &str) {
     out.extend_from_slice(br#"{"type":"error","code":"#);
     write_int(out, i64::from(code));
@@ -143,7 +145,7 @@ fn is_reserved(key: RawStr<'_>) -> bool {
     key.is("msg_id") || key.is("in_reply_to")
 }
 
-/// Appends `{` and every member that is not reserved; returns whether there was none.
+/// Appends `{` and every member that is not reserved. Returns `true` if it appended no member.
 fn write_unreserved_members(out: &mut Vec<u8>, body: &str) -> bool {
     out.push(b'{');
     let mut is_empty = true;

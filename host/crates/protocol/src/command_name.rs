@@ -5,15 +5,16 @@ use std::fmt;
 use std::path::Path;
 use std::sync::OnceLock;
 
-/// The name in static text, and wherever the host is used as a library.
+/// The command name that static text contains. It also applies when the host is used as a library.
 const DEFAULT: &str = "host";
 
-/// What precedes a command inside a line of static text.
+/// The strings that can precede a command within a line of static text.
 const COMMAND_STARTS: [&str; 8] = ["`", ": ", ": \"", "; ", "| ", "&& ", "$ ", "$("];
 
 static NAME: OnceLock<String> = OnceLock::new();
 
-/// The executable's name, for messages: ``format!("run `{HOST} runs`")``. It needs no quoting in a shell or in HTML.
+/// The executable's name, for messages: ``format!("run `{HOST} runs`")``. It needs no quoting in a shell or
+/// in HTML.
 pub const HOST: CommandName = CommandName;
 
 /// The type of [`HOST`].
@@ -21,7 +22,7 @@ pub const HOST: CommandName = CommandName;
 pub struct CommandName;
 
 impl CommandName {
-    /// The name.
+    /// Returns the executable's name, or `host` if none was set.
     pub fn as_str(self) -> &'static str {
         NAME.get().map_or(DEFAULT, String::as_str)
     }
@@ -47,9 +48,11 @@ fn name_of(executable: &OsStr) -> &str {
     if is_plain { name } else { DEFAULT }
 }
 
-/// Replaces the command `host` with [`HOST`] in static text, such as help or a template. Never pass it a user's text.
+/// Replaces the command `host` with [`HOST`] in static text, such as help or a template. Never pass it a
+/// user's text.
 ///
-/// The word is a command if it starts a line, a code span or a shell command, and a space or backtick follows it.
+/// The word is a command if it starts a line, a code span or a shell command, and a space or backtick follows
+/// it.
 pub fn with_command_name(text: &str) -> String {
     renamed(text, HOST.as_str())
 }

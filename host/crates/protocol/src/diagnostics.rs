@@ -12,9 +12,9 @@ use crate::{HOST, printable};
 /// A message for the user. Its text has no control sequences and no final newline.
 #[derive(Clone, Copy, Debug)]
 pub enum Diagnostic<'a> {
-    /// A sentence of the host, which a terminal may wrap between words.
+    /// A sentence from the host, which a terminal may wrap between words.
     Note(&'a str),
-    /// Lines of a compiler or a node, whose layout must stay.
+    /// Output of a compiler or a node, which must not be wrapped.
     Output(&'a str),
     /// The current step of a long operation, such as the crate that Cargo compiles. Only a progress display
     /// shows it.

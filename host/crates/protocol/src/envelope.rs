@@ -1,4 +1,4 @@
-//! One line of input: who, to whom, and where in the line the body stands (spec §3.1).
+//! Parses one line of input into its sender, its receiver and the text of its body (spec §3.1).
 
 use std::borrow::Cow;
 use std::fmt;
@@ -8,44 +8,44 @@ use super::body::Body;
 use super::excerpt;
 use super::json::{self, RawStr, Scanner, SyntaxError};
 
-/// A message as it came over the wire. Keys of the envelope other than `src`, `dest` and `body` are ignored, among
-/// them Maelstrom's own `id`; of a key that occurs twice the last counts.
+/// A received message. Keys other than `src`, `dest` and `body` are ignored, including Maelstrom's `id`. If a
+/// key occurs twice, its last value is used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Envelope<'a> {
     /// The sender.
     pub src: Cow<'a, str>,
     /// The receiver.
     pub dest: Cow<'a, str>,
-    /// The body, an object, as it stands in the line.
+    /// The unchanged text of the body, which is a JSON object.
     pub body: &'a str,
-    /// What the host reads of the body.
+    /// The body's reserved fields.
     pub fields: Body<'a>,
 }
 
 /// Why a line is not a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Malformed {
-    /// The line has no characters but white space.
+    /// The line contains only white space.
     Empty,
     /// The line is not UTF-8.
     Encoding(Utf8Error),
     /// The line is not a JSON object.
     Json(SyntaxError),
-    /// A message, and this behind it.
+    /// The line has a message followed by this extra text.
     Followed(String),
-    /// The line begins with a byte-order mark, which nobody sees.
+    /// The line begins with a byte-order mark. It has its own error because a terminal does not show it.
     ByteOrderMark,
-    /// The line has bytes that are 0.
+    /// The line contains NUL bytes, which suggests UTF-16.
     Utf16,
     /// A field of the envelope is missing.
     Missing(&'static str),
-    /// A field of the envelope is missing, but for upper and lower case: its name, the one that is there.
+    /// A key of the envelope has the wrong letter case. Holds the expected key and the key that was found.
     OtherCase(&'static str, String),
-    /// A field of the envelope has the wrong type: its name, what it must be.
+    /// A field of the envelope has the wrong type. Holds the field's name and the expected type.
     Mistyped(&'static str, &'static str),
 }
 
-/// Whether a name is a client's: its first letter alone says so (spec §1).
+/// Whether `name` identifies a client. Client names begin with `c` (spec §1).
 pub fn is_client(name: &str) -> bool {
     name.starts_with('c')
 }
@@ -85,13 +85,13 @@ impl fmt::Display for Malformed {
 impl std::error::Error for Malformed {}
 
 impl<'a> Envelope<'a> {
-    /// A message that did not come as a line.
+    /// Builds a message from its parts, and scans the body for the reserved fields.
     pub fn new(src: &'a str, dest: &'a str, body: &'a str) -> Result<Envelope<'a>, SyntaxError> {
         let fields = Body::scan(body)?;
         Ok(Envelope { src: Cow::Borrowed(src), dest: Cow::Borrowed(dest), body, fields })
     }
 
-    /// Reads one line, with or without its line break. One pass over the text finds the fields of both objects.
+    /// Parses one line, with or without its newline. It scans the envelope and the body in a single pass.
     pub fn parse(line: &'a [u8]) -> Result<Envelope<'a>, Malformed> {
         let line = std::str::from_utf8(line).map_err(Malformed::Encoding)?;
         let (mut src, mut dest, mut body) = (None, None, None);
@@ -127,9 +127,11 @@ impl<'a> Envelope<'a> {
         }
     }
 
-    /// Reads a line that a node has written, as Maelstrom does (spec §3.1): a body that is missing, `null`, `[]` or `""`
-    /// is empty, and a key that does not belong in an envelope, or an `id` that is not an integer, makes the message
-    /// malformed and comes back beside it.
+    /// Parses a line of a node's output by Maelstrom's rules (spec §3.1). A body that is missing, `null`,
+    /// `[]` or `""` counts as `{}`.
+    ///
+    /// Also returns the first key that Maelstrom would reject: an unknown key, or an `id` that is not an
+    /// integer.
     pub fn parse_output(line: &'a str) -> Result<(Envelope<'a>, Option<String>), Malformed> {
         let is_empty = || json::field(line, "body").is_none_or(|body| matches!(body, "null" | "[]" | "\"\""));
         let envelope = match Envelope::parse(line.as_bytes()) {
@@ -157,7 +159,8 @@ impl<'a> Envelope<'a> {
     }
 }
 
-/// `string` is the field's value, if there is one, as far as it is a string.
+/// Decodes `src` or `dest`. `string` is `None` if the field is missing, and `Some(None)` if it is not a
+/// string.
 fn name<'a>(
     field: &'static str,
     string: Option<Option<RawStr<'a>>>,
@@ -167,7 +170,8 @@ fn name<'a>(
     string.and_then(RawStr::decode).ok_or(Malformed::Mistyped(field, "a string"))
 }
 
-/// Go writes the fields of a structure with a capital letter, unless it is told otherwise.
+/// Builds the error for a missing field. It looks for the key in another letter case, because Go capitalizes
+/// the keys of struct fields that have no JSON tag.
 #[cold]
 fn missing(field: &'static str, line: &str) -> Malformed {
     let mut found = None;
@@ -180,7 +184,8 @@ fn missing(field: &'static str, line: &str) -> Malformed {
     }
 }
 
-/// Why a line is not JSON, in the words of somebody who sees the line and not its bytes.
+/// Turns a syntax error into a more specific one where a byte offset would not help the user, such as an
+/// invisible byte-order mark or two messages on one line.
 #[cold]
 fn malformed(line: &str, error: SyntaxError) -> Malformed {
     if line.trim().is_empty() {

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-/// An error code. Any number is one; those below 1000 that the table does not name are unknown, those from 1000 on
-/// belong to applications.
+/// An error code. Every number is valid: Maelstrom reserves those below 1000, and applications define the
+/// rest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ErrorCode(pub u32);
 
@@ -16,11 +16,11 @@ impl ErrorCode {
     pub const NOT_SUPPORTED: ErrorCode = ErrorCode(10);
     /// The operation cannot be served now and certainly was not executed.
     pub const TEMPORARILY_UNAVAILABLE: ErrorCode = ErrorCode(11);
-    /// The request did not parse or conform.
+    /// The request could not be parsed, or does not match its schema.
     pub const MALFORMED_REQUEST: ErrorCode = ErrorCode(12);
-    /// Something went wrong and the outcome is unknown.
+    /// The operation ended with an error, and may or may not have taken effect.
     pub const CRASH: ErrorCode = ErrorCode(13);
-    /// It is certain that nothing happened.
+    /// The operation failed, and definitely had no effect.
     pub const ABORT: ErrorCode = ErrorCode(14);
     /// The key does not exist.
     pub const KEY_DOES_NOT_EXIST: ErrorCode = ErrorCode(20);
@@ -49,13 +49,13 @@ impl ErrorCode {
         }
     }
 
-    /// The code of that name, if the table has it.
+    /// Looks up a code by Maelstrom's name for it.
     pub fn named(name: &str) -> Option<ErrorCode> {
         let codes = [0, 1, 10, 11, 12, 13, 14, 20, 21, 22, 30].map(ErrorCode);
         codes.into_iter().find(|code| code.name() == name)
     }
 
-    /// Whether the code says for certain that the operation did not take place.
+    /// Whether the code guarantees that the operation had no effect.
     pub fn is_definite(self) -> bool {
         matches!(self.0, 1 | 10 | 11 | 12 | 14 | 20 | 21 | 22 | 30)
     }

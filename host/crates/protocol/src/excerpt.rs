@@ -1,10 +1,11 @@
-//! Escapes foreign text for a terminal. [`excerpt`] puts it into one line of a message; [`printable`] guards whole outputs.
+//! Escapes untrusted text for a terminal. [`excerpt`] shortens it to fit one line of a message, and
+//! [`printable`] escapes a whole output.
 
 use std::borrow::Cow;
 use std::fmt::Write;
 
-/// Escapes everything that a terminal would act on, except newlines and tabs. The escapes are JSON's, so a JSON document keeps its
-/// meaning.
+/// Escapes everything that a terminal would act on, except newlines and tabs. The escapes are JSON's, so a
+/// JSON document keeps its meaning.
 pub fn printable(text: &str) -> Cow<'_, str> {
     let is_escaped = |letter: char| is_acted_on(letter) && !matches!(letter, '\n' | '\t');
     if !text.contains(is_escaped) {
@@ -20,7 +21,7 @@ pub fn printable(text: &str) -> Cow<'_, str> {
     Cow::Owned(shown)
 }
 
-/// A text on one line, cut after `most` characters, with escapes for what a terminal would act on.
+/// Truncates `text` to `most` characters, and escapes newlines and other terminal control characters.
 pub fn excerpt(text: &str, most: usize) -> String {
     let mut shown = String::new();
     for (count, letter) in text.chars().enumerate() {
@@ -33,12 +34,13 @@ pub fn excerpt(text: &str, most: usize) -> String {
     shown
 }
 
-/// A message, or what was to be one, as it is quoted in a line: its beginning.
+/// Returns the escaped beginning of a message or of malformed input, for quoting in an error or a log line.
 pub fn quote(text: &str) -> String {
     excerpt(text, 200)
 }
 
-/// Controls, and the marks that end lines, turn the direction of writing or begin a file.
+/// Whether `letter` is a control character, a Unicode line separator, a bidirectional mark or a byte-order
+/// mark.
 fn is_acted_on(letter: char) -> bool {
     let is_mark = matches!(
         letter,
@@ -47,14 +49,14 @@ fn is_acted_on(letter: char) -> bool {
     letter.is_control() || is_mark
 }
 
-/// A URL without the user, the password or the token that it may have.
+/// Removes any user name, password or token from a URL, so that it can be printed.
 pub fn without_secrets(url: &str) -> String {
     let host = url.find("://").map_or(0, |scheme| scheme + "://".len());
     let secrets = url.rfind('@').filter(|at| *at > host).map_or(0, |at| at + 1 - host);
     [&url[..host], &url[host + secrets..]].concat()
 }
 
-/// A text with `#` for each number in it: what is the same but for its numbers is said once.
+/// Replaces each number with `#`, so that callers can deduplicate texts that differ only in their numbers.
 pub fn without_numbers(text: &str) -> String {
     let mut plain = String::new();
     for letter in text.chars() {

@@ -1,9 +1,10 @@
 //! A validating JSON scanner: finds the members of an object as spans of the text, and builds nothing.
 //!
-//! The host passes bodies through as they stand (key order, number spelling, duplicates), so it needs to know where
-//! things are, not what they are. Accepts exactly what RFC 8259 calls JSON, at any depth, in one pass.
+//! The host preserves a body's key order, number spelling and duplicate keys, so it needs only the positions
+//! of values. The scanner accepts exactly the JSON of RFC 8259, at any depth, in one pass.
 //!
-//! Longer than other files, because the compiler takes a module as a unit, and inlines the scanner's parts into each other.
+//! The scanner is one long module so that its functions share a codegen unit and can be inlined into each
+//! other.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -17,12 +18,12 @@ pub(super) const NOT_AN_OBJECT: &str = "not an object";
 /// The reason when something follows the value.
 pub(super) const MORE: &str = "trailing characters";
 
-/// Why a text is not the JSON it should be.
+/// The position and cause of a JSON syntax error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SyntaxError {
     /// Byte offset in the text.
     pub at: usize,
-    /// What was expected there.
+    /// A description of the error, such as "expected a value".
     pub reason: &'static str,
 }
 
@@ -34,19 +35,21 @@ impl fmt::Display for SyntaxError {
 
 impl std::error::Error for SyntaxError {}
 
-/// A string as it stands in the text, between its quotes.
+/// The text between the quotes of a JSON string, with its escapes not yet decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RawStr<'a> {
-    /// Bytes of a text: nothing is gained from checking at each cut that no character is cut through.
+    /// Always valid UTF-8. Slicing bytes avoids the check for character boundaries that slicing a `str`
+    /// makes.
     bytes: &'a [u8],
     escaped: bool,
 }
 
 impl<'a> RawStr<'a> {
-    /// The string's value; `None` if its escapes name no character (an unpaired surrogate).
+    /// Decodes the string's escapes. Returns `None` if they contain an unpaired surrogate.
     #[inline]
     pub fn decode(self) -> Option<Cow<'a, str>> {
-        // SAFETY: the scanner takes these bytes from a `str`, between two quotes, which are character boundaries.
+        // SAFETY: the scanner takes these bytes from a `str`, between two quotes, which are character
+        // boundaries.
         let text = unsafe { std::str::from_utf8_unchecked(self.bytes) };
         if !self.escaped {
             return Some(Cow::Borrowed(text));
@@ -54,7 +57,7 @@ impl<'a> RawStr<'a> {
         serde_json::from_str(&format!("\"{text}\"")).ok().map(Cow::Owned)
     }
 
-    /// The bytes of the string's value, or of its spelling if it has no value.
+    /// The decoded bytes of the string, or its raw bytes if it cannot be decoded.
     #[inline]
     pub(super) fn bytes(self) -> Cow<'a, [u8]> {
         let decoded = self.escaped.then(|| self.decode()).flatten();
@@ -71,18 +74,18 @@ impl<'a> RawStr<'a> {
 /// A member of an object.
 #[derive(Clone, Debug)]
 pub struct Member<'a> {
-    /// Its key.
+    /// The member's key.
     pub key: RawStr<'a>,
-    /// Where its value stands.
+    /// The byte range of the value in the scanned text.
     pub value: Range<usize>,
-    /// Where the whole member stands, from the key's opening quote to the end of the value.
+    /// The byte range of the whole member, from the key's opening quote to the end of the value.
     pub span: Range<usize>,
 }
 
-/// What an object looks like from outside.
+/// The position and layout of a scanned object.
 #[derive(Clone, Debug)]
 pub struct Object {
-    /// From `{` to `}`, both included.
+    /// The byte range of the object, including both braces.
     pub span: Range<usize>,
     /// Whether it has no members.
     pub is_empty: bool,
@@ -90,7 +93,7 @@ pub struct Object {
     pub has_line_break: bool,
 }
 
-/// Scans a text that must be one object, telling `member` of each of its members in order.
+/// Scans a text that must be one object, and calls `member` for each of its members in order.
 #[inline]
 pub fn scan_object<'a>(text: &'a str, mut member: impl FnMut(Member<'a>)) -> Result<Object, SyntaxError> {
     let mut scanner = Scanner::new(text);
@@ -102,7 +105,7 @@ pub fn scan_object<'a>(text: &'a str, mut member: impl FnMut(Member<'a>)) -> Res
     })
 }
 
-/// Checks that a text is one JSON value, and says whether white space in it contains a line break.
+/// Checks that `text` is one JSON value, and returns whether its white space contains a line break.
 pub fn check_value(text: &str) -> Result<bool, SyntaxError> {
     let mut scanner = Scanner::new(text);
     scanner.skip_space();
@@ -111,7 +114,8 @@ pub fn check_value(text: &str) -> Result<bool, SyntaxError> {
     Ok(scanner.has_line_break)
 }
 
-/// The last value of a key in an object, as text; `None` if the object has no such key or the text is no object.
+/// Returns the JSON text of the last value of `key`, or `None` if the key is missing or `object` is not an
+/// object.
 pub fn field<'a>(object: &'a str, key: &str) -> Option<&'a str> {
     let mut found = None;
     scan_object(object, |member| {
@@ -135,10 +139,10 @@ pub fn write_string(out: &mut Vec<u8>, text: &str) {
     }
 }
 
-/// The brackets that wait to be closed. Ordinary bodies need no allocation for them.
+/// A stack of the closing brackets that the scanner expects. It allocates only for deeply nested values.
 type Brackets = smallvec::SmallVec<[u8; 16]>;
 
-/// A place in a text, up to which it is known to be JSON.
+/// A cursor in a JSON text. Everything before the cursor has been validated.
 pub(super) struct Scanner<'a> {
     text: &'a str,
     bytes: &'a [u8],
@@ -161,7 +165,7 @@ impl<'a> Scanner<'a> {
         self.skip_space();
         let start = self.at;
         if !self.is_at_object() {
-            // Tell "no JSON at all" from "JSON, but something other than an object".
+            // Scan the value anyway, to distinguish invalid JSON from valid JSON that is not an object.
             self.skip_value()?;
             self.expect_end()?;
             return Err(SyntaxError { at: start, reason: NOT_AN_OBJECT });
@@ -177,8 +181,8 @@ impl<'a> Scanner<'a> {
         self.peek() == Some(b'{')
     }
 
-    /// Scans an object, whose opening brace is the next byte, and says whether it is empty. `member` is told where each
-    /// member begins and its key, and must scan the value.
+    /// Scans the object whose opening brace is the next byte, and returns whether it is empty. `member`
+    /// receives each member's offset and key, and must scan its value.
     #[inline]
     pub(super) fn object(
         &mut self,
@@ -218,12 +222,12 @@ impl<'a> Scanner<'a> {
         Ok(None)
     }
 
-    /// Where the scanner is.
+    /// The offset of the next byte to scan.
     pub(super) fn position(&self) -> usize {
         self.at
     }
 
-    /// The text from a place on.
+    /// The text from `start` to the current position.
     #[inline]
     pub(super) fn since(&self, start: usize) -> &'a str {
         &self.text[start..self.at]
@@ -265,7 +269,7 @@ impl<'a> Scanner<'a> {
         }
         let start = self.at + 1;
         let end = self.specials.next(start);
-        // The ordinary key: without escapes, and with no white space around its colon.
+        // Fast path: the key has no escapes, and there is no white space around its colon.
         if let Some(&[b'"', b':', value, ..]) = self.bytes.get(end..)
             && value > b' '
         {
@@ -286,7 +290,8 @@ impl<'a> Scanner<'a> {
         Ok(key)
     }
 
-    /// Skips one value of any depth without recursion: `open` holds the brackets that wait to be closed.
+    /// Skips one value. It keeps open brackets on an explicit stack, so deep nesting cannot overflow the call
+    /// stack.
     fn skip_value(&mut self) -> Result<(), SyntaxError> {
         let mut open = Brackets::new();
         loop {
@@ -326,8 +331,8 @@ impl<'a> Scanner<'a> {
         }
     }
 
-    /// Skips the elements of an array that are natural numbers with nothing but commas between them, as long lists are, and of
-    /// these all but the last.
+    /// Skips array elements for as long as each is an unsigned integer directly followed by a comma. This is
+    /// a fast path, because most long arrays have that form.
     fn skip_naturals(&mut self) {
         loop {
             let rest = &self.bytes[self.at..];
@@ -340,7 +345,8 @@ impl<'a> Scanner<'a> {
         }
     }
 
-    /// After a value: closes what ends here and moves to the next value inside what is still open, if anything is.
+    /// Consumes the closing brackets after a value, and advances to the next value. Returns `false` if all
+    /// brackets are closed.
     fn next_value(&mut self, open: &mut Brackets) -> Result<bool, SyntaxError> {
         while let Some(&close) = open.last() {
             self.skip_space();
@@ -446,7 +452,8 @@ impl<'a> Scanner<'a> {
     }
 }
 
-/// The index of the quote that closes the string whose content starts at `at`. It does not validate the string.
+/// The index of the quote that closes the string whose content starts at `at`. It does not validate the
+/// string.
 #[inline]
 pub fn closing_quote(bytes: &[u8], mut at: usize) -> Option<usize> {
     loop {

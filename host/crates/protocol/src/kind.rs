@@ -1,5 +1,5 @@
-//! The `type` of a body that has been scanned before. What is known to be JSON need not be checked again: long values are passed
-//! over at the speed of memory.
+//! Finds the `type` of a body that has already been validated. This is faster than a second scan, because it
+//! can skip long values with `memchr`.
 
 use std::borrow::Cow;
 
@@ -7,7 +7,8 @@ use memchr::{memchr2, memchr3};
 
 use super::Body;
 
-/// The last `type` of a body, if that is a string. Of a text that is no JSON object any answer is possible.
+/// Returns the last `type` of a body, if that is a string. The result is unspecified if `body` is not a JSON
+/// object.
 pub fn kind(body: &str) -> Option<Cow<'_, str>> {
     let bytes = body.as_bytes();
     let (mut kind, mut at) = (None, token(bytes, 0));
@@ -20,7 +21,7 @@ pub fn kind(body: &str) -> Option<Cow<'_, str>> {
         let value = token(bytes, token(bytes, end) + 1);
         let after = end_of_value(bytes, value)?;
         match &bytes[key + 1..end - 1] {
-            // Whoever writes keys like that may mean any.
+            // A key with escapes could decode to `type`, so fall back to the full scanner.
             name if name.contains(&b'\\') => return Body::scan(body).ok()?.kind?.decode(),
             b"type" => kind = body.get(value..after),
             _ => {}
@@ -33,13 +34,13 @@ pub fn kind(body: &str) -> Option<Cow<'_, str>> {
     }
 }
 
-/// The first place from here on that is not white space.
+/// Returns the offset of the first byte at or after `at` that is not white space.
 fn token(bytes: &[u8], at: usize) -> usize {
     let rest = bytes.get(at..).unwrap_or_default();
     at + rest.iter().take_while(|byte| byte.is_ascii_whitespace()).count()
 }
 
-/// Where a string ends that begins here, its closing quote included.
+/// Returns the offset after the closing quote of the string that begins at `start`.
 fn end_of_string(bytes: &[u8], start: usize) -> Option<usize> {
     let mut at = start + 1;
     loop {
@@ -51,7 +52,7 @@ fn end_of_string(bytes: &[u8], start: usize) -> Option<usize> {
     }
 }
 
-/// Where a value ends that begins here.
+/// Returns the offset after the value that begins at `start`.
 fn end_of_value(bytes: &[u8], start: usize) -> Option<usize> {
     let (open, close) = match bytes.get(start)? {
         b'"' => return end_of_string(bytes, start),
@@ -111,7 +112,7 @@ mod tests {
             if Body::scan(&text).is_ok() {
                 prop_assert_eq!(kind(&text), scanned(&text));
             }
-            // Nonsense in, anything out, but no panic.
+            // The result for invalid JSON is unspecified, but the call must not panic.
             let _anything = (kind(&text), kind(&any));
         }
     }

@@ -1,5 +1,6 @@
-//! Maelstrom's line protocol (spec §3), its errors (spec §7), its key-value services, and the data that passes between a node and
-//! its host. Parsing returns spans of the original text. Nothing here depends on a node, a guest or a driver.
+//! Maelstrom's line protocol (spec §3), its errors (spec §7), its key-value services, and the data that
+//! passes between a node and its host. Parsing returns spans of the original text. Nothing here depends on a
+//! node, a guest or a driver.
 
 mod body;
 mod command_name;
@@ -25,8 +26,8 @@ pub use kind::kind;
 pub use names::Names;
 pub use shape::shape;
 
-/// A node's name as a file name, another one for each node where files tell `a` from `A`: whatever could leave the folder is escaped, as
-/// in a URL.
+/// Percent-encodes a node's name for use as a file name, so that it cannot escape its directory. Distinct
+/// nodes get distinct files on a case-sensitive file system.
 pub fn file_name(node: &str) -> String {
     let is_safe = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_');
     let mut name = String::new();

@@ -1,8 +1,8 @@
-//! Strings that occur again and again, each kept once and known by its number.
+//! A string interner, which stores each distinct string once and identifies it by a number.
 
 use rustc_hash::FxHashMap;
 
-/// Strings in order of their first appearance.
+/// Interned strings, numbered in the order of their first appearance.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
     all: Vec<String>,
@@ -11,14 +11,14 @@ pub struct Names {
     long: FxHashMap<String, u32>,
 }
 
-/// A name of up to seven bytes as one integer. The leading 1 tells the lengths apart.
+/// Packs a name of up to seven bytes into one integer. A leading 1 keeps names of different lengths distinct.
 #[inline]
 fn packed(name: &str) -> Option<u64> {
     (name.len() < 8).then(|| name.bytes().fold(1, |packed, byte| packed << 8 | u64::from(byte)))
 }
 
 impl Names {
-    /// The number of a string, if it is known.
+    /// Returns the number of `name`, if it has been interned.
     #[inline]
     pub fn known(&self, name: &str) -> Option<u32> {
         match packed(name) {
@@ -27,7 +27,7 @@ impl Names {
         }
     }
 
-    /// The number of a string, which is new or known.
+    /// Returns the number of `name`, and interns it if it is new.
     #[inline]
     pub fn number(&mut self, name: &str) -> u32 {
         self.known(name).unwrap_or_else(|| self.add(name))
@@ -43,7 +43,7 @@ impl Names {
         number
     }
 
-    /// All of them.
+    /// All interned strings, indexed by their numbers.
     #[inline]
     pub fn all(&self) -> &[String] {
         &self.all

@@ -1,4 +1,5 @@
-//! The messages that carry the traffic of simulated sockets. Each is an ordinary body whose `type` begins with `tcp/` or `udp/`.
+//! The messages that carry the traffic of simulated sockets. Each is an ordinary body whose `type` begins
+//! with `tcp/` or `udp/`.
 
 use std::borrow::Cow;
 use std::hash::BuildHasher;
@@ -24,27 +25,27 @@ pub fn node_of_client(name: &str) -> Option<&str> {
     name.strip_prefix(CLIENT_PREFIX)
 }
 
-/// Whether a body that a stack has written is a keepalive probe, which is data without a payload.
+/// Whether a body from a simulated TCP stack is a keepalive probe: a data segment without a payload.
 pub fn is_probe(body: &str) -> bool {
     body.starts_with(r#"{"type":"tcp/data""#) && !body.ends_with(r#""}"#)
 }
 
-/// What a segment says.
+/// The type of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Kind {
     /// Asks for a connection.
     #[serde(rename = "tcp/connect")]
     Connect,
-    /// Grants it.
+    /// Accepts a connection.
     #[serde(rename = "tcp/accept")]
     Accept,
-    /// Says that nothing listens on the port.
+    /// Refuses a connection, because nothing listens on the port.
     #[serde(rename = "tcp/refuse")]
     Refuse,
     /// Carries the stream's bytes from `offset` on.
     #[serde(rename = "tcp/data")]
     Data,
-    /// Says that the sender has read `offset` bytes, which makes room for more.
+    /// Reports that the sender has read `offset` bytes, so that its peer may send more.
     #[serde(rename = "tcp/window")]
     Window,
     /// Ends the stream at `offset`. The sender still reads.
@@ -64,7 +65,7 @@ pub enum Kind {
 /// One message between two sockets. The envelope names their machines.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Segment {
-    /// What it says.
+    /// The type of the segment.
     pub kind: Kind,
     /// The sender's port.
     pub from: u16,
@@ -111,7 +112,7 @@ impl Segment {
         body.starts_with(r#"{"type":"tcp/"#) || body.starts_with(r#"{"type":"udp/"#)
     }
 
-    /// The segment in a body, if it is one.
+    /// Parses a body as a segment. Returns `None` for any other message.
     pub fn parse(body: &str) -> Option<Segment> {
         let Body { kind, ports: (from, to), connection, offset, data, bytes } =
             Segment::is_one(body).then(|| serde_json::from_str(body).ok())??;
@@ -142,8 +143,9 @@ impl Segment {
         as_text(&self.bytes[..end]).map(str::trim_end).filter(|line| !line.is_empty())
     }
 
-    /// What kind of message this is, regardless of the connection: its kind, service and direction, the command of a text
-    /// protocol, and roughly its size. Heartbeats thus differ from votes and entries in most protocols.
+    /// Hashes the segment's type, server port, direction, approximate size and, in a text protocol, its
+    /// command. The hash ignores the connection, but separates heartbeats from votes and log entries in most
+    /// protocols.
     pub(super) fn shape(&self) -> u64 {
         let word = self.first_line().and_then(|line| line.split(' ').next());
         let command =

@@ -1,5 +1,6 @@
-//! What kind of message a body is, without its values: two requests for votes are alike, an answer that grants one and an
-//! answer that refuses it are not. It works for any plugin, since it knows no type by name.
+//! Classifies message bodies by their structure, or *shape*. For example, all vote requests have one shape,
+//! but a granted and a refused vote have different ones. This works for any plugin, because it knows no
+//! message types.
 
 use std::hash::{Hash, Hasher};
 
@@ -8,7 +9,7 @@ use rustc_hash::FxHasher;
 use super::json::{RawStr, Scanner, SyntaxError};
 use super::segment::Segment;
 
-/// Longer strings are data, and not names.
+/// A longer string counts as data, so its content does not affect the shape.
 const MAX_NAME: usize = 32;
 
 /// The key of a binary payload, whose Base64 text is data however short it is.
@@ -17,12 +18,12 @@ const PAYLOAD_KEY: &[u8] = b"bytes";
 /// The contents of deeper objects are ignored.
 const MAX_DEPTH: usize = 128;
 
-/// The shapes of a string that is no name, and of an empty object.
+/// The shapes of a string that counts as data, and of an empty object.
 const DATA: u64 = 5;
 const OBJECT: u64 = 8;
 
-/// The number of a body's shape: its keys and names, which values are there at all, and whether lists are empty. 0 for what
-/// is no JSON.
+/// Hashes a body's shape: its keys, short strings, booleans, value types, and whether each array is empty.
+/// Returns 0 for invalid JSON.
 pub fn shape(body: &str) -> u64 {
     if let Some(segment) = Segment::parse(body) {
         return segment.shape();
@@ -30,7 +31,7 @@ pub fn shape(body: &str) -> u64 {
     value(&mut Scanner::new(body.trim_ascii_start()), 0).unwrap_or_default()
 }
 
-/// A text without its digits, so that `n1` and `n2` are alike.
+/// Hashes a string without its digits, so that `n1` and `n2` have the same shape.
 fn name(text: &[u8]) -> u64 {
     let mut hasher = FxHasher::default();
     text.iter().filter(|byte| !byte.is_ascii_digit()).for_each(|byte| hasher.write_u8(*byte));
@@ -63,7 +64,7 @@ fn value(scanner: &mut Scanner<'_>, depth: usize) -> Result<u64, SyntaxError> {
     })
 }
 
-/// Adds a member to the shape of its object. That is a sum, because members have no order.
+/// Adds a member's hash to the shape of its object. Addition makes the result independent of the key order.
 fn member(
     scanner: &mut Scanner<'_>,
     key: RawStr<'_>,

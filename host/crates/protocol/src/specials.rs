@@ -1,12 +1,13 @@
-//! Where strings end: the bytes that need attention inside a JSON string, found 64 at a time.
+//! Finds the *special* bytes of a JSON string (quotes, backslashes and control characters), 64 bytes at a
+//! time.
 
-/// The quotes, backslashes and control characters of a text. Looks at a block when it is first asked about it, at all 64
-/// bytes in one go, so short strings side by side cost one look together.
+/// Searches a text for quotes, backslashes and control characters. It caches a bit mask for one block of 64
+/// bytes, so adjacent short strings share one scan.
 pub(super) struct Specials<'a> {
     bytes: &'a [u8],
-    /// Where the block begins that `found` is about.
+    /// The offset of the block that `found` describes.
     start: usize,
-    /// A bit for each special byte of the block, the first byte's the lowest.
+    /// Bit `i` is set if byte `i` of the block is special.
     found: u64,
 }
 
@@ -20,11 +21,12 @@ pub(super) fn is_special(byte: u8) -> bool {
 impl<'a> Specials<'a> {
     #[inline]
     pub(super) fn new(text: &'a str) -> Specials<'a> {
-        // No text is so long, so the first question has a block looked at.
+        // `start` is beyond the end of any text, so the first search misses the cache and scans a block.
         Specials { bytes: text.as_bytes(), start: usize::MAX / 2 + 1, found: 0 }
     }
 
-    /// The first special byte at or after a place, or else the end of the text.
+    /// Returns the offset of the first special byte at or after `from`, or the text's length if there is
+    /// none.
     #[inline]
     pub(super) fn next(&mut self, from: usize) -> usize {
         let offset = from.wrapping_sub(self.start);
@@ -64,12 +66,14 @@ fn lanes(lanes: &[[u8; LANE]]) -> u64 {
     lanes.iter().enumerate().fold(0, |found, (number, lane)| found | specials_of(lane) << (LANE * number))
 }
 
-/// The same for less than a block at the end of a text. What lies beyond the end counts as special, and ends a search.
+/// Returns the mask of special bytes for the partial block at the end of a text. Bits beyond the end are set,
+/// so that a search stops there.
 fn specials_at_end(text: &[u8], start: usize) -> u64 {
     let rest = text.get(start..).unwrap_or_default();
     let (whole, last) = rest.as_chunks();
     let of_last = match text.last_chunk() {
-        // The lane that ends with the text: copying the rest and loading it again at once would make the processor wait.
+        // Load the text's last 16 bytes, and shift out the overlap. Copying the remainder to a padded buffer
+        // and loading that would stall the CPU.
         Some(lane) => specials_of(lane) >> (LANE - last.len()),
         None => one_by_one(last),
     };
@@ -80,7 +84,7 @@ fn one_by_one(bytes: &[u8]) -> u64 {
     bytes.iter().rev().fold(0, |found, &byte| found << 1 | u64::from(is_special(byte)))
 }
 
-/// A bit for each byte that is a quote, a backslash or a control character, the first byte's the lowest.
+/// Returns a mask in which bit `i` is set if byte `i` is a quote, a backslash or a control character.
 #[cfg(target_arch = "x86_64")]
 #[inline]
 fn specials_of(lane: &[u8; LANE]) -> u64 {
@@ -101,11 +105,11 @@ fn specials_sse2(lane: &[u8; LANE]) -> u64 {
     let backslashes = _mm_cmpeq_epi8(bytes, _mm_set1_epi8(b'\\' as i8));
     let controls = _mm_cmpeq_epi8(bytes, _mm_min_epu8(bytes, _mm_set1_epi8(0x1f)));
     let bits = _mm_movemask_epi8(_mm_or_si128(controls, _mm_or_si128(quotes, backslashes)));
-    // Sixteen bits, one for each byte.
+    // The mask has 16 bits, one per byte, so the cast loses nothing.
     u64::from(bits as u16)
 }
 
-/// A bit for each byte that is a quote, a backslash or a control character, the first byte's the lowest.
+/// Returns a mask in which bit `i` is set if byte `i` is a quote, a backslash or a control character.
 #[cfg(not(target_arch = "x86_64"))]
 fn specials_of(lane: &[u8; LANE]) -> u64 {
     one_by_one(lane)

@@ -5,27 +5,27 @@ use std::fmt;
 #[cfg(feature = "wasm")]
 use wasmtime::component::{ComponentType, Lift};
 
-/// What an assertion claims: `assert.kind`.
+/// The kind of an assertion (`assert.kind` in the WIT interface).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[cfg_attr(feature = "wasm", derive(ComponentType, Lift), component(enum))]
 #[repr(u8)]
 pub enum Claim {
-    /// It holds whenever it is reached.
+    /// The condition holds whenever the assertion is reached.
     #[cfg_attr(feature = "wasm", component(name = "always"))]
     Always,
-    /// It holds at least once in a set of runs.
+    /// The condition holds at least once in a set of runs.
     #[cfg_attr(feature = "wasm", component(name = "sometimes"))]
     Sometimes,
-    /// It is reached at least once in a set of runs.
+    /// The assertion is reached at least once in a set of runs.
     #[cfg_attr(feature = "wasm", component(name = "reachable"))]
     Reachable,
-    /// It is never reached.
+    /// The assertion is never reached.
     #[cfg_attr(feature = "wasm", component(name = "unreachable"))]
     Unreachable,
 }
 
 impl Claim {
-    /// The contract's word.
+    /// The name of this kind in the WIT interface.
     pub fn name(self) -> &'static str {
         match self {
             Claim::Always => "always",
@@ -36,23 +36,23 @@ impl Claim {
     }
 }
 
-/// What a guest says of an assertion: `assert.declare` and `assert.check`.
+/// An assertion, as a guest reports it through `assert.declare` or `assert.check`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Assertion<'a> {
-    /// What it claims.
+    /// The kind of assertion.
     pub claim: Claim,
-    /// Which one it is.
+    /// The name that identifies the assertion.
     pub name: &'a str,
-    /// Whether it was reached, and not only declared.
+    /// `true` if the guest evaluated the assertion, and `false` if it only declared it.
     pub is_reached: bool,
     /// Whether its condition was met.
     pub holds: bool,
-    /// What the guest adds, as JSON; empty if nothing.
+    /// Context from the guest as JSON, or an empty string.
     pub details: &'a str,
 }
 
 impl Assertion<'_> {
-    /// Whether the claim has turned out to be wrong.
+    /// Whether this report violates an `always` or `unreachable` assertion.
     pub fn is_broken(&self) -> bool {
         match self.claim {
             Claim::Always => self.is_reached && !self.holds,
@@ -61,13 +61,13 @@ impl Assertion<'_> {
         }
     }
 
-    /// Whether what it claims has been seen to be so.
+    /// Whether the assertion was reached with a true condition. A `reachable` assertion needs no condition.
     pub fn is_seen(&self) -> bool {
         self.is_reached && (self.holds || self.claim == Claim::Reachable)
     }
 }
 
-/// The claim, its name, and the details in parentheses.
+/// Formats the assertion as `kind: name (details)`.
 impl fmt::Display for Assertion<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.claim.name(), self.name)?;

@@ -1,28 +1,31 @@
-//! Which of the functions on a dead guest's stack are its author's. The rest is machinery: what a language's panic, its
-//! runtime, its standard library, an SDK or the binding to the contract put there.
+//! Reduces the backtrace of a crashed guest to the functions that the plugin's author wrote. It removes the
+//! frames of panic handlers, language runtimes, standard libraries, SDKs and WIT bindings.
 
 use std::fmt::Write;
 
 use super::machinery;
 use crate::excerpt;
 
-/// Innermost frames shown. Nobody reads more.
+/// How many of the innermost frames a long backtrace shows.
 const MAX_FRAMES: usize = 6;
 
-/// Outermost frames shown: what the plugin was about when a library failed it.
+/// How many of the outermost frames a long backtrace shows. They identify the handler when the crash is deep
+/// inside a library.
 const MAX_OUTER: usize = 2;
 
-/// Most characters of a function's name that are shown.
+/// The maximum length of a displayed function name, in characters.
 const MAX_NAME: usize = 160;
 
-/// The author's own functions of a backtrace, innermost first, each once. `None` stands for a function without a name.
+/// The author's own functions of a backtrace, innermost first, each once. `None` stands for a function
+/// without a name.
 pub fn own<'n>(names: impl IntoIterator<Item = Option<&'n str>>) -> Vec<String> {
     let names: Vec<&str> = names.into_iter().flatten().filter(|name| !machinery::is_adapter(name)).collect();
     let language = Language::of(&names);
     counted(names.into_iter().filter_map(|name| language.own(name)))
 }
 
-/// Each frame once, in the order of its first appearance, with how often it is there: a recursion is short.
+/// Merges repeated frames into one with a count, so that a recursion stays short, and omits the middle of a
+/// long backtrace. Frames keep the order of their first appearance.
 pub(super) fn counted(frames: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut distinct: Vec<(String, usize)> = Vec::new();
     for frame in frames {
@@ -45,15 +48,15 @@ pub(super) fn counted(frames: impl IntoIterator<Item = String>) -> Vec<String> {
     frames
 }
 
-/// Whose names these are.
+/// The guest's language, as inferred from the function names in its backtrace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Language {
     Rust,
     Zig,
     Go,
-    /// C, C++ and whatever else names its functions as C does.
+    /// C, C++ and any language that is not recognized.
     C,
-    /// An interpreter: none of its functions is the author's.
+    /// Python or JavaScript. All WebAssembly frames belong to the interpreter, so none is shown.
     Interpreter,
 }
 
@@ -73,7 +76,8 @@ impl Language {
         }
     }
 
-    /// The function's name as its author wrote it, if it is the author's.
+    /// Returns the function's name as it appears in the source, or `None` if it is a runtime or library
+    /// function.
     fn own(self, name: &str) -> Option<String> {
         if machinery::is_export(name) {
             return None;
@@ -101,12 +105,12 @@ impl Language {
     }
 }
 
-/// Rust's names have a hash at the end, or begin with `_R`.
+/// Whether `name` is a mangled Rust symbol, or one of the unmangled symbols of Rust's runtime.
 fn is_rust(name: &str) -> bool {
     rustc_demangle::try_demangle(name).is_ok() || machinery::begins(name, "rust_panic __rust_ __rustc")
 }
 
-/// `on.value__anon_1234` as its author calls it.
+/// Removes the suffixes that the Zig compiler generates: `on.value__anon_1234` becomes `on.value`.
 fn without_anonymous(name: &str) -> String {
     for mark in ["__anon_", "__struct_", "__func_"] {
         if let Some((before, rest)) = name.split_once(mark) {
@@ -117,7 +121,8 @@ fn without_anonymous(name: &str) -> String {
     name.to_owned()
 }
 
-/// A function of C++ without its parameters, return type and arguments of templates. Linkers have demangled it.
+/// Removes the parameters, return type and template arguments from a C++ name, which the linker has already
+/// demangled.
 fn cpp(name: &str) -> String {
     const NAMELESS: &str = "(anonymous namespace)";
     let mut plain = String::new();
@@ -132,7 +137,7 @@ fn cpp(name: &str) -> String {
         let is_operator = plain.ends_with("operator");
         match letter {
             '(' if depth == 0 && !is_operator => {
-                // A function in which something is defined goes on; everything else ends with its parameters.
+                // The name ends at the parameter list, unless a nested item follows, as in `f()::lambda`.
                 let Some((_parameters, inner)) = rest.split_once(")::") else { break };
                 plain += "()::";
                 rest = inner;
@@ -140,7 +145,7 @@ fn cpp(name: &str) -> String {
             }
             '<' if !is_operator => depth += 1,
             '>' if depth > 0 => depth -= 1,
-            // What stands before it is the type that is returned.
+            // The text before this space was the return type.
             ' ' if depth == 0 && !is_operator && !plain.ends_with("anonymous") => plain.clear(),
             _ if depth == 0 => plain.push(letter),
             _ => {}

@@ -1,5 +1,5 @@
-//! A node's disk as its guest sees it: `disk` in `wit/node.wit`. Where the bytes go, and what a crash leaves of them, is up
-//! to the driver.
+//! A node's disk as its guest sees it (`disk` in `wit/node.wit`). The driver decides where the data is
+//! stored, and which unsynced writes survive a crash.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -7,54 +7,55 @@ use std::ops::Bound;
 #[cfg(feature = "wasm")]
 use wasmtime::component::{ComponentType, Lift, Lower};
 
-/// Why a disk did not do something: `disk.error`.
+/// Why a disk operation failed (`disk.error` in the WIT interface).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "wasm", derive(ComponentType, Lower), component(enum))]
 #[repr(u8)]
 pub enum DiskError {
-    /// There is no room.
+    /// The write would exceed the disk's capacity.
     #[cfg_attr(feature = "wasm", component(name = "full"))]
     Full,
     /// A key or a value is too long.
     #[cfg_attr(feature = "wasm", component(name = "too-large"))]
     TooLarge,
-    /// What was written cannot be read any more.
+    /// The stored value is corrupt.
     #[cfg_attr(feature = "wasm", component(name = "unreadable"))]
     Unreadable,
 }
 
-/// A key's new value, or none: `disk.change`.
+/// A write or a deletion of one key (`disk.change` in the WIT interface).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "wasm", derive(ComponentType, Lift), component(record))]
 pub struct Change {
-    /// Which key.
+    /// The key to write or delete.
     pub key: Vec<u8>,
-    /// None removes it.
+    /// The new value, or `None` to delete the key.
     pub value: Option<Vec<u8>>,
 }
 
 /// Keys with their values.
 pub type Entries = Vec<(Vec<u8>, Vec<u8>)>;
 
-/// A disk that a driver brings along.
+/// The storage that a driver provides for its node.
 pub trait Disk {
-    /// What is on it, for reading.
+    /// The current keys and values, including unsynced writes.
     fn contents(&mut self) -> &mut Contents;
 
-    /// Takes changes that the contents have accepted. `is_whole` ones must be kept together.
+    /// Stores changes that [`Contents::write`] has accepted. If `is_whole` is set, a crash must keep all of
+    /// them or none.
     fn write(&mut self, changes: Vec<Change>, is_whole: bool);
 
-    /// Makes everything that was written before last. When that is done the driver tells the node, by
-    /// `Node::synced`; or it returns `true`, if it is done already.
+    /// Makes all earlier writes durable. Returns `true` if they already are. Otherwise the driver calls
+    /// `Node::synced` when the sync completes.
     fn sync(&mut self, call: u64) -> bool;
 }
 
-/// How much a disk holds.
+/// The size limits of a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DiskLimits {
-    /// Bytes of all keys and values together.
+    /// The maximum total size of all keys and values, in bytes.
     pub bytes: usize,
-    /// Bytes of one value, and of one key.
+    /// The maximum size of one key or one value, in bytes.
     pub value_bytes: usize,
 }
 
@@ -64,10 +65,10 @@ impl Default for DiskLimits {
     }
 }
 
-/// What a guest reads: everything that was written, whether it lasts or not.
+/// The keys and values that a guest can read, including writes that are not yet durable.
 #[derive(Clone, Debug, Default)]
 pub struct Contents {
-    /// A value that cannot be read any more is none.
+    /// `None` marks a corrupt value.
     entries: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
     bytes: usize,
     limits: DiskLimits,
@@ -79,7 +80,7 @@ impl Contents {
         Contents { limits, ..Contents::default() }
     }
 
-    /// Bytes of all keys and values.
+    /// The total size of all keys and values, in bytes.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
@@ -117,14 +118,15 @@ impl Contents {
         entries.map(|(key, value)| Ok((key.clone(), value.clone().ok_or(DiskError::Unreadable)?))).collect()
     }
 
-    /// Makes changes, all or none.
+    /// Applies all of the changes, or none if they would exceed a limit.
     pub fn write(&mut self, changes: &[Change]) -> Result<(), DiskError> {
         let DiskLimits { bytes: room, value_bytes } = self.limits;
         let length = |value: &Option<Vec<u8>>| value.as_ref().map_or(0, Vec::len);
         if changes.iter().any(|change| change.key.len().max(length(&change.value)) > value_bytes) {
             return Err(DiskError::TooLarge);
         }
-        // What is replaced makes room once. A key that a batch writes twice is counted twice, to be safe.
+        // An overwritten entry frees its space once, even if the batch repeats its key. Every new value
+        // counts as added space, which can only overestimate the total.
         let freed = || {
             let keys: BTreeSet<_> = changes.iter().map(|change| &change.key).collect();
             keys.into_iter().filter_map(|key| Some(key.len() + length(self.entries.get(key)?))).sum::<usize>()
@@ -143,7 +145,7 @@ impl Contents {
         Ok(())
     }
 
-    /// Makes a change that has been accepted.
+    /// Applies a change without checking the limits.
     pub fn apply(&mut self, Change { key, value }: &Change) {
         let length = |value: &Option<Vec<u8>>| value.as_ref().map_or(0, Vec::len);
         let before = match value {
@@ -158,7 +160,7 @@ impl Contents {
         }
     }
 
-    /// Makes a value unreadable, if it is there.
+    /// Marks the value of `key` as corrupt, if the key exists.
     pub fn spoil(&mut self, key: &[u8]) {
         if let Some(value) = self.entries.get_mut(key) {
             self.bytes -= value.take().map_or(0, |value| value.len());
@@ -166,7 +168,7 @@ impl Contents {
     }
 }
 
-/// A disk that is gone with its process. Everything lasts at once.
+/// An in-memory disk, which is lost when the process exits. Every sync completes immediately.
 #[derive(Default)]
 pub struct Memory(Contents);
 

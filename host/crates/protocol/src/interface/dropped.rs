@@ -18,7 +18,7 @@ pub enum DropCause {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct DroppedReply {
-    /// Why.
+    /// Why the node dropped the reply.
     pub cause: DropCause,
     /// The beginning of its body, escaped for a terminal.
     pub excerpt: String,

@@ -1,39 +1,40 @@
-//! Extracts the reason for a crash, and its stack frames, from a program's last output. It recognizes the formats of Go,
-//! Python, Rust and JavaScript, and otherwise uses the last non-empty record. The simulator's `log/exceptions.rs` has a
-//! separate parser, which finds exceptions anywhere in a node's log.
+//! Extracts the reason for a crash, and its stack frames, from a program's last output. It recognizes the
+//! formats of Go, Python, Rust and JavaScript, and otherwise uses the last non-empty record. The simulator's
+//! `log/exceptions.rs` has a separate parser, which finds exceptions anywhere in a node's log.
 
 use std::collections::VecDeque;
 
 use super::{backtrace, machinery};
 use crate::excerpt;
 
-/// Lines kept of what is written in one event. Go's dump of a goroutine is the longest of them.
+/// How many lines of one event's output are kept. This must fit Go's goroutine dump, the longest crash
+/// report.
 const MAX_LINES: usize = 512;
 
-/// Bytes kept of a line.
+/// Longer lines are truncated to this many bytes.
 const MAX_LINE: usize = 2 << 10;
 
-/// Most characters of a reason that are shown.
+/// The maximum length of a displayed crash reason, in characters.
 const MAX_REASON: usize = 300;
 
-/// What a program wrote, oldest first.
+/// The tail of a program's error output, from which the reason for a crash is extracted.
 #[derive(Debug, Default)]
 pub struct LastWords {
-    /// Each log record with its lines; a line on standard error is a record too.
+    /// The lines of each log record, oldest first. A line on standard error counts as one record.
     records: VecDeque<Vec<String>>,
     lines: usize,
-    /// The last line that was not a complaint. If the program ended next, it may have been meant as one.
+    /// The last line passed to [`LastWords::remark`]. It may explain an exit that has no crash report.
     remark: String,
-    /// Whether an engine is saying in its own words what its program has just said.
+    /// Whether QuickJS has begun to report an exception that the program has already logged.
     is_said_again: bool,
 }
 
-/// The part of it that is the reason.
+/// The crash reason and stack frames that were found in a program's output.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Told {
-    /// In one line, with file and line if they were told.
+    /// The reason on one line, with its source location if the output has one.
     pub reason: Option<String>,
-    /// The author's own functions, innermost first, if they were told.
+    /// The stack frames of the author's code, innermost first. Empty if the output has no stack trace.
     pub frames: Vec<String>,
 }
 
@@ -52,26 +53,28 @@ impl LastWords {
         }
     }
 
-    /// Adds something that was written and is not a complaint by itself.
+    /// Remembers the last line of `text`, which need not be an error, in case the program exits without a
+    /// crash report.
     pub fn remark(&mut self, text: &str) {
         let line = text.lines().next_back().unwrap_or_default();
         self.remark.clear();
         self.remark.push_str(&line[..line.floor_char_boundary(MAX_LINE)]);
     }
 
-    /// Whether what comes now need not be logged: it was said already, and better.
+    /// Whether further output only repeats an exception that the program has logged, and so can be left out
+    /// of the log.
     #[doc(hidden)]
     pub fn is_said_again(&self) -> bool {
         self.is_said_again
     }
 
-    /// The last thing that was said, as a complaint or not.
+    /// The last line passed to [`LastWords::remark`], escaped and shortened for display.
     #[doc(hidden)]
     pub fn last_remark(&self) -> Option<String> {
         Some(tidy(&self.remark)).filter(|remark| !remark.is_empty())
     }
 
-    /// Forgets what was written: another event begins.
+    /// Discards the recorded output, so that a crash is not blamed on the output of an earlier event.
     #[doc(hidden)]
     pub fn clear(&mut self) {
         self.records.clear();
@@ -80,7 +83,7 @@ impl LastWords {
         self.remark.clear();
     }
 
-    /// The reason for the end, if it comes now.
+    /// Extracts the crash reason and stack frames from the output so far.
     pub fn tell(&self) -> Told {
         let count = self.records.iter().position(|record| is_of_engine(record)).filter(|&count| count > 0);
         let count = count.unwrap_or(self.records.len());
@@ -95,19 +98,20 @@ impl LastWords {
     }
 }
 
-/// What the engine says when an exception of JavaScript has gone through it. It is the last thing it says.
+/// Whether `record` is the panic with which QuickJS's binding aborts after an uncaught JavaScript exception.
 fn is_of_engine(record: &[String]) -> bool {
     record.iter().any(|line| machinery::is_line_of_quickjs(line))
 }
 
-/// A reason with lines `at FUNCTION (FILE:LINE)` below it, as engines of JavaScript, our SDKs and our own nodes write it:
-/// in one record, or line by line. Only the first so many records count.
+/// Parses a reason followed by `at FUNCTION (FILE:LINE)` lines, the format of JavaScript engines, the SDKs
+/// and the host. The trace can be one record, or one record per line. Only the first `count` records are
+/// searched.
 fn stack(records: &VecDeque<Vec<String>>, count: usize) -> Option<Told> {
     let has_frames = |record: &Vec<String>| record.iter().any(|line| is_frame(line));
     let last = records.range(..count).rposition(has_frames)?;
     let is_only_frames = |record: &Vec<String>| record.iter().all(|line| is_frame(line));
     let end = records.range(..=last).rposition(|record| !is_only_frames(record))?;
-    // The text may have several lines. What names the error is the first of them.
+    // The message can span several records, so search backwards for the one that names the error type.
     let earlier = records.range(..end).rposition(has_frames).map_or(0, |at| at + 1);
     let first =
         records.range(earlier..=end).rposition(|record| names_error(record)).map_or(end, |at| earlier + at);
@@ -119,14 +123,15 @@ fn stack(records: &VecDeque<Vec<String>>, count: usize) -> Option<Told> {
     })
 }
 
-/// Whether a record begins as errors of JavaScript and Java do: `TypeError: …`, `Error [ERR_X]: …`, `java.io.IOException: …`.
+/// Whether a record begins as errors of JavaScript and Java do: `TypeError: …`, `Error [ERR_X]: …`,
+/// `java.io.IOException: …`.
 fn names_error(record: &[String]) -> bool {
     let line = record.first().map_or("", |line| line.trim_start_matches("Uncaught "));
     let name = line.split([' ', ':']).next().unwrap_or_default();
     name.ends_with("Error") || name.ends_with("Exception")
 }
 
-/// The last record that says something.
+/// Uses the last non-empty record as the reason, for output in no known format.
 fn last<'r>(records: impl DoubleEndedIterator<Item = &'r Vec<String>>) -> Told {
     let says = |record: &&Vec<String>| record.iter().any(|line| !line.trim().is_empty());
     let reason = records.rev().find(says).map(|record| record.join(" "));
@@ -137,7 +142,8 @@ fn is_frame(line: &str) -> bool {
     line.starts_with([' ', '\t']) && line.trim_start().starts_with("at ")
 }
 
-/// Go's runtime: `panic: TEXT` or `fatal error: TEXT`, then the goroutine, a function and its place on two lines each.
+/// Parses a Go crash: `panic: TEXT` or `fatal error: TEXT`, and then a goroutine's stack. Each frame has one
+/// line for the function and one for its location.
 fn go(lines: &[&str]) -> Option<Told> {
     let goroutine = lines.iter().position(|line| line.starts_with("goroutine ") && line.ends_with(':'))?;
     let is_reason = |line: &&&str| line.starts_with("panic: ") || line.starts_with("fatal error: ");
@@ -149,7 +155,7 @@ fn go(lines: &[&str]) -> Option<Told> {
             break;
         }
         let Some(place) = place.strip_prefix('\t') else { continue };
-        // The function that started the goroutine is not one that it is in.
+        // A `created by` line names the function that started the goroutine, which is not on its stack.
         if function.starts_with("created by ") || machinery::is_of_go(function) {
             continue;
         }
@@ -165,7 +171,7 @@ fn short_go_name(name: &str) -> &str {
     name.rsplit_once('/').map_or(name, |(_path, name)| name)
 }
 
-/// Python: a traceback, whose last line is the reason and whose frames are outermost first.
+/// Parses a Python traceback, which lists the frames outermost first and ends with the reason.
 fn python(lines: &[&str]) -> Option<Told> {
     let begin =
         lines.iter().rposition(|line| line.trim_start().starts_with("Traceback (most recent call last)"))?;
@@ -183,7 +189,7 @@ fn python(lines: &[&str]) -> Option<Told> {
     Some(Told { reason: Some(reason?), frames })
 }
 
-/// `plugin.py", line 3, in echo`; none of the SDK's and the library's own.
+/// Formats a frame such as `plugin.py", line 3, in echo`. Returns `None` for a frame of the SDK or a library.
 fn python_frame(frame: &str) -> Option<String> {
     let (file, rest) = frame.split_once("\", line ")?;
     let (line, function) = rest.split_once(", in ").unwrap_or((rest, "<module>"));
@@ -191,7 +197,8 @@ fn python_frame(frame: &str) -> Option<String> {
         .then(|| format!("{function} ({}:{line})", file.rsplit("/0/").next().unwrap_or(file)))
 }
 
-/// StarlingMonkey: the message, the line `Stack:`, frames as `function@file:line:column`, and then the engine's abort.
+/// Parses a StarlingMonkey crash: the message, the line `Stack:`, frames as `function@file:line:column`, and
+/// then the engine's abort.
 fn spider_monkey(lines: &[&str]) -> Option<Told> {
     let lines = &lines[..lines.iter().rposition(|line| line.contains("mozalloc_abort"))?];
     let stack = lines.iter().rposition(|line| line.trim_end() == "Stack:").unwrap_or(lines.len());
@@ -205,7 +212,8 @@ fn spider_monkey(lines: &[&str]) -> Option<Told> {
     Some(Told { reason: Some(format!("uncaught exception: {message}")), frames: frames.collect() })
 }
 
-/// Rust's own hook, for programs that use no SDK: the place on one line, the text on the next ones, perhaps a note.
+/// Parses the output of Rust's default panic hook, which programs without the SDK use: a line with the
+/// location, then the message, and then an optional note.
 fn rust(lines: &[&str]) -> Option<Told> {
     let is_begin = |line: &&str| line.starts_with("thread '") && line.contains(" panicked at ");
     let begin = lines.iter().rposition(is_begin)?;
@@ -217,13 +225,13 @@ fn rust(lines: &[&str]) -> Option<Told> {
     Some(Told { reason: Some(format!("panicked at {place} {}", text.join(" "))), frames: Vec::new() })
 }
 
-/// One line that a terminal shows as it is, not too long, without the hashes and homes that paths may have.
+/// Turns `text` into one escaped line of limited length, and shortens the paths in it.
 fn tidy(text: &str) -> String {
     let words = text.split_whitespace().map(short_path).collect::<Vec<_>>().join(" ");
     excerpt(&words, MAX_REASON)
 }
 
-/// A path without where a registry or a toolchain keeps it: `/rustc/<hash>/library/std/…`, `…/registry/src/<index>/…`.
+/// Removes the machine-specific prefix `/rustc/<hash>/` or `…/registry/src/<index>/` from a path.
 fn short_path(path: &str) -> &str {
     for home in ["/rustc/", "/registry/src/"] {
         if let Some((before, rest)) = path.split_once(home)

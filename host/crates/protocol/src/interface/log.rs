@@ -3,30 +3,30 @@
 #[cfg(feature = "wasm")]
 use wasmtime::component::{ComponentType, Lift};
 
-/// How much a log line matters.
+/// The severity of a log line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[cfg_attr(feature = "wasm", derive(ComponentType, Lift), component(enum))]
 #[repr(u8)]
 pub enum Level {
-    /// Every step.
+    /// A detailed record of each step.
     #[cfg_attr(feature = "wasm", component(name = "trace"))]
     Trace,
-    /// What a developer wants to see while looking for a bug.
+    /// Information for debugging.
     #[cfg_attr(feature = "wasm", component(name = "debug"))]
     Debug,
-    /// What is rare and as it should be.
+    /// A notable event in normal operation.
     #[cfg_attr(feature = "wasm", component(name = "info"))]
     Info,
-    /// What should not happen but does no harm.
+    /// An unexpected event that the node can tolerate.
     #[cfg_attr(feature = "wasm", component(name = "warn"))]
     Warn,
-    /// What does harm.
+    /// A failure.
     #[cfg_attr(feature = "wasm", component(name = "error"))]
     Error,
 }
 
 impl Level {
-    /// The word in a log line.
+    /// The level's label in a log line.
     pub fn name(self) -> &'static str {
         match self {
             Level::Trace => "TRACE",
@@ -43,7 +43,7 @@ impl Level {
 pub enum Origin {
     /// The host itself.
     Host,
-    /// The component's `log`.
+    /// The component, through the `log` import.
     Plugin,
     /// The component's standard output.
     Stdout,
@@ -52,7 +52,7 @@ pub enum Origin {
 }
 
 impl Origin {
-    /// The word in a log line.
+    /// The origin's label in a log line.
     pub fn name(self) -> &'static str {
         match self {
             Origin::Host => "host",
@@ -63,7 +63,7 @@ impl Origin {
     }
 }
 
-/// How a line of a node's log begins where several nodes write to one log. `node` is empty before `init`.
+/// Formats the prefix of a line in a log that several nodes share. `node` is empty before `init`.
 pub fn log_prefix(node: &str, level: Level, origin: Origin) -> String {
     let node = if node.is_empty() { "-" } else { node };
     format!("{node} {} {}: ", level.name(), origin.name())

@@ -1,7 +1,7 @@
-//! Which of a guest's functions and files are machinery, language by language: everything that its author did not
-//! write. Lists of names are words with white space between them.
+//! Recognizes the functions and files of each language's runtime, standard library and SDK, so that
+//! backtraces can omit them. Each list of names is one string, separated by white space.
 
-/// Whether a name begins with one of these words.
+/// Whether `name` starts with one of the space-separated `words`.
 pub(super) fn begins(name: &str, words: &str) -> bool {
     words.split_whitespace().any(|word| name.starts_with(word))
 }
@@ -10,12 +10,14 @@ fn is_one_of(name: &str, words: &str) -> bool {
     words.split_whitespace().any(|word| word == name)
 }
 
-/// Exports of the contract and of the canonical ABI, whatever the language.
+/// Whether `name` is an export of the WIT interface or the canonical ABI. These are the same in every
+/// language.
 pub(super) fn is_export(name: &str) -> bool {
     name.contains('#') || begins(name, "glomers: glomers_node_ cabi_ wasi: wit-component: _initialize _start")
 }
 
-/// What bridges WASI preview 1 to 0.2, in components of every language.
+/// Whether `name` belongs to the adapter from WASI preview 1 to 0.2, which a component in any language can
+/// contain.
 pub(super) fn is_adapter(name: &str) -> bool {
     const IMPORTS: &str =
         "proc_exit fd_write fd_read fd_close fd_seek fd_fdstat_get clock_time_get random_get environ_get
@@ -24,21 +26,23 @@ pub(super) fn is_adapter(name: &str) -> bool {
         || rustc_demangle::demangle(name).to_string().starts_with("wasi_snapshot_preview1")
 }
 
-/// Functions of CPython, of the tool that binds it, and of QuickJS.
+/// Prefixes of the functions of CPython, componentize-py and QuickJS.
 pub(super) const INTERPRETERS: &str =
     "_PyEval _PyObject _PyFunction PyObject_ PyEval_ PyRun_ pyo3:: componentize_py JS_Call JS_Eval
     JS_Execute rquickjs";
 
 // Rust
 
-/// Crates and functions that are between a Rust plugin's author and the host, or between a panic and its end.
+/// Prefixes of the functions of Rust's standard library, its panic runtime, the SDK and the bindings.
 const RUST: &str =
     "std:: core:: alloc:: guest_sdk:: wit_bindgen:: wasi:: wasip1:: wasip2:: dlmalloc:: compiler_builtins::
     hashbrown:: panic_abort:: rustc_demangle:: rust_ __";
 
-/// The library, the SDK, the binding to the contract; and what is not Rust in a Rust plugin.
+/// Whether a function in a Rust plugin belongs to the standard library, the SDK, the bindings or the C
+/// library.
 pub(super) fn is_of_rust(name: &str) -> bool {
-    // `<alloc::vec::Vec<T> as Trait>::f` is the library's too, `<alloc::vec::Vec<T> as mine::Trait>::f` is not.
+    // A trait method is library code only if both the type and the trait are. For example, the author wrote
+    // `<alloc::vec::Vec<T> as mine::Trait>::f`.
     let is_library = match name.strip_prefix('<').and_then(split_implementation) {
         Some((of, Some(interface))) => begins(of, RUST) && begins(interface, RUST),
         Some((of, None)) => begins(of, RUST),
@@ -47,19 +51,19 @@ pub(super) fn is_of_rust(name: &str) -> bool {
     is_library || is_of_c(name)
 }
 
-/// What `export!` and wit-bindgen put into an author's crate.
+/// Whether `export!` or wit-bindgen generated this function in the author's crate.
 fn is_binding(name: &str) -> bool {
     ["::_::", "_export_", "bindings::exports", "::exports::glomers"].iter().any(|part| name.contains(part))
 }
 
-/// Of `A as B>::f` the type A and, if there is one, the trait B.
+/// Splits `A as B>::f` into the type `A` and the trait `B`. `A>::f` has no trait.
 fn split_implementation(rest: &str) -> Option<(&str, Option<&str>)> {
     let mut depth = 0usize;
     let mut interface = None;
     for (at, letter) in rest.char_indices() {
         match letter {
             '<' => depth += 1,
-            // An arrow of a function's type.
+            // The `>` of `->` in a function type closes no bracket.
             '>' if at > 0 && rest.as_bytes()[at - 1] == b'-' => {}
             '>' if depth == 0 => {
                 let of = &rest[..interface.unwrap_or(at)];
@@ -77,7 +81,7 @@ fn split_implementation(rest: &str) -> Option<(&str, Option<&str>)> {
 
 // Zig
 
-/// Zig's library as its names begin, the SDK's files, and the root of the program.
+/// Prefixes of the functions of Zig's standard library, the SDK and the program's root module.
 const ZIG: &str = "std. debug. builtin. start. glomers. json. mem. fmt. heap. hash_map. array_hash_map. array_list. math. sort.
     unicode. process. posix. os. Io. log. meta. Random. ascii. static_string_map. memory. waiting. migrate. contract.
     this_node. compiler_rt. zig_ panic root.panic memcpy memmove memset __";
@@ -88,7 +92,7 @@ pub(super) fn is_of_zig(name: &str) -> bool {
 
 // Go
 
-/// Go's runtime and library, and the SDK.
+/// Prefixes of the functions of Go's runtime, its standard library and the SDK.
 const GO: &str = "runtime. runtime/ internal/ reflect. sync. sync/ syscall. syscall/ os. fmt. encoding/ log. log/ strconv. strings.
     bytes. sort. slices. maps. math. math/ time. context. errors. io. bufio. unicode/ container/ iter. unique. regexp.
     regexp/ unsafe. glomers. panic( _rt0_ wasm_ go: gogo memeqbody cmpbody";
@@ -100,18 +104,20 @@ pub(super) fn is_of_go(name: &str) -> bool {
 
 // C and C++
 
-/// The C library's functions that end a program or are on the way there, and those that trap on a wrong pointer.
+/// The C library functions that appear in crashes, because they end the program or trap on an invalid
+/// pointer.
 const C: &str = "abort exit exit_exit raise malloc calloc realloc free dlmalloc dlfree dlcalloc dlrealloc internal_memalign
     memcpy memmove memset memcmp strlen strcmp strcpy strdup strchr printf fprintf vfprintf snprintf vsnprintf vasprintf
     fputs puts fwrite writev sbrk unreachable";
 
-/// Names that C reserves, the SDKs of C and C++, and of C++ its library.
+/// Prefixes of C's reserved names, and of the functions of the C and C++ SDKs and their libraries.
 const C_PREFIXES: &str =
     "__ _Exit _exit glomers_ contract_ cJSON_ glomers:: std:: nlohmann:: undefined_weak: signature_mismatch:";
 
-/// Zig's C library is written in Zig, whose names have dots.
+/// Whether a C or C++ function belongs to a library or an SDK. Names with dots are checked as Zig names,
+/// because part of the toolchain's C library is written in Zig.
 pub(super) fn is_of_c(name: &str) -> bool {
-    // In there are the author's handlers.
+    // The author defines handlers as lambdas inside `glomers::plugin()`, so they have the SDK's prefix.
     let is_plugin = name.starts_with("glomers::plugin()::");
     is_one_of(name, C)
         || begins(name, C_PREFIXES) && !is_plugin
@@ -121,15 +127,16 @@ pub(super) fn is_of_c(name: &str) -> bool {
 
 // Python
 
-/// Parts of paths of Python files: what binds the SDK, the standard library, installed packages.
+/// Path fragments that identify Python's generated bindings, standard library and installed packages.
 const PYTHON: &str = "wit_world componentize_py /python3. /lib/python /site-packages/ <frozen";
 
 /// The packages of the SDK and of the shim for programs.
 const PYTHON_PACKAGES: &str = "glomers/ _simulator/";
 
-/// Whether a Python file is not one of the author's.
+/// Whether a Python file belongs to the SDK, the standard library or an installed package.
 pub(super) fn is_file_of_python(path: &str) -> bool {
-    // componentize-py mounts the standard library at `/python`, and the directories of its search path at `/0`, `/1` and so on.
+    // componentize-py mounts the standard library at `/python`, and the directories of its search path at
+    // `/0`, `/1` and so on.
     match path.strip_prefix('/').and_then(|path| path.split_once('/')) {
         Some(("program", _)) => false,
         Some(("python", _)) => true,
@@ -140,7 +147,7 @@ pub(super) fn is_file_of_python(path: &str) -> bool {
 
 // JavaScript
 
-/// Whether a line is QuickJS's binding saying that an exception went through it: the same again, in Rust's words.
+/// Whether `line` begins the Rust panic with which QuickJS's binding reports an uncaught exception.
 pub(super) fn is_line_of_quickjs(line: &str) -> bool {
     line.starts_with("thread '") && line.contains(" panicked at crates/runtime/src/interpreter.rs:")
 }

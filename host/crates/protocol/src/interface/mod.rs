@@ -1,5 +1,6 @@
-//! The plain data that passes between a node and whatever runs it: log lines, assertions, disk changes and the reason for a
-//! crash. The runtime and the simulator share these types. With the feature `wasm`, they can also cross into a component.
+//! The plain data that passes between a node and whatever runs it: log lines, assertions, disk changes and
+//! the reason for a crash. The runtime and the simulator share these types. With the feature `wasm`, they can
+//! also cross into a component.
 
 mod assertion;
 pub mod backtrace;

@@ -2,7 +2,8 @@
 
 use crate::Body;
 
-/// The sender of operator actions, and the receiver of a plugin's `declare` messages, which never reach a network.
+/// The sender of operator actions, and the receiver of a plugin's `declare` messages, which never reach a
+/// network.
 pub const OPERATOR: &str = "operator";
 
 /// Whether a message is a plugin's declaration of its operator actions and settings.

@@ -1,17 +1,19 @@
-//! Why a guest ended.
+//! Describes why a guest crashed or was stopped.
 
 use std::fmt;
 
-/// The end of a guest. Its memory is in an unknown state, so it cannot be called again.
+/// A fatal failure of a guest. Its memory is in an unknown state, so it cannot be called again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Trap {
-    /// What went wrong, in one line: what the guest itself said of it, or else what the host saw.
+    /// The cause on one line: the guest's own crash message if it printed one, and otherwise the host's.
     pub reason: String,
-    /// The author's own functions, innermost first, with file and line where the language tells them.
+    /// The stack frames of the author's code, innermost first, with source locations if the language reports
+    /// them.
     pub frames: Vec<String>,
 }
 
-/// A cause of a [`Trap`] that callers treat specially. It is separate because `Trap`'s fields are part of the released API.
+/// A cause of a [`Trap`] that callers treat specially. It is separate because `Trap`'s fields are part of the
+/// released API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TrapCause {
@@ -26,7 +28,7 @@ pub enum TrapCause {
 }
 
 impl Trap {
-    /// An end that the host decides on, with no guest frames.
+    /// Creates a trap without stack frames, for a failure that the host detects.
     pub fn new(reason: impl Into<String>) -> Trap {
         Trap { reason: reason.into(), frames: Vec::new() }
     }

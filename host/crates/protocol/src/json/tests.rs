@@ -1,4 +1,4 @@
-//! What is JSON, what is not, and that serde_json agrees.
+//! Tests which texts the scanner accepts, and compares it with serde_json.
 
 use proptest::prelude::*;
 use serde_json::value::RawValue;

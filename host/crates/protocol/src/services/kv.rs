@@ -1,5 +1,5 @@
-//! What the three key-value services have in common: their requests, and what a request does to the value
-//! under its key (spec §8.1). Which value that is, a consistency model decides.
+//! Parses the requests of the three key-value services, and applies an operation to a value (spec §8.1). Each
+//! service's consistency model decides which version of the value the operation sees.
 
 use glomers_checker::history::Value;
 
@@ -20,29 +20,29 @@ pub enum Operation {
     Cas {
         from: Value,
         to: Value,
-        /// Whether a missing key is made, whatever `from` is.
+        /// Whether a missing key is created, regardless of `from`.
         create: bool,
     },
 }
 
-/// What an operation did.
+/// The reply to an operation, and its effect on the key.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Outcome {
     /// The body of the reply, without `in_reply_to`.
     pub reply: String,
-    /// What the key now holds, if the operation has written.
+    /// The key's new value, if the operation wrote one.
     pub written: Option<Value>,
 }
 
 impl Outcome {
-    /// Whether the store is another than before, when the key held `current`.
+    /// Whether the operation wrote a value that differs from `current`.
     pub fn changes(&self, current: Option<&Value>) -> bool {
         self.written.is_some() && self.written.as_ref() != current
     }
 }
 
 impl Operation {
-    /// Applies the operation to what the key holds; `None` is a key that does not exist.
+    /// Applies the operation to the key's `current` value, which is `None` if the key does not exist.
     pub fn apply(&self, current: Option<&Value>) -> Outcome {
         match (self, current) {
             (Operation::Write(value), _) => written("write_ok", value),
@@ -75,13 +75,15 @@ pub fn error(code: ErrorCode, text: &str) -> String {
     String::from_utf8(body).expect("JSON is UTF-8")
 }
 
-/// Reads a request and answers it with what `serve` replies. One that cannot be read gets error 12.
+/// Parses a request, passes it to `serve`, and adds `in_reply_to` to the reply. A request with an invalid
+/// argument gets error 12.
 pub(super) fn answer(body: &str, serve: impl FnOnce(Request) -> String) -> Result<String, Unanswered> {
     let (msg_id, request) = read(body)?;
     Ok(in_reply_to(msg_id.as_ref(), request.map_or_else(|refusal| refusal, serve)))
 }
 
-/// Reads a request and its number. One that cannot be read is a reply that refuses it, to be completed by [`in_reply_to`].
+/// Parses a request and its `msg_id`. If an argument is invalid, the inner `Err` holds the body of an error
+/// reply, which the caller completes with [`in_reply_to`].
 pub fn read(body: &str) -> Result<(Option<MsgId>, Result<Request, String>), Unanswered> {
     let head = Body::scan(body).map_err(Unanswered::not_an_object)?;
     let fields = Fields::scan(body).map_err(Unanswered::not_an_object)?;
@@ -101,7 +103,8 @@ pub fn read(body: &str) -> Result<(Option<MsgId>, Result<Request, String>), Unan
     Ok((head.msg_id, request.map_err(|reason| error(ErrorCode::MALFORMED_REQUEST, &reason))))
 }
 
-/// What a request should have and does not, if anything. A `cas` that makes a missing key may do without `from`.
+/// Returns the first required field that a request lacks. A `cas` with `create_if_not_exists` does not need
+/// `from`.
 pub fn left_out(body: &str) -> Option<&'static str> {
     let (kind, fields) = (json::field(body, "type")?, Fields::scan(body).ok()?);
     let needed: &[_] = match kind {
@@ -114,7 +117,7 @@ pub fn left_out(body: &str) -> Option<&'static str> {
     needed.iter().find(|(_, field)| field.is_none()).map(|(name, _)| *name)
 }
 
-/// The arguments of a request, as they stand in its text.
+/// The arguments of a request, as unparsed JSON.
 #[derive(Default)]
 struct Fields<'a> {
     key: Option<&'a str>,
@@ -153,7 +156,8 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// What is missing counts as `null`, as in Maelstrom: JavaScript leaves out what is `undefined`.
+/// Parses an argument. A missing one counts as `null`, as in Maelstrom. JavaScript nodes rely on this,
+/// because they omit `undefined` fields.
 fn value(name: &str, field: Option<&str>) -> Result<Value, String> {
     if field.is_some_and(has_lone_surrogate) {
         return Err(format!(
@@ -163,7 +167,8 @@ fn value(name: &str, field: Option<&str>) -> Result<Value, String> {
     field.map_or(Ok(Value::Null), Value::from_json).map_err(|error| format!("`{name}`: {error}"))
 }
 
-/// Whether valid JSON text escapes half of a surrogate pair, which [`Value`] would replace with another character.
+/// Whether valid JSON text escapes half of a surrogate pair, which [`Value`] would replace with another
+/// character.
 fn has_lone_surrogate(json: &str) -> bool {
     if !json.contains("\\u") {
         return false;
@@ -191,7 +196,7 @@ pub(super) mod tests {
     use rand::SeedableRng;
     use rand_chacha::ChaCha8Rng;
 
-    /// A service, and a short way to talk to it.
+    /// A test client that owns a service and the random source for its choices.
     pub struct Talk<S>(pub S, pub ChaCha8Rng);
 
     impl<S: Service> Talk<S> {
@@ -199,14 +204,14 @@ pub(super) mod tests {
             Talk(service, ChaCha8Rng::seed_from_u64(1))
         }
 
-        /// The reply, without `in_reply_to`.
+        /// Sends a request with these members, and returns the reply's members without `in_reply_to`.
         fn ask(&mut self, src: &str, request: &str) -> String {
             let request = format!(r#"{{"msg_id":1,{request}}}"#);
             let reply = self.0.handle(src, &request, &mut self.1).unwrap();
             reply.strip_suffix(r#","in_reply_to":1}"#).unwrap()[1..].to_owned()
         }
 
-        /// What a key holds; `None` if it does not exist.
+        /// Reads a key. Returns `None` if it does not exist.
         pub fn read(&mut self, src: &str, key: &str) -> Option<String> {
             let reply = self.ask(src, &format!(r#""type":"read","key":{key}"#));
             match reply.strip_prefix(r#""type":"read_ok","value":"#) {
@@ -223,7 +228,7 @@ pub(super) mod tests {
             assert_eq!(reply, r#""type":"write_ok""#);
         }
 
-        /// The error code, 0 if there is none.
+        /// Sends a compare-and-set, and returns its error code, or 0 on success.
         pub fn cas(&mut self, src: &str, key: &str, from: &str, to: &str, create: bool) -> u32 {
             let request = format!(
                 r#""type":"cas","key":{key},"from":{from},"to":{to},"create_if_not_exists":{create}"#

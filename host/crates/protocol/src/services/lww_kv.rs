@@ -1,7 +1,8 @@
-//! `lww-kv`: replicas of which the last write wins; deliberately bad (spec §8.4). Lost updates, stale reads and values
-//! that rise from the dead are its normal behaviour. Maelstrom means its replicas to gossip, which would make them
-//! eventually consistent, but computes each merge and drops it (spec §19.9), so a replica only ever knows what was written
-//! to it. So it is here, unless merging is asked for.
+//! `lww-kv`: a deliberately weak last-write-wins store (spec §8.4). It loses updates, serves stale reads, and
+//! lets overwritten values reappear.
+//!
+//! Maelstrom intends its replicas to converge through gossip, but discards the result of each merge
+//! (spec §19.9), so a replica sees only its own writes. This store does the same unless merging is enabled.
 
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use super::{Choices, Service, Unanswered};
 /// The last-write-wins key-value store.
 #[derive(Debug)]
 pub struct LwwKv {
-    /// The cell of each key, the same in all replicas: they merge cell by cell.
+    /// Each key's index in `Replica::cells`. All replicas share the indices, so a merge needs no key lookups.
     cell_of: FxHashMap<Value, usize>,
     replicas: Vec<Replica>,
     is_merging: bool,
@@ -35,8 +36,8 @@ struct Stamped {
 }
 
 impl LwwKv {
-    /// So many empty replicas, which learn from each other as Maelstrom means them to (spec §8.4), or never, as there
-    /// (spec §19.9).
+    /// Creates empty replicas. With `is_merging`, they gossip as Maelstrom intends (spec §8.4). Without it
+    /// they never do, which is Maelstrom's actual behaviour (spec §19.9).
     pub fn new(replicas: NonZeroUsize, is_merging: bool) -> LwwKv {
         let replicas = vec![Replica::default(); replicas.get()];
         LwwKv { cell_of: FxHashMap::default(), replicas, is_merging }
@@ -53,10 +54,10 @@ impl LwwKv {
         self.apply(choices.replica(replicas), request)
     }
 
-    /// Tells one replica all that another knows.
+    /// Merges the clock and the values of replica `src` into replica `dst`.
     fn merge(&mut self, src: usize, dst: usize) {
         let Ok([src, dst]) = self.replicas.get_disjoint_mut([src, dst]) else {
-            return; // It tells itself.
+            return; // Merging a replica into itself changes nothing.
         };
         dst.clock = dst.clock.max(src.clock);
         dst.cells.resize(dst.cells.len().max(src.cells.len()), None);
@@ -91,7 +92,7 @@ impl Replica {
 }
 
 impl Stamped {
-    /// Whether this replaces `other` in a merge. Of two with the same timestamp the one that arrives stays.
+    /// Whether this incoming value replaces `other` in a merge. The incoming value wins a tie.
     fn wins_over(&self, other: Option<&Stamped>) -> bool {
         other.is_none_or(|other| self.timestamp >= other.timestamp && !Arc::ptr_eq(&self.value, &other.value))
     }

@@ -1,7 +1,8 @@
-//! The services every node of a cluster can call: `lin-kv`, `seq-kv`, `lww-kv` and `lin-tso` (spec §8). Each
-//! is a pure store wrapped in a consistency model: request in, reply out, at once. The network before and
-//! behind them is not theirs, nor is the clock. The bench serves them as they are; a real cluster has their requests and
-//! what these do to a value in common with them, and keeps the values elsewhere.
+//! The services that every node can call: `lin-kv`, `seq-kv`, `lww-kv` and `lin-tso` (spec §8). Each is an
+//! in-memory store with a consistency model, which maps a request to a reply without a network or a clock.
+//!
+//! The simulator uses these stores directly. A NATS cluster shares the request handling in `kv`, but keeps
+//! the values in JetStream.
 
 // Shared with the JetStream services; not a stable API.
 #[doc(hidden)]
@@ -26,7 +27,8 @@ pub use seq_kv::SeqKv;
 /// The ids of the services.
 pub const NAMES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
 
-/// Fails, in words, unless nodes can go by these names.
+/// Checks that the node names are non-empty, unique, and not reserved for clients or services. The error is a
+/// message for the user.
 pub fn check_nodes(names: &[String]) -> Result<(), String> {
     let fault = |(at, name): (usize, &String)| match &**name {
         "" => Some("a node name cannot be empty".to_owned()),
@@ -47,23 +49,24 @@ pub fn check_nodes(names: &[String]) -> Result<(), String> {
 /// How many replicas `lww-kv` has in Maelstrom (spec §8.4).
 pub const LWW_REPLICAS: NonZeroUsize = NonZeroUsize::new(2).unwrap();
 
-/// A service.
+/// A built-in service, which replies to each request synchronously.
 pub trait Service: Send {
-    /// The body of the reply to a request of `src`. It quotes the request's `msg_id`, or `null` if there was
-    /// none. What the consistency model leaves open, `choices` decide.
+    /// Handles a request from `src`, and returns the body of the reply. Its `in_reply_to` is the request's
+    /// `msg_id`, or `null`. `choices` selects among the results that the consistency model allows.
     fn handle(&mut self, src: &str, body: &str, choices: &mut dyn Choices) -> Result<String, Unanswered>;
 }
 
-/// What a service may choose when it answers.
+/// The source of a service's nondeterministic choices.
 pub trait Choices {
-    /// `seq-kv`: which of the past versions of the map it serves.
+    /// Chooses the version of the map from which `seq-kv` serves a request.
     fn version(&mut self, versions: RangeInclusive<u64>) -> u64;
 
-    /// `lww-kv`: which of so many replicas answers, tells or is told.
+    /// Chooses an `lww-kv` replica in `0..replicas`, to serve a request or to be the source or target of a
+    /// merge.
     fn replica(&mut self, replicas: usize) -> usize;
 }
 
-/// Any, with the same chance.
+/// Makes each choice uniformly at random.
 #[cfg(test)]
 impl Choices for rand_chacha::ChaCha8Rng {
     fn version(&mut self, versions: RangeInclusive<u64>) -> u64 {
@@ -85,7 +88,7 @@ impl Unanswered {
         Unanswered(format!("the message is not a JSON object: {error}"))
     }
 
-    /// `known` is what the service knows.
+    /// The request has an unsupported `type`. `known` is a clause that lists the supported types.
     pub fn unknown_type(known: &str, head: &Body<'_>) -> Unanswered {
         Unanswered(match head.kind.and_then(RawStr::decode) {
             Some(kind) => format!("{known}, not `{}`", quote(&kind)),
@@ -106,8 +109,8 @@ impl std::error::Error for Unanswered {}
 pub struct Services([Box<dyn Service>; 4]);
 
 impl Services {
-    /// Empty stores. `lww_replicas` is the number of replicas behind `lww-kv`, [`LWW_REPLICAS`] in Maelstrom; whether
-    /// they learn from each other, `lww_merge` says, and in Maelstrom they do not.
+    /// Creates empty stores. `lww-kv` gets `lww_replicas` replicas, which gossip if `lww_merge` is set.
+    /// [`LWW_REPLICAS`] and `false` give Maelstrom's behaviour.
     pub fn new(lww_replicas: NonZeroUsize, lww_merge: bool) -> Services {
         Services([
             Box::new(LinKv::default()),
@@ -117,7 +120,7 @@ impl Services {
         ])
     }
 
-    /// Has a service handle a message; `None` if it does not exist.
+    /// Passes a message to the named service. Returns `None` if there is no such service.
     pub fn handle(
         &mut self,
         service: &str,
@@ -130,7 +133,7 @@ impl Services {
     }
 }
 
-/// Completes a reply, which is a JSON object with at least one member.
+/// Adds `in_reply_to` to a reply, which must be a JSON object with at least one member.
 pub fn in_reply_to(msg_id: Option<&MsgId>, mut reply: String) -> String {
     reply.pop();
     reply.push_str(r#","in_reply_to":"#);
@@ -149,7 +152,7 @@ mod tests {
     use rand::SeedableRng;
     use rand_chacha::ChaCha8Rng;
 
-    /// Services to talk to.
+    /// A test client that owns the services and the random source for their choices.
     struct Talk(Services, ChaCha8Rng);
 
     impl Talk {

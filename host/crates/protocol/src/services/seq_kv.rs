@@ -1,6 +1,6 @@
-//! `seq-kv`: sequentially consistent by serving past versions of the map (spec §8.3). A requester may be
-//! handed any of the last 32 versions that is not older than the newest it has seen; what would change that
-//! version is done to the newest instead.
+//! `seq-kv`: a sequentially consistent store, which serves past versions of its map (spec §8.3). A request
+//! can see any of the last 32 versions, but none older than its sender has already seen. An operation that
+//! would change that version is applied to the newest version instead.
 
 use std::collections::VecDeque;
 
@@ -20,7 +20,7 @@ pub struct SeqKv {
     newest: FxHashMap<Value, Value>,
     /// Number of the newest version; 0 is the empty map.
     newest_version: u64,
-    /// The steps from the oldest version that can be served to the newest.
+    /// The undo log from the oldest retained version to the newest. `None` is a version that changed nothing.
     changes: VecDeque<Option<Change>>,
     /// The newest version each requester has observed.
     seen: FxHashMap<Box<str>, u64>,
@@ -30,7 +30,7 @@ pub struct SeqKv {
 #[derive(Debug)]
 struct Change {
     key: Value,
-    /// What the key held until then.
+    /// The key's value before the change.
     before: Option<Value>,
 }
 
@@ -54,7 +54,7 @@ impl SeqKv {
         self.newest_version - self.changes.len() as u64
     }
 
-    /// What a key held in a version that can be served: what the first change after it replaced.
+    /// Returns the value of `key` in a retained version. The first later change to the key holds that value.
     fn value_at(&self, version: u64, key: &Value) -> Option<&Value> {
         let steps = (version - self.oldest_version()) as usize;
         let mut later = self.changes.range(steps..).flatten();
@@ -64,7 +64,7 @@ impl SeqKv {
         }
     }
 
-    /// Makes a new version, an equal one when nothing was written.
+    /// Adds a version. If `written` is `None`, it equals the previous one.
     fn append(&mut self, key: Value, written: Option<Value>) {
         let change = written.map(|value| {
             let before = self.newest.insert(key.clone(), value);
@@ -110,7 +110,7 @@ mod tests {
         value.map_or(-1, |text| text.parse().unwrap())
     }
 
-    /// What a requester that has never been here may read after `writes` writes of 0, 1, 2, … to one key.
+    /// Writes `0..writes` to one key, and returns the values that first-time readers then see.
     fn seen_by_fresh_readers(writes: i64) -> BTreeSet<i64> {
         let mut kv = seq_kv();
         (0..writes).for_each(|value| kv.write("writer", "1", value));
@@ -200,7 +200,8 @@ mod tests {
             }
         }
 
-        /// Also when it has lagged by far more than 32 versions, where Maelstrom's wraps around.
+        /// Reads stay monotonic even for a reader that is more than 32 versions behind. Maelstrom's version
+        /// buffer wraps around in that case.
         #[test]
         fn no_reader_ever_goes_backwards(
             bursts in prop::collection::vec((0..4u8, 0..80_usize), 1..40)
