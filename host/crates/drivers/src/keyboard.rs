@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 pub(crate) const HINT: &str = r#"type the body of a request, such as {"type":"echo","echo":1}
 the first request starts this node as n1, and Ctrl-D stops it"#;
 
-/// Completes typed lines.
+/// Wraps the request bodies that a user types in envelopes.
 pub(crate) struct Keyboard {
     requests: u64,
 }
@@ -18,8 +18,8 @@ impl Keyboard {
         io::stdin().is_terminal().then_some(Keyboard { requests: 0 })
     }
 
-    /// The messages for a line that is not a whole message, or a hint. `reason` is why it is not one. `node`
-    /// is the node's name, which is empty before `init`.
+    /// Turns a typed body into messages, or returns a hint for the user. `reason` is why the line did not
+    /// parse as an envelope. `node` is the node's name; if it is empty, an `init` is sent first.
     pub fn messages(&mut self, line: &[u8], reason: &str, node: &str) -> Result<Vec<String>, String> {
         let mut body: Value = match line.trim_ascii() {
             [] => return Ok(Vec::new()),
@@ -37,7 +37,8 @@ impl Keyboard {
         if body.get("msg_id").is_none() {
             body["msg_id"] = self.requests.into();
         }
-        // Typed requests are numbered from 1, so the reply to this `init` is recognizably not one to them.
+        // This `init` has ID 0, so that its reply cannot be confused with those to typed requests, which
+        // start at 1.
         let init = json!({"type": "init", "msg_id": 0, "node_id": "n1", "node_ids": ["n1"]});
         let bodies = (node.is_empty() && !is_init).then_some(init).into_iter().chain([body]);
         let dest = if node.is_empty() { "n1" } else { node };

@@ -1,5 +1,5 @@
-//! Runs a stdio program as a sandboxed node in real time: the host's standard streams become the program's. Its files stay in
-//! memory.
+//! Runs a stdio program as a sandboxed node in real time: the host's standard streams become the program's.
+//! Its files stay in memory.
 
 use std::io::{self, BufRead, Read, Write};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};

@@ -1,9 +1,9 @@
 //! Driver: one node on standard input and output, in real time (spec §3.1, §4).
 //!
-//! One thread runs one loop: it waits for input or the next alarm, passes the events to the node, and writes the node's
-//! outbox. It handles all complete lines of a read and then writes once. This batching adds no latency, because no
-//! output is buffered while the loop waits. A node that is waiting only for input blocks in `read` instead of `poll`,
-//! so a batch costs two system calls.
+//! One thread runs one loop: it waits for input or the next alarm, passes the events to the node, and writes
+//! the node's outbox. It handles all complete lines of a read and then writes once. This batching adds no
+//! latency, because no output is buffered while the loop waits. A node that is waiting only for input blocks
+//! in `read` instead of `poll`, so a batch costs two system calls.
 
 mod heartbeat;
 mod input;
@@ -24,11 +24,12 @@ use self::pauses::{Filtered, Pauses};
 use crate::keyboard::{self, Keyboard};
 use crate::process::{self, Fatal, Stop, fallback, finish_syncs, fire, swap};
 
-// The location of these items in the first release.
+// These re-exports keep the paths of the first release working.
 #[doc(hidden)]
 pub use crate::process::{End, Load, Options, Process, Reload};
 
-/// Runs a node until its input ends, SIGTERM or SIGINT arrives, the reader closes standard output, or the plugin traps.
+/// Runs a node until its input ends, SIGTERM or SIGINT arrives, the reader closes standard output, or the
+/// plugin traps.
 pub fn run(plugin: &Plugin, options: Options) -> io::Result<End> {
     let mut stop = Stop::on_signals()?;
     let request_timeout = options.timeouts.request_timeout;
@@ -105,7 +106,8 @@ fn write_outbox(node: &mut Node<Process>, input: &mut Input, pauses: Option<&mut
     Ok(())
 }
 
-/// Warns about messages that are still queued for `init`. Otherwise the node would appear to have ignored them.
+/// Warns about messages that are still queued for `init`. Otherwise the node would appear to have ignored
+/// them.
 fn warn_if_uninitialised(node: &mut Node<Process>) {
     let lost = match node.uninitialised() {
         0 => return,
@@ -166,7 +168,8 @@ fn handle_lines(
     receive_gathered(node, gathered)
 }
 
-/// Passes the message on line `number` to the node. The node's name, and so its data directory, is known only from `init`.
+/// Passes the message on line `number` to the node. The node's name, and so its data directory, is known only
+/// from `init`.
 fn receive(
     node: &mut Node<Process>,
     reload: &Reload,
@@ -188,7 +191,8 @@ fn on_line(number: u64, src: &str) -> String {
     format!("on input line {number}, from {src}")
 }
 
-/// Delivers the node's pending batch to the guest. `lines` are the batch's line numbers, for the error message.
+/// Delivers the node's pending batch to the guest. `lines` are the batch's line numbers, for the error
+/// message.
 fn receive_gathered(node: &mut Node<Process>, lines: Range<u64>) -> Result<(), Fatal> {
     node.receive_gathered().map_err(|trap| {
         let occasion = match node.fatal_sender() {
@@ -199,8 +203,9 @@ fn receive_gathered(node: &mut Node<Process>, lines: Range<u64>) -> Result<(), F
     })
 }
 
-/// Whether the loop can block in `read` instead of `poll`. That needs a second thread to notice when standard output is
-/// closed. Speed does not matter before `init`, so until then the loop polls and does not start that thread.
+/// Whether the loop can block in `read` instead of `poll`. That needs a second thread to notice when standard
+/// output is closed. Speed does not matter before `init`, so until then the loop polls and does not start
+/// that thread.
 fn waits_for_input_only(node: &mut Node<Process>, reload: &Reload) -> bool {
     // A disk can finish a sync, or fail, at any time.
     node.environment().stored().is_none()
@@ -217,7 +222,8 @@ enum Woken {
     Stop,
 }
 
-/// Waits for input, the next alarm, the disk, a new version of the plugin, a signal, or a closed standard output.
+/// Waits for input, the next alarm, the disk, a new version of the plugin, a signal, or a closed standard
+/// output.
 fn wait(node: &mut Node<Process>, stop: &Stop, reload: &Reload) -> io::Result<Woken> {
     let timeout = node.next_alarm_ns().map(|alarm_ns| {
         let wait_ns = alarm_ns.saturating_sub(node.environment().now_ns());

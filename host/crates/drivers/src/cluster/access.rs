@@ -1,4 +1,5 @@
-//! The way to the NATS servers: which they are, how one proves who one is, and what is told when they are out of reach.
+//! Connects to the NATS servers: their addresses, authentication, TLS, and the errors when they are
+//! unreachable.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,73 +12,75 @@ use tokio::sync::mpsc;
 
 use super::credentials::Credentials;
 
-/// How often a silent server is asked whether it is there. After three unanswered ones the connection counts as broken; NATS
-/// itself waits minutes, which is long for a protocol that elects leaders.
+/// How often the client pings an idle server. Three missed replies end the connection. The default of NATS
+/// takes minutes to detect a dead server, which is too slow for a protocol that elects leaders.
 const PING_INTERVAL: Duration = Duration::from_secs(2);
 
-/// How long to wait for a server that does not take a connection.
+/// How long to wait for a server to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The longest time between two attempts to reach a server.
 const MAX_DELAY: Duration = Duration::from_secs(1);
 
-/// Messages of a subscription that nobody has taken yet. The library drops more without counting them, so there is room for all that
-/// come until [`super::inbox`] has had its turn.
+/// The capacity of the client library's queue for each subscription. The library drops the excess without
+/// counting it, so the queue must not fill up before [`super::inbox`] drains it.
 const MAX_UNTAKEN: usize = 1 << 20;
 
-/// Events that wait to be told.
+/// The capacity of the queue of connection events.
 const MAX_EVENTS: usize = 64;
 
-/// Servers, and credentials for them. What is not given is not used.
+/// The addresses of the NATS servers, and optional credentials for them.
 #[derive(Clone, Debug, Default)]
 pub struct Access {
-    /// One or more, in the order in which they are tried.
+    /// The URLs of one or more servers, in the order in which they are tried.
     pub servers: Vec<String>,
     /// A `.creds` file: a JWT and its key.
     pub credentials: Option<PathBuf>,
     /// A file with the seed of an NKey.
     pub nkey: Option<PathBuf>,
-    /// A user's name; without a password, a token.
+    /// A user name. Without a password, it is sent as a token.
     pub user: Option<String>,
     /// The user's password.
     pub password: Option<String>,
-    /// A token.
+    /// An authentication token.
     pub token: Option<String>,
-    /// How TLS is used, if it must be.
+    /// The TLS settings.
     pub tls: Tls,
 }
 
-/// What TLS needs. Anything that is set makes it obligatory.
+/// The TLS settings of a connection. Setting any of them makes TLS mandatory.
 #[derive(Clone, Debug, Default)]
 pub struct Tls {
-    /// Whether it must be used.
+    /// Whether to refuse a connection without TLS.
     pub is_required: bool,
-    /// Certificates to trust beside the system's.
+    /// A file of CA certificates to trust in addition to the system's.
     pub authorities: Option<PathBuf>,
     /// The client's own certificate and its key.
     pub certificate: Option<(PathBuf, PathBuf)>,
 }
 
-/// What happens to a connection, for its user to tell.
+/// The events of a connection, such as disconnections, for the caller to log.
 pub type Events = mpsc::Receiver<Event>;
 
-/// How a connection begins.
+/// The order of the TLS handshake and the server's `INFO` message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Handshake {
-    /// The server introduces itself in plain text, and TLS may follow.
+    /// The server sends `INFO` in plain text, and a TLS handshake may follow.
     #[default]
     InfoFirst,
     /// TLS comes first, as a server with `handshake_first` expects.
     TlsFirst,
 }
 
-/// [`Access::connect`] with a choice of the handshake. It is not a method, which would become part of the released API.
+/// [`Access::connect`] with a choice of the handshake. It is not a method, which would become part of the
+/// released API.
 pub async fn connect(access: &Access, handshake: Handshake) -> Result<Client> {
     access.connect_once(access.options(handshake)?).await
 }
 
 impl Access {
-    /// Connects now, or fails in a line. For a command that somebody waits for.
+    /// Connects, or fails with a one-line error. It does not keep retrying, because a user is waiting for the
+    /// command.
     pub async fn connect(&self) -> Result<Client> {
         connect(self, Handshake::default()).await
     }
@@ -92,7 +95,8 @@ impl Access {
         })
     }
 
-    /// Connects as soon as a server can be reached, and again whenever the connection breaks. The events tell how it goes.
+    /// Connects in the background, and reconnects whenever the connection breaks. The returned events report
+    /// each change.
     pub async fn stay_connected(&self, name: &str) -> Result<(Client, Events)> {
         self.stay_connected_with(self.options(Handshake::default())?.name(name)).await
     }
@@ -102,14 +106,14 @@ impl Access {
         let options = options.retry_on_initial_connect().event_callback(move |event| {
             let tell = tell.clone();
             async move {
-                // Who does not keep up has been told enough.
+                // Drop the event if the queue is full, so that a slow reader cannot block the client.
                 let _ = tell.try_send(event);
             }
         });
         Ok((options.connect(self.addresses()?).await?, events))
     }
 
-    /// The servers, for people: without the passwords that their URLs may have.
+    /// Lists the server URLs without their credentials, for use in messages.
     pub(super) fn told(&self) -> String {
         self.servers.iter().map(|url| without_secrets(url)).collect::<Vec<_>>().join(", ")
     }
@@ -127,7 +131,8 @@ impl Access {
         self.servers.iter().map(parse).collect()
     }
 
-    /// The user and the password. The library does not look for them in a URL, where NATS's own tools take them too.
+    /// Returns the user name and password from the flags, or else from a server's URL. The NATS tools accept
+    /// credentials in a URL, but the client library ignores them.
     pub(super) fn user(&self) -> Result<(Option<String>, Option<String>)> {
         let in_url = self.addresses()?.into_iter().find(ServerAddr::has_user_pass);
         let decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
@@ -166,7 +171,8 @@ impl Access {
     }
 }
 
-/// An error of the client library, with the flags in the place of its own functions.
+/// Rewrites an error of the client library so that it names the host's flags instead of the library's
+/// functions.
 fn by_flags(error: &str) -> String {
     const FLAGS: [(&str, &str); 4] = [
         ("require_tls(true)", "--tls"),
@@ -177,7 +183,8 @@ fn by_flags(error: &str) -> String {
     FLAGS.iter().fold(error.to_owned(), |text, (function, flag)| text.replace(function, flag))
 }
 
-/// What the server is called; where nobody has given it a name, the first letters of the one it has made up.
+/// Returns the name of the connected server. An unnamed server uses its long generated ID, which is
+/// shortened.
 pub(super) fn server_name(client: &Client) -> String {
     let info = client.server_info();
     if info.server_name == info.server_id {

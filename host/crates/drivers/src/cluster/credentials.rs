@@ -1,4 +1,5 @@
-//! Answers a server's challenge with the current contents of the credential files, so that a renewal needs no restart.
+//! Answers a server's challenge with the current contents of the credential files, so that a renewal needs no
+//! restart.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -19,7 +20,7 @@ pub(super) struct Credentials {
 }
 
 impl Credentials {
-    /// Fails unless the files are usable now.
+    /// Collects the credentials. It reads the files once, so that an unusable file fails at startup.
     pub fn new(access: &Access) -> Result<Credentials> {
         let mut fixed = Auth::new();
         match access.user()? {
@@ -34,7 +35,7 @@ impl Credentials {
         Ok(credentials)
     }
 
-    /// The proof of identity for a connection whose server has sent `nonce`.
+    /// Builds the credentials for one connection attempt, and signs the server's `nonce` if there is a key.
     pub fn answer(&self, nonce: &[u8]) -> Result<Auth> {
         let mut auth = self.fixed.clone();
         if let Some(file) = &self.nkey {
@@ -73,7 +74,7 @@ impl Source {
         Source { path: path.to_owned(), piped: if path.is_file() { None } else { read_text(path).ok() } }
     }
 
-    /// The current contents.
+    /// Reads the file again, or returns the cached contents of a pipe.
     pub fn read(&self) -> Result<String> {
         Ok(self.piped.clone().map_or_else(|| read_text(&self.path), Ok)?)
     }
@@ -85,7 +86,7 @@ impl fmt::Display for Source {
     }
 }
 
-/// Omits the contents.
+/// Prints only the path, because the contents may be secret.
 impl fmt::Debug for Source {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{self}")

@@ -1,8 +1,8 @@
-//! Messages larger than the NATS server's `max_payload`: splitting them into fragments, and reassembling them in bounded
-//! memory. A message that fits travels as one plain NATS message.
+//! Messages larger than the NATS server's `max_payload`: splitting them into fragments, and reassembling them
+//! in bounded memory. A message that fits travels as one plain NATS message.
 //!
-//! NATS keeps the order of one connection's messages, so a gap means that a fragment was lost. The whole message is then lost,
-//! which the at-most-once contract allows.
+//! NATS keeps the order of one connection's messages, so a gap means that a fragment was lost. The whole
+//! message is then lost, which the at-most-once contract allows.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -20,18 +20,18 @@ const HEADER: &str = "Glomers-Fragment";
 /// Space for the header, which counts towards `max_payload`.
 const HEADER_BYTES: usize = 96;
 
-/// Small enough for a link of 1 Mbit/s to carry one within [`SEND_TIMEOUT`].
+/// The maximum size of a fragment. A link of 1 Mbit/s can carry one within [`SEND_TIMEOUT`].
 const MAX_FRAGMENT_BYTES: usize = 96 << 10;
 
-/// The total length and the number of the incomplete messages that a receiver holds.
+/// Limits on the total length and the number of the incomplete messages that a receiver holds.
 const MAX_PARTIAL_BYTES: usize = 2 * MAX_MESSAGE_BYTES;
 const MAX_PARTIALS: usize = 1 << 10;
 
 /// An incomplete message is dropped when no fragment of it has arrived for this long.
 pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a sender waits for the connection to accept data. Waiting slows down a node that sends more than the network
-/// carries, instead of filling its memory.
+/// How long a sender waits for the connection to accept data. Waiting slows down a node that sends more than
+/// the network carries, instead of filling its memory.
 const SEND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why a message was not sent.
@@ -61,7 +61,7 @@ pub async fn publish(client: &Client, to: Subject, from: Subject, body: &[u8]) -
         let payload = bytes.to_vec().into();
         enqueue(client, client.publish_with_reply_and_headers(to.clone(), from.clone(), headers, payload))
             .await?;
-        // The client's queue is bounded by count, not by bytes.
+        // Flush each fragment to bound memory, because the client's queue limits only the number of messages.
         if !matches!(tokio::time::timeout(SEND_TIMEOUT, client.flush()).await, Ok(Ok(()))) {
             return Err(SendError::Disconnected);
         }
@@ -120,7 +120,7 @@ impl Reassembler {
         let Some((id, offset, total)) = parse_header(header.as_str()) else { return self.lose() };
         let mut partial = match self.partials.remove(&id) {
             Some(partial) => partial,
-            // The rest of a message that is already lost.
+            // This fragment belongs to a message that is already lost.
             None if offset > 0 => return None,
             None => self.reserve(total)?,
         };
@@ -152,7 +152,7 @@ impl Reassembler {
         None
     }
 
-    /// Drops the messages whose senders have stopped.
+    /// Drops the incomplete messages that have received no fragment for [`IDLE_TIMEOUT`].
     pub(super) fn expire(&mut self, now: Instant) {
         let before = self.partials.len();
         self.partials.retain(|_, partial| now - partial.last_arrival < IDLE_TIMEOUT);

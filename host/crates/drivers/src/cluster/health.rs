@@ -1,5 +1,5 @@
-//! Whether a node can do its job. The event loop records its progress here, and other threads read it, so `/healthz` still
-//! responds when the loop is stuck.
+//! Tracks a node's health. The event loop records its progress here, and other threads read it, so `/healthz`
+//! still responds when the loop is stuck.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -58,13 +58,15 @@ impl Indicators {
     /// Records the reply to the request with this client and `msg_id`.
     pub fn record_reply(&mut self, now: Instant, request: (&str, &str), error: Option<ErrorReply>) {
         let is_evidence = self.request_types.close(now, request, error.as_ref());
-        // A membership conflict is reported by itself, and its refusals must not outlast it.
+        // A membership conflict is a problem of its own. Counting the requests that it refuses would keep the
+        // node unhealthy after the conflict ends.
         if is_evidence && self.conflicts.is_empty() {
             self.outcomes.record(now, Activity::Clients, error);
         }
     }
 
-    /// Starts to judge the new instance by its own replies.
+    /// Forgets the failed client requests at a swap, so that only the new instance's replies decide its
+    /// health.
     pub fn record_swap(&mut self, now: Instant, is_same_version: bool) {
         let is_outage = self.outcomes.keeps_failing(now, Activity::Clients);
         self.request_types.record_swap(now, is_same_version, is_outage);

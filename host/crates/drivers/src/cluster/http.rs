@@ -26,7 +26,7 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 const TEXT: &str = "text/plain";
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// The sources of the responses.
+/// The shared state from which `/metrics` and `/healthz` are served.
 #[derive(Clone)]
 pub(super) struct Endpoint {
     pub client: Client,

@@ -1,5 +1,5 @@
-//! Messages that wait until the node has time for them. The client library would keep them too, but it does not say how many it
-//! has dropped when there were too many.
+//! Queues incoming messages until the node can handle them. The client library has its own queue, but does
+//! not count the messages that it drops on overflow.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
@@ -11,13 +11,13 @@ use tokio::sync::mpsc;
 
 use super::fragments::{IDLE_TIMEOUT, MAX_MESSAGE_BYTES, Reassembler};
 
-/// Messages that wait. What comes after is lost.
+/// The maximum number of queued messages. Further messages are dropped and counted.
 const MAX_WAITING: usize = 1 << 16;
 
-/// The same limit in bytes.
+/// The maximum total size of the queued messages.
 const MAX_WAITING_BYTES: usize = 2 * MAX_MESSAGE_BYTES;
 
-/// What has come for a node.
+/// A bounded queue of a node's incoming messages, after reassembly.
 pub(super) struct Inbox {
     messages: mpsc::Receiver<Message>,
     counters: Arc<Counters>,
@@ -31,7 +31,7 @@ struct Counters {
 }
 
 impl Inbox {
-    /// Takes everything from a subscription at once.
+    /// Starts a task that moves messages from the subscription into the queue as they arrive.
     pub fn of(subscriber: Subscriber) -> Inbox {
         let (queue, messages) = mpsc::channel(MAX_WAITING);
         let counters = Arc::<Counters>::default();
@@ -39,12 +39,12 @@ impl Inbox {
         Inbox { messages, counters }
     }
 
-    /// The next message, as soon as there is one.
+    /// Waits for the next message. Returns `None` when the subscription has ended.
     pub async fn next(&mut self) -> Option<Message> {
         self.messages.recv().await.inspect(|message| self.release(message))
     }
 
-    /// The next message, if it is there already.
+    /// Returns the next queued message, without waiting.
     pub fn take(&mut self) -> Option<Message> {
         self.messages.try_recv().ok().inspect(|message| self.release(message))
     }
@@ -53,7 +53,7 @@ impl Inbox {
         self.counters.waiting_bytes.fetch_sub(message.payload.len(), Relaxed);
     }
 
-    /// How many were lost since this was asked last.
+    /// The number of messages dropped because the queue was full, since the last call.
     pub fn take_lost(&self) -> u64 {
         self.counters.lost.swap(0, Relaxed)
     }

@@ -1,8 +1,8 @@
-//! Keeps nodes with different `--nodes` apart. Plugins derive quorums and key ownership from the list and its order, so nodes
-//! that disagree acknowledge conflicting writes.
+//! Keeps nodes with different `--nodes` apart. Plugins derive quorums and key ownership from the list and its
+//! order, so nodes that disagree acknowledge conflicting writes.
 //!
-//! A starting node compares its list with those of the nodes it can reach, and exits on a difference. Running nodes announce
-//! their lists regularly, which reveals a node that started during a partition.
+//! A starting node compares its list with those of the nodes it can reach, and exits on a difference. Running
+//! nodes announce their lists regularly, which reveals a node that started during a partition.
 
 use std::fs;
 use std::io::{self, Write};
@@ -30,7 +30,8 @@ const ANNOUNCEMENT_INTERVAL: Duration = Duration::from_secs(2);
 /// The file beside a node's disk that holds the list with which the node last ran.
 const FILE: &str = "disk.nodes";
 
-/// A node's list. A status reply parses as one too, which covers hosts that send no announcements.
+/// A message with a node's `--nodes` list. A status reply also parses as one, which covers older hosts that
+/// send no announcements.
 #[derive(Serialize, Deserialize)]
 struct Announcement {
     node: String,
@@ -39,7 +40,7 @@ struct Announcement {
     starting: bool,
 }
 
-/// A node's part in comparing lists.
+/// Announces this node's `--nodes` list, and compares it with those of the other nodes.
 pub(super) struct Membership {
     client: Client,
     subject: String,
@@ -82,7 +83,8 @@ impl Membership {
                 _ = due.tick() => health.lock().expire_conflicts(Instant::now()),
                 Some(message) = announcements.next() => {
                     let Some(other) = self.conflict_in(&message) else { continue };
-                    // A starting node exits when it hears this one, so it must not disturb the running cluster.
+                    // A starting node exits when it hears this one, so it must not disturb the running
+                    // cluster.
                     if !other.starting {
                         let description = self.describe(&other);
                         if !health.lock().record_conflict(Instant::now(), other.node, description.clone()) {
@@ -123,8 +125,8 @@ pub(super) fn describe_conflict(one: (&str, &[String]), other: (&str, &[String])
     )
 }
 
-/// Compares the list with the one that the node's disk was written with, and stores it. A new order of the same names is an
-/// error. Different names return a warning, because some plugins can be resized.
+/// Compares the list with the one that the node's disk was written with, and stores it. A new order of the
+/// same names is an error. Different names return a warning, because some plugins can be resized.
 pub(super) fn record(data: &Path, member: &Member) -> Result<Option<String>> {
     let folder = data.join(file_name(&member.node));
     let (path, list) = (folder.join(FILE), member.nodes.join(","));

@@ -1,4 +1,4 @@
-//! What a node counts, for Prometheus (`/metrics`).
+//! A node's Prometheus metrics, which `/metrics` serves.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -17,22 +17,22 @@ use super::status::Errors;
 /// A plugin can invent any number of error codes. Beyond this many, new ones are counted as `other`.
 const MAX_CODES: usize = 64;
 
-/// A name and its value.
+/// A set of one Prometheus label, as its name and value.
 type Label = [(&'static str, &'static str); 1];
 
 type Histograms = Family<Label, Histogram, fn() -> Histogram>;
 
-/// Whom a message is from, or for.
+/// The label value for the kind of a message's sender or receiver.
 pub(super) type Party = &'static str;
 
-/// A client, a node, or a service.
+/// Labels a message from or to a client.
 pub(super) const CLIENT: Party = "client";
-/// See [`CLIENT`].
+/// Labels a message from or to a node.
 pub(super) const NODE: Party = "node";
-/// See [`CLIENT`].
+/// Labels a message from or to a service.
 pub(super) const SERVICE: Party = "service";
 
-/// The counters of a node. Clones count together.
+/// A node's metrics. Clones share the same counters.
 #[derive(Clone)]
 pub(super) struct Metrics {
     registry: Arc<Registry>,
@@ -47,7 +47,7 @@ pub(super) struct Metrics {
     swaps: Family<Vec<(&'static str, String)>, Counter>,
     error_replies: Family<Vec<(&'static str, String)>, Counter>,
     service_errors: Family<Vec<(&'static str, String)>, Counter>,
-    /// The same counts for the status, because a family cannot be listed.
+    /// A copy of the error counts for status replies, because a `Family` cannot be iterated.
     errors: Arc<Mutex<Errors>>,
 }
 
@@ -57,7 +57,7 @@ impl Metrics {
         let family = Family::<Label, Counter>::default;
         let (received, sent, lost) = (family(), family(), family());
         let (connections, memory) = (Counter::default(), Gauge::default());
-        // From 10 µs to 5 s, which is as long as an event may take.
+        // The buckets range from 10 µs to about 5 s, the default time limit of an event.
         let histogram: fn() -> Histogram = || Histogram::new(exponential_buckets(1e-5, 3.0, 13));
         let (event, service) = (histogram(), Histograms::new_with_constructor(histogram));
         registry.register("messages_received", "Messages handled by the node", received.clone());
@@ -125,7 +125,7 @@ impl Metrics {
         self.sent.get_or_create(&[("to", to)]).inc();
     }
 
-    /// Returns how many were lost for the same reason before.
+    /// Counts lost messages, and returns the previous total for this reason.
     pub fn lost(&self, reason: &'static str, count: u64) -> u64 {
         self.lost.get_or_create(&[("reason", reason)]).inc_by(count)
     }
@@ -134,7 +134,7 @@ impl Metrics {
         self.connections.inc();
     }
 
-    /// An event is over. Afterwards the plugin has so much memory.
+    /// Records the duration of an event, and the size of the plugin's memory after it.
     pub fn handled(&self, took: Duration, memory_bytes: usize) {
         self.event.observe(took.as_secs_f64());
         self.memory.set(memory_bytes as i64);
@@ -176,7 +176,7 @@ impl Metrics {
     }
 }
 
-/// Counts an error, and returns its label. Maelstrom's own codes always get theirs.
+/// Counts an error, and returns its label. Maelstrom's standard codes are never merged into `other`.
 fn count(counts: &mut BTreeMap<String, u64>, code: ErrorCode) -> String {
     let mut label = code.0.to_string();
     if code > ErrorCode::TXN_CONFLICT && counts.len() >= MAX_CODES && !counts.contains_key(&label) {

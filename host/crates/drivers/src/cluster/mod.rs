@@ -1,7 +1,8 @@
-//! Driver: one node of a cluster on real machines, whose messages go over NATS (`host serve`), and those who talk to such
-//! nodes (`host call`, `host cluster status`). The node is the same as everywhere; its services are kept by JetStream.
+//! The NATS driver, which runs one node of a real cluster (`host serve`), and its clients (`host call`,
+//! `host cluster status`). It drives the same `Node` as the simulator, and stores the services' data in
+//! JetStream.
 //!
-//! `host/docs/cluster.md` tells people what to expect of it.
+//! `host/docs/cluster.md` documents its guarantees.
 
 mod access;
 mod credentials;
@@ -32,7 +33,7 @@ use crate::process::{self, End};
 pub use self::access::{Access, Handshake, Tls, connect};
 pub use self::status::Plugin;
 
-/// A node's place in its cluster. All names have been [checked](names::check).
+/// A node's identity and its cluster's membership. All names have been [checked](names::check).
 #[derive(Clone, Debug)]
 pub struct Member {
     /// The cluster's name.
@@ -43,20 +44,21 @@ pub struct Member {
     pub nodes: Vec<String>,
 }
 
-/// What a node of a cluster needs beside what every node needs.
+/// The options that the NATS driver needs in addition to [`process::Options`].
 pub struct Options {
-    /// The way to the NATS servers.
+    /// The addresses of the NATS servers, and the credentials for them.
     pub access: Access,
-    /// Where metrics and health can be asked for, if anywhere.
+    /// The address on which to serve `/metrics` and `/healthz`, if any.
     pub http: Option<String>,
-    /// What is told of the plugin.
+    /// The plugin's path and version, for status replies and metrics.
     pub plugin: Plugin,
 }
 
-/// How the node and its NATS servers are set up. These are not fields of [`Options`], whose shape is released.
+/// How the node and its NATS servers are set up. These are not fields of [`Options`], whose shape is
+/// released.
 #[derive(Clone, Debug, Default)]
 pub struct Deployment {
-    /// How a connection begins.
+    /// Whether the servers expect the TLS handshake first.
     pub handshake: Handshake,
     /// The JetStream domain of the buckets, if it is not that of the connected server.
     pub js_domain: Option<String>,
@@ -64,7 +66,7 @@ pub struct Deployment {
     pub is_bundled: bool,
 }
 
-/// Runs a node until SIGTERM or SIGINT, or its plugin's death.
+/// Runs a node until SIGTERM or SIGINT arrives, or its plugin traps.
 pub fn serve(
     plugin: &guest::Plugin,
     member: Member,
@@ -74,7 +76,7 @@ pub fn serve(
     serve_on(&Deployment::default(), plugin, member, options, process)
 }
 
-/// Like [`serve()`], for servers that are set up in another way.
+/// Like [`serve()`], but with a [`Deployment`] other than the default.
 pub fn serve_on(
     deployment: &Deployment,
     plugin: &guest::Plugin,
@@ -85,7 +87,7 @@ pub fn serve_on(
     runtime()?.block_on(serve::serve(deployment, plugin, member, options, process))
 }
 
-/// What the connection runs on.
+/// Builds the Tokio runtime for the NATS connection and its background tasks.
 pub fn runtime() -> Result<tokio::runtime::Runtime> {
     Ok(tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)

@@ -1,20 +1,23 @@
-//! Who is called how on NATS. Node `n1` of the cluster `glomers` listens on `glomers.n1`, and what it sends says, as the
-//! subject for answers, where it listens itself: so every message tells who it is from, and NATS's own tools can ask a node
-//! something (`nats request glomers.n1 '{"type":"read","msg_id":1}'`).
+//! Maps the names of nodes and clients to NATS subjects, and back.
+//!
+//! Node `n1` of the cluster `glomers` subscribes to `glomers.n1`, and uses that as the reply subject of its
+//! messages. The reply subject therefore identifies the sender, and the standard NATS tools work as clients:
+//! `nats request glomers.n1 '{"type":"read","msg_id":1}'`.
 
 use std::borrow::Cow;
 
 use glomers_protocol::services;
 
-/// Before the subject on which somebody outside the cluster wants to hear the answer. It makes a client's name, which begins
-/// with `c`, and no member's, which has no dot.
+/// A client outside the cluster is named by this prefix and its reply subject. The `c` marks it as a client,
+/// and the dot prevents a collision with a member's name.
 const OUTSIDE: &str = "c.";
 
-/// An outside client ends its reply subject with this to show that it reassembles [fragments](super::fragments).
+/// An outside client ends its reply subject with this to show that it reassembles
+/// [fragments](super::fragments).
 pub const FRAGMENTS_SUFFIX: &str = ".glomers-fragments";
 
-/// The most bytes that a message's subject and reply subject may have together. A server closes the connection when they and
-/// the message's lengths exceed its `max_control_line`, 4,096 bytes by default.
+/// The most bytes that a message's subject and reply subject may have together. A server closes the
+/// connection when they and the message's lengths exceed its `max_control_line`, 4,096 bytes by default.
 pub(super) const MAX_SUBJECT_BYTES: usize = 4096 - 16;
 
 /// Whether a participant can receive a message in fragments.
@@ -33,7 +36,7 @@ pub struct Names {
     cluster: String,
 }
 
-/// Whether a cluster, or a node, may be called so.
+/// Checks that the name of a cluster or a node is safe to use in a NATS subject.
 pub fn check(name: &str) -> Result<(), String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     if name.is_empty() || !name.chars().all(is_plain) {
@@ -45,7 +48,7 @@ pub fn check(name: &str) -> Result<(), String> {
 }
 
 impl Names {
-    /// Of a cluster whose name has been checked.
+    /// Creates the subjects of a cluster. Its name must have passed [`check`].
     pub fn new(cluster: &str) -> Names {
         Names { cluster: cluster.to_owned() }
     }
@@ -55,8 +58,8 @@ impl Names {
         &self.cluster
     }
 
-    /// Where a participant listens: a node, or a client by the name that [`Names::sender`] gave it. `None` for a client that
-    /// wants no answer.
+    /// Returns the subject of a node, or of a client that [`Names::sender`] has named. Returns `None` for a
+    /// client that gave no reply subject.
     pub fn subject(&self, name: &str) -> Option<String> {
         match name.strip_prefix(OUTSIDE) {
             Some("") => None,
@@ -65,8 +68,8 @@ impl Names {
         }
     }
 
-    /// Who has sent a message, by the subject it names for answers. `None` for a service: those answer in their own way, and
-    /// nobody may speak for them.
+    /// Derives the sender's name from a message's reply subject. Returns `None` for the name of a service:
+    /// services run inside each node's process, so such a message is forged.
     pub fn sender<'r>(&self, reply: Option<&'r str>) -> Option<Cow<'r, str>> {
         let Some(reply) = reply else { return Some(OUTSIDE.into()) };
         let member = reply.strip_prefix(&*self.cluster).and_then(|rest| rest.strip_prefix('.'));
@@ -77,32 +80,33 @@ impl Names {
         }
     }
 
-    /// Everything that goes to nodes, and to clients that are part of the cluster.
+    /// The wildcard subject that matches all messages to the cluster's nodes and internal clients.
     pub fn everybody(&self) -> String {
         format!("{}.*", self.cluster)
     }
 
-    /// Where all nodes are asked how they are.
+    /// The subject for a status request to all nodes.
     pub fn all_status(&self) -> String {
         format!("{}.host.status", self.cluster)
     }
 
-    /// Where one node is asked how it is.
+    /// The subject for a status request to one node.
     pub fn status(&self, node: &str) -> String {
         format!("{}.host.status.{node}", self.cluster)
     }
 
-    /// Where one node is asked to reload its plugin file.
+    /// The subject for a request that one node reload its plugin file.
     pub(super) fn upgrade(&self, node: &str) -> String {
         format!("{}.host.upgrade.{node}", self.cluster)
     }
 
-    /// Where nodes announce their `--nodes`.
+    /// The subject on which nodes announce their `--nodes`.
     pub(super) fn membership(&self) -> String {
         format!("{}.host.membership", self.cluster)
     }
 
-    /// Where every process that is a node says so.
+    /// The subject on which each process that runs as `node` announces itself, so that duplicates are
+    /// detected.
     pub fn process(&self, node: &str) -> String {
         format!("{}.host.process.{node}", self.cluster)
     }

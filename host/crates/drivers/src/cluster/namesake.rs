@@ -1,6 +1,8 @@
-//! Other processes that serve under the same name: both would answer everything, and neither knows what the other was told.
-//! Who starts asks once whether somebody is there. That does not find those who start at the same moment, nor one that was
-//! stopped or cut off while another took its place; so every node says now and then which process it is.
+//! Detects two processes that run under the same node name. Both would reply to every request, and their
+//! states would diverge.
+//!
+//! A starting node checks once whether its name is in use. That misses a process that starts at the same
+//! time, or that is paused or partitioned, so every node also announces its process periodically.
 
 use std::time::Duration;
 
@@ -13,21 +15,22 @@ use tokio::time::{MissedTickBehavior, interval};
 use super::access::server_name;
 use super::names::Names;
 
-/// How long another process may take to say that it is there.
+/// How long a starting node waits for a reply from another process with its name.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How often a node says which process it is.
+/// How often a node announces its process.
 const INTERVAL: Duration = Duration::from_secs(10);
 
-/// The body of a status request that asks only for the [`identity`]. Earlier versions reply with their status.
+/// The body of a status request that asks only for the [`identity`]. Earlier versions reply with their
+/// status.
 pub(super) const IDENTIFY: &str = "process";
 
-/// This process, as an operator can find it.
+/// Describes this process by its ID and IP address, so that an operator can find it.
 pub(super) fn identity(client: &Client) -> String {
     format!("process {} on {}", std::process::id(), client.server_info().client_ip)
 }
 
-/// Fails if another process serves already.
+/// Fails if another process is already running as `node`.
 pub(super) async fn refuse(client: &Client, names: &Names, node: &str) -> Result<()> {
     let asked = client.request(names.status(node), IDENTIFY.into());
     if let Ok(Ok(reply)) = tokio::time::timeout(TIMEOUT, asked).await {
@@ -42,7 +45,7 @@ pub(super) async fn refuse(client: &Client, names: &Names, node: &str) -> Result
     Ok(())
 }
 
-/// Warns of every other process, once, for as long as this one lasts.
+/// Starts a task that announces this process, and warns once about each other process that runs as `node`.
 pub(super) async fn watch(
     client: &Client,
     names: &Names,
@@ -53,7 +56,7 @@ pub(super) async fn watch(
     let mut processes =
         client.subscribe(subject.clone()).await.context("cannot subscribe to the node's NATS subject")?;
     let (client, node, cluster) = (client.clone(), node.to_owned(), names.cluster().to_owned());
-    // In containers two processes may have the same number.
+    // Add a random suffix, because processes in different containers can have the same ID.
     let own =
         format!("{}, NATS server {}, {:08x}", identity(&client), server_name(&client), getrandom::u32()?);
     let mut known = vec![own.clone()];
@@ -77,7 +80,8 @@ pub(super) async fn watch(
                     let _ = warn.send(text).await;
                 }
             }
-            // Also to whoever has just been heard for the first time, and may not have listened before.
+            // Announce on each tick, and also to a newly seen process, which may have missed the earlier
+            // announcements.
             let _ = client.publish(subject.clone(), own.clone().into()).await;
         }
     });

@@ -9,20 +9,21 @@ use glomers_protocol::{ErrorCode, json};
 /// Failure is lasting when this many requests in a row have failed, over at least [`MIN_SPAN`].
 const MIN_FAILURES: u64 = 3;
 
-/// Longer than an ordinary election.
+/// How long failures must continue to count as lasting. This is longer than an ordinary leader election.
 const MIN_SPAN: Duration = Duration::from_secs(5);
 
-/// A failure is reported for this long. Otherwise a node that a load balancer has removed would never recover. It exceeds
-/// the time limit of a service call.
+/// A failure is reported for this long. Otherwise a node that a load balancer has removed would never
+/// recover. It exceeds the time limit of a service call.
 const REPORTED_FOR: Duration = Duration::from_secs(15);
 
-/// Failures that are further apart are unrelated.
+/// A failure starts a new streak if the previous one is at least this old.
 const MAX_GAP: Duration = Duration::from_secs(60);
 
 /// The longest part of an error's text that is kept.
 const MAX_TEXT_CHARS: usize = 400;
 
-/// Requests whose outcomes are judged together. A full store fails only writes, so they are separate from reads.
+/// A category of requests whose failures are counted together. A full store fails only writes, so they are
+/// separate from reads.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Activity {
     Reads(&'static str),
@@ -48,7 +49,8 @@ pub(super) struct ErrorReply {
 }
 
 impl ErrorReply {
-    /// Returns `None` for any other body. An error without a valid code counts as error 13.
+    /// Parses an error reply, and returns `None` for any other body. An error without a valid code counts as
+    /// error 13.
     pub fn parse(body: &str) -> Option<ErrorReply> {
         json::field(body, "type").filter(|kind| *kind == r#""error""#)?;
         let code = json::field(body, "code").and_then(|code| code.parse().ok());
@@ -69,7 +71,7 @@ impl fmt::Display for ErrorReply {
     }
 }
 
-/// Failures without a success between them.
+/// A streak of failures without a success between them.
 pub(super) struct Failures {
     first: Instant,
     last: Instant,
@@ -85,12 +87,12 @@ impl Failures {
         Failures { first, last: now, count, error }
     }
 
-    /// Whether there are several, and the last is recent.
+    /// Whether the streak has at least [`MIN_FAILURES`] failures, and the last one is recent.
     pub fn is_repeating(&self, now: Instant) -> bool {
         self.count >= MIN_FAILURES && now - self.last < REPORTED_FOR
     }
 
-    /// A sentence about `requests`, if the failure is lasting.
+    /// Describes the streak if it is lasting. `requests` is the subject of the sentence.
     pub fn describe(&self, now: Instant, requests: impl fmt::Display) -> Option<String> {
         let (Failures { count, error, .. }, span) = (self, self.last - self.first);
         (self.is_repeating(now) && span >= MIN_SPAN)
@@ -103,14 +105,15 @@ impl Failures {
 pub(super) struct Outcomes(BTreeMap<Activity, Failures>);
 
 impl Outcomes {
-    /// Records an error, or with `None` a success.
+    /// Records the outcome of a request. `error` is `None` for a success.
     pub fn record(&mut self, now: Instant, activity: Activity, error: Option<ErrorReply>) {
         let Some(error) = error else { return self.clear(activity) };
         match error.code {
             _ if error.is_failure() => {
                 self.0.insert(activity, Failures::extend(self.0.get(&activity), now, error));
             }
-            // A broken node can reject a bad request too, and a failed comparison writes nothing.
+            // These errors do not end a streak of failures: a broken node can still reject a bad request, and
+            // a failed compare-and-set does not show that writes work.
             ErrorCode::NOT_SUPPORTED | ErrorCode::MALFORMED_REQUEST => {}
             _ if matches!(activity, Activity::Writes(_)) => {}
             _ => self.clear(activity),

@@ -17,13 +17,13 @@ use super::outcomes::{ErrorReply, Failures};
 /// Beyond this number, the least recently used type is forgotten.
 const MAX_TYPES: usize = 256;
 
-/// The number of shapes, and of error codes, that are kept for each type.
+/// How many request shapes and error codes are remembered for each type.
 const MAX_VARIANTS: usize = 32;
 
 /// The longest part of a type's name that is kept.
 const MAX_NAME_CHARS: usize = 128;
 
-/// At this number all open requests are forgotten, because some may never get a reply.
+/// When this many requests are open, all are forgotten. This bounds memory, because some never get a reply.
 const MAX_OPEN: usize = 1 << 14;
 
 /// The errors that describe the data: a missing or existing key, a failed comparison and a conflict. The
@@ -47,7 +47,7 @@ struct Request {
 #[derive(Default)]
 struct History {
     used: Option<Instant>,
-    /// The shapes that have worked.
+    /// The hashed shapes of the requests that have succeeded, most recent first.
     shapes: VecDeque<u64>,
     /// The errors with which the plugin has declined some requests while the type worked.
     usual_codes: VecDeque<ErrorCode>,
@@ -55,16 +55,16 @@ struct History {
     state: State,
 }
 
-/// What is known about a type since the last swap.
+/// Whether a request type has worked since the last swap.
 #[derive(Default)]
 enum State {
     #[default]
     Working,
-    /// It worked before the swap, and there is no evidence since.
+    /// The type worked before the swap, and has neither succeeded nor failed since.
     Unproven,
-    /// It worked before the swap, and has only failed since, most recently with this error.
+    /// The type worked before the swap, and has only failed since, most recently with this error.
     Regressed(ErrorReply),
-    /// It was already failing before the swap.
+    /// The type was already failing before the swap.
     Broken,
 }
 
@@ -102,8 +102,8 @@ impl RequestTypes {
         self.open.insert(hash((client, msg_id)), request);
     }
 
-    /// Records an error, or with `None` a success. Returns false if the request itself is the likely cause of
-    /// a failure: other requests have worked, but none like this one.
+    /// Records the outcome of a request; `error` is `None` for a success. Returns `false` if the request
+    /// itself is the likely cause of a failure: other requests have worked, but none of this shape.
     pub fn close(
         &mut self,
         now: Instant,
@@ -134,8 +134,9 @@ impl RequestTypes {
         }
     }
 
-    /// Requires new evidence for each type that has worked so far. `is_outage` means that all requests keep
-    /// failing. A repeated swap to the same version does not excuse what that version broke.
+    /// Marks each type that has worked so far as unproven. `is_outage` means that all requests keep failing.
+    /// After a swap to the same version, a type that this version broke can be reported as a regression
+    /// again.
     pub fn record_swap(&mut self, now: Instant, is_same_version: bool, is_outage: bool) {
         self.open.clear();
         for history in self.types.values_mut() {

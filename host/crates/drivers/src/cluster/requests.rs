@@ -1,5 +1,5 @@
-//! The open requests of clients outside the cluster. NATS matches a reply to its request by subject, so these clients
-//! expect a reply whether or not they send a `msg_id`, and whether or not the plugin replies.
+//! The open requests of clients outside the cluster. NATS matches a reply to its request by subject, so these
+//! clients expect a reply whether or not they send a `msg_id`, and whether or not the plugin replies.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,9 +11,9 @@ type Request = (String, String);
 
 /// The requests that have no reply yet.
 pub(super) struct Requests {
-    /// Zero if requests do not expire.
+    /// The request timeout, or zero if requests do not expire.
     timeout_ns: u64,
-    /// Each request's deadline, by its serial number. A client may reuse a `msg_id`.
+    /// Each request's deadline. The key is a serial number, because a client may reuse a `msg_id`.
     deadlines: BTreeMap<u64, (u64, Request)>,
     serials: BTreeSet<(Request, u64)>,
     last_serial: u64,
@@ -55,7 +55,7 @@ impl Requests {
         self.deadlines.insert(self.last_serial, (now_ns.saturating_add(self.timeout_ns), request));
     }
 
-    /// Records a reply.
+    /// Closes the client's oldest open request with this ID.
     pub fn close(&mut self, client: &str, in_reply_to: &str) {
         let mut key = ((client.to_owned(), in_reply_to.to_owned()), 0);
         if let Some((_, serial)) = self.serials.range(&key..).next().filter(|(request, _)| *request == key.0)

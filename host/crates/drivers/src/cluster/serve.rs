@@ -1,7 +1,7 @@
-//! One node of a cluster: the loop that brings it messages from NATS, answers from the services, and the time.
+//! The event loop of the NATS driver. It delivers messages, service replies and timers to one node.
 //!
-//! The node runs on the calling thread. The connection and the services have threads of their own, so a plugin that takes long
-//! for an event does not make the servers think that the node is gone.
+//! The node runs on the calling thread. The connection and the services run on other threads, so the client
+//! still responds to the server's pings while the plugin handles a slow event.
 
 mod clients;
 mod telling;
@@ -39,22 +39,22 @@ use super::wire::{self, Wire};
 use super::{Deployment, Member, Options, namesake};
 use crate::process::{self, End, Fatal, Process, Reload, Stop, fallback, finish_syncs, fire};
 
-/// Messages that are handled before the node looks at its timers again.
+/// The maximum number of messages that the node handles before it checks its timers again.
 const BATCH: usize = 256;
 
-/// How long a node that was told to end may take to answer what it has been asked before.
+/// How long a node that is shutting down may take to reply to its open requests.
 const DRAIN: Duration = Duration::from_secs(5);
 
-/// How long the last messages may take to leave.
+/// How long to wait for the connection to accept or flush outgoing messages.
 const FLUSH: Duration = Duration::from_secs(1);
 
 /// How often a disconnected node checks why it cannot connect.
 const DIAGNOSIS_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Warnings that wait to be logged.
+/// The capacity of the queue of warnings from background tasks.
 const MAX_WARNINGS: usize = 64;
 
-/// Runs a node until SIGTERM or SIGINT, or its plugin's death.
+/// Runs a node until SIGTERM or SIGINT arrives, or its plugin traps.
 pub(super) async fn serve(
     deployment: &Deployment,
     plugin: &guest::Plugin,
@@ -127,7 +127,7 @@ pub(super) async fn serve(
     server.run(&stopped).await
 }
 
-/// Waits until a server can be reached, and says why that takes long.
+/// Waits for the first connection to a server, and logs each new reason why it fails.
 async fn first_connection(
     node: &mut Node<Process>,
     name: &str,
@@ -141,7 +141,7 @@ async fn first_connection(
         }
         let text = event.to_string();
         if text != told {
-            // The event does not say what is wrong.
+            // The event omits the cause, but a separate attempt to connect returns it.
             let reason = access.connect_once(options.clone()).await.err();
             let reason = reason.map_or_else(|| text.clone(), |error| format!("{error:#}"));
             node.log(Level::Warn, &format!("{name} is waiting for a NATS connection: {reason}"));
@@ -150,8 +150,8 @@ async fn first_connection(
     }
 }
 
-/// Logs each new reason why reconnecting fails, such as an expired certificate. The client's events omit it, but a separate
-/// attempt to connect returns it.
+/// Logs each new reason why reconnecting fails, such as an expired certificate. The client's events omit it,
+/// but a separate attempt to connect returns it.
 async fn explain_disconnections(
     client: Client,
     (access, options): (Access, ConnectOptions),
@@ -186,16 +186,16 @@ struct Server {
     health: Health,
     reload: Reload,
     plugin: Plugin,
-    /// The version that each start writes to the plugin's file, if it does.
+    /// For a bundled plugin, the hash of the version that each start unpacks to the plugin's file.
     bundled: Option<blake3::Hash>,
     last_swap: Option<LastSwap>,
     order: Option<OpenOrder>,
     began: Instant,
-    /// What was told last of a connection that does not work.
+    /// The last connection error that was logged, so that repeats are suppressed.
     trouble: String,
 }
 
-/// All that a node hears.
+/// The subscriptions and channels on which the event loop waits.
 struct Inputs {
     messages: Inbox,
     all_status: Subscriber,
@@ -204,7 +204,7 @@ struct Inputs {
     orders: Subscriber,
     answers: mpsc::Receiver<Answer>,
     events: Events,
-    /// What goes wrong beside the node.
+    /// Warnings from background tasks, for the node's log.
     warnings: mpsc::Receiver<String>,
 }
 
@@ -217,7 +217,7 @@ enum Woken {
     Warned(String),
     /// There is a new version of the plugin.
     Version,
-    /// A timer, or the disk.
+    /// A timer or a deadline is due, or the disk has finished a sync.
     Alarm,
     Stop,
 }
@@ -272,7 +272,8 @@ impl Server {
         health.syncing_since = self.node.environment().stored().and_then(|disk| disk.syncing_since());
     }
 
-    /// Initialises the node. Whoever sends `init` tells this life of it from others.
+    /// Sends `init` to the node. The sender's name is random, because the node uses it to distinguish this
+    /// incarnation from earlier ones.
     fn start(&mut self) -> Result<(), Fatal> {
         let Member { node, nodes, .. } = &self.member;
         fallback::restore(&mut self.node, &self.reload, node)?;
@@ -320,7 +321,7 @@ impl Server {
         match woken {
             Woken::Message(message) => {
                 self.take(&message, is_ending).await?;
-                // Those that are here already.
+                // Handle the messages that are already queued in the same batch.
                 for _ in 1..BATCH {
                     let Some(message) = self.inputs.messages.take() else { break };
                     self.take(&message, is_ending).await?;
@@ -359,9 +360,9 @@ impl Server {
         Ok(())
     }
 
-    /// Takes a message from NATS.
+    /// Validates a message from NATS, and then delivers it to the node or refuses it.
     async fn take(&mut self, message: &Message, is_ending: bool) -> Result<(), Fatal> {
-        // The server's own word, to the sender of a message that it could hand to nobody.
+        // The NATS server sends this status when a message from this node had no subscriber.
         if message.status == Some(StatusCode::NO_RESPONDERS) {
             self.lost(wire::NOT_THERE, "a message to a node or client that is not listening", 1);
             return Ok(());
@@ -393,7 +394,7 @@ impl Server {
         self.hand_over(&message)
     }
 
-    /// Parses a message. If it is malformed, tells its sender where possible.
+    /// Parses a message. If it is malformed and comes from an outside client, replies with error 12.
     async fn parse<'m>(&mut self, src: &'m str, node: &'m str, body: &'m str) -> Option<Envelope<'m>> {
         let (msg_id, text) = match Envelope::new(src, node, body) {
             Ok(message)
@@ -423,7 +424,7 @@ impl Server {
         self.node.receive(now_ns, message).map_err(|trap| (format!("on a message from {src}"), trap))
     }
 
-    /// Sends what the node has said.
+    /// Sends the messages in the node's outbox, and counts those that are lost.
     async fn send(&mut self) {
         let Server { node, wire, services, metrics, health, .. } = self;
         let (outbox, mut lost) = (node.outbox(), Vec::new());
@@ -447,14 +448,15 @@ impl Server {
     }
 }
 
-/// The end of a pipe that somebody writes to when there is something to do, for as long as the node lives.
+/// Registers a duplicate of a wake-up socket with Tokio, so that the event loop can await it.
 fn watched(pipe: BorrowedFd<'_>) -> Result<UnixStream> {
     let pipe = Pipe::from(pipe.try_clone_to_owned()?);
     pipe.set_nonblocking(true)?;
     Ok(UnixStream::from_std(pipe)?)
 }
 
-/// Waits until something is written. Whoever it is for reads it.
+/// Waits until a wake-up socket is readable, and clears Tokio's readiness flag. It leaves the bytes for the
+/// socket's owner to read.
 async fn rings(pipe: &UnixStream) {
     if pipe.readable().await.is_ok() {
         let _ = pipe.try_io(Interest::READABLE, || Err::<(), _>(ErrorKind::WouldBlock.into()));

@@ -1,4 +1,4 @@
-//! How a node is: who asks, and what it answers.
+//! The format of a node's status reply, and the client that collects the replies of a cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -15,36 +15,36 @@ use serde_json::value::RawValue;
 use super::membership::describe_conflict;
 use super::names::Names;
 
-/// How long nodes may take to answer.
+/// How long to wait for the nodes' status replies.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// After the last answer, how long to wait for nodes that nobody has named.
+/// Once all known members have replied, how long to wait for unlisted nodes and duplicate processes.
 const STRAGGLERS: Duration = Duration::from_millis(200);
 
 /// The body of a status request that also asks for the [`PluginFile`]. Earlier versions ignore it.
 pub(super) const WITH_FILE: &str = "file";
 
-/// A plugin as people know it.
+/// Identifies a plugin in status replies and metrics.
 #[derive(Clone, Debug)]
 pub struct Plugin {
-    /// Where its file is.
+    /// The path of the plugin's file.
     pub path: PathBuf,
     /// The first digits of the BLAKE3 hash of its contents.
     pub version: String,
 }
 
-/// What a node says of itself.
+/// A node's configuration, counters and state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Status {
     /// The node's name.
     pub node: String,
-    /// All nodes of its cluster, as it knows them.
+    /// The node's `--nodes` list.
     pub nodes: Vec<String>,
     /// The plugin's name.
     pub plugin: String,
     /// The first digits of the hash of the plugin's file.
     pub version: String,
-    /// For how many seconds it has been serving.
+    /// The node's uptime, in seconds.
     pub up: u64,
     /// The NATS server that it is connected to.
     pub server: String,
@@ -52,7 +52,7 @@ pub struct Status {
     pub messages: [u64; 3],
     /// Linear memory of the plugin, in bytes.
     pub memory: usize,
-    /// What the plugin shows of its state, if it shows any.
+    /// The plugin's inspected state, if it exports one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<Box<RawValue>>,
 }
@@ -71,7 +71,8 @@ pub struct Report {
     pub(super) last_swap: Option<LastSwap>,
     /// Whether a crash of the running version would be rolled back.
     pub(super) on_probation: bool,
-    /// The version that crashed: the running one if the node is degraded or about to roll back, or else the one that it has rejected.
+    /// The version that crashed: the running one if the node is degraded or about to roll back, or else the
+    /// one that it has rejected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) crashed_version: Option<String>,
     /// Those of the `problems` that are lasting failures of client requests or service calls.
@@ -118,7 +119,8 @@ pub fn errors(report: &Report) -> &Errors {
 /// The outcome of a hot swap.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastSwap {
-    /// `swapped`, `unverified`, `refused`, `rolled-back` or `degraded`. It is text, because a newer node may know further outcomes.
+    /// `swapped`, `unverified`, `refused`, `rolled-back` or `degraded`. It is text, because a newer node may
+    /// know further outcomes.
     pub outcome: String,
     /// The details, or the reason for a failure.
     pub text: String,
@@ -168,7 +170,7 @@ pub fn is_on_probation(report: &Report) -> bool {
 }
 
 impl Report {
-    /// Parses twice, because serde cannot read a raw value through `flatten`.
+    /// Parses a status reply. It takes two passes, because serde cannot read a raw value through `flatten`.
     pub(super) fn parse(payload: &[u8]) -> serde_json::Result<Report> {
         #[derive(Default, Deserialize)]
         #[serde(default)]
@@ -227,7 +229,7 @@ pub fn problems(reports: &[Report]) -> Vec<String> {
 }
 
 impl Plugin {
-    /// A plugin by its file, which holds these bytes.
+    /// Identifies the plugin at `path`, whose contents are `wasm`.
     pub fn new(path: PathBuf, wasm: &[u8]) -> Plugin {
         let mut plugin = Plugin { path: crate::process::anchored(&path), version: String::new() };
         plugin.set_version(blake3::hash(wasm));
@@ -243,8 +245,8 @@ impl Plugin {
     }
 }
 
-/// Asks all nodes of a cluster how they are. Returns soon after everybody whom one of them knows has answered, in the order of their
-/// names. Of two processes with one name both answer.
+/// Requests the status of all nodes, and returns the replies sorted by name. It returns shortly after every
+/// known member has replied, or at a timeout. If two processes have the same name, both are listed.
 pub async fn ask(client: &Client, names: &Names) -> Result<Vec<Status>> {
     Ok(reports(client, names).await?.into_iter().map(|report| report.status).collect())
 }
@@ -273,7 +275,7 @@ async fn collect(client: &Client, names: &Names, request: &'static str) -> Resul
         if let Ok(report) = Report::parse(&answer.payload) {
             found.insert(found.partition_point(|other| other.status.node <= report.status.node), report);
         } else if answer.status.is_some() {
-            return Ok(found); // Nobody listens.
+            return Ok(found); // The server reports that no node is subscribed.
         }
     }
 }

@@ -1,5 +1,5 @@
-//! The TLS configuration for `--tlsca`. The NATS client would trust only that file; this trusts the system's roots as well.
-//! Every handshake reads the files again, so that a renewal needs no restart.
+//! The TLS configuration for `--tlsca`. The NATS client would trust only that file; this trusts the system's
+//! roots as well. Every handshake reads the files again, so that a renewal needs no restart.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -15,8 +15,8 @@ use async_nats::rustls::{ClientConfig, DigitallySignedStruct, Error, RootCertSto
 
 use super::credentials::Source;
 
-/// Trusts the system's roots and those in `authorities`. `identity` is the client's certificate and key. Fails unless the
-/// files are usable now.
+/// Trusts the system's roots and those in `authorities`. `identity` is the client's certificate and key.
+/// Fails unless the files are usable now.
 pub(super) fn config(authorities: &Path, identity: Option<&(PathBuf, PathBuf)>) -> Result<ClientConfig> {
     let mut system_roots = RootCertStore::empty();
     system_roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
@@ -45,7 +45,8 @@ fn provider() -> CryptoProvider {
 
 #[derive(Debug)]
 struct Files {
-    /// Read only once, because they are many and a handshake has a time limit.
+    /// The system's root certificates. They are loaded only once, because loading is slow and a handshake has
+    /// a time limit.
     system_roots: RootCertStore,
     authorities: Source,
     identity: Option<(Source, Source)>,

@@ -15,19 +15,19 @@ use super::status::LastSwap;
 /// How long a node may take to compile its file and to swap.
 const PATIENCE: Duration = Duration::from_secs(300);
 
-/// How often a node shows that it is still working on an order.
+/// How often a node sends a heartbeat while it works on an upgrade request.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 
-/// A node that has sent no heartbeat for this long has died.
+/// A node that has sent no heartbeat for this long is presumed dead.
 const MAX_SILENCE: Duration = Duration::from_secs(5);
 
 /// What a node is asked to do with its file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Action {
-    /// Swap.
+    /// Swap to the version in the file.
     Swap,
-    /// Do all of a swap except its last step.
+    /// Check that a swap would succeed, but keep the running version.
     Check,
     /// Swap, overriding the last refusal of the same file.
     Force,
@@ -39,13 +39,13 @@ pub(super) struct Order {
     pub upgrade: Action,
 }
 
-/// A node's acknowledgement of an order. That of an earlier version is empty.
+/// A node's acknowledgement of an upgrade request. Older hosts send an empty message instead.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Receipt {
     pub heartbeats: bool,
 }
 
-/// A node's reply.
+/// The result of an upgrade request, as the node reports it.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Outcome {
     /// What happened. Besides the outcomes of a swap, it can be `checked`.
@@ -55,10 +55,11 @@ pub struct Outcome {
     pub version: String,
 }
 
-/// Asks one node, and waits for the outcome.
+/// Sends an upgrade request to one node, and waits for the outcome.
 pub async fn request(client: &Client, names: &Names, node: &str, action: Action) -> Result<Outcome> {
     let (subject, order) = (names.upgrade(node), serde_json::to_vec(&Order { upgrade: action })?);
-    // A node acknowledges at once, because a server drops a forbidden message without a reply.
+    // The node acknowledges the request before it swaps. Otherwise a slow swap would look like a forbidden
+    // request, which the server drops without a reply.
     let inbox = client.new_inbox();
     let mut outcomes = client.subscribe(format!("{inbox}.outcome")).await?;
     let heartbeats = client.subscribe(format!("{inbox}.alive")).await?;
@@ -84,7 +85,8 @@ pub async fn request(client: &Client, names: &Names, node: &str, action: Action)
     serde_json::from_slice(&reply.payload).context("cannot read its reply")
 }
 
-/// Runs beside the node's event loop, which a large swap can block for longer than [`MAX_SILENCE`].
+/// Sends heartbeats to the requester. This is a separate task, because a large swap can block the event loop
+/// for longer than [`MAX_SILENCE`].
 pub(super) async fn send_heartbeats(client: Client, inbox: Subject) {
     loop {
         sleep(HEARTBEAT_INTERVAL).await;

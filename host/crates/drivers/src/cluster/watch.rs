@@ -12,24 +12,28 @@ use super::status::{self, Report, last_swap};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// How long a type of request may take to work again after a swap. It allows for an election and a request timeout.
+/// How long a type of request may take to work again after a swap. It allows for an election and a request
+/// timeout.
 const GRACE: Duration = Duration::from_secs(10);
 
 /// The state of a cluster at the last poll, and the progress of its upgrade.
 pub struct Watch {
     reports: Vec<Report>,
-    /// When all of those reports had arrived.
+    /// When the last poll finished.
     reported_at: Instant,
     /// The version that each upgraded node must run.
     upgraded: BTreeMap<String, String>,
-    /// The versions that had crashed before the upgrade. Their further crashes must not stop the upgrade that replaces them.
+    /// The versions that had crashed before the upgrade. Their further crashes must not stop the upgrade that
+    /// replaces them.
     faulty_versions: BTreeSet<String>,
-    /// The nodes whose requests kept failing before their swap. They may recover only when most nodes have the fix.
+    /// The nodes whose requests kept failing before their swap. They may recover only when most nodes have
+    /// the fix.
     failing: BTreeSet<String>,
 }
 
 impl Watch {
-    /// Starts from reports that have just arrived. A problem in them counts only if it outlasts its node's swap.
+    /// Starts a watch with fresh reports as the baseline. An existing problem stops the upgrade only if it
+    /// persists after its node's swap.
     pub fn new(reports: Vec<Report>) -> Watch {
         let faulty_versions = reports.iter().filter_map(|report| report.crashed_version.clone()).collect();
         let failing =
@@ -50,7 +54,8 @@ impl Watch {
         self.reports.iter().flat_map(|report| report.failures.iter().map(|text| (&report.status.node, text)))
     }
 
-    /// Polls the cluster for `period`, and at least once. Returns the problems of the first poll that has any.
+    /// Polls the cluster for `period`, and at least once. Returns the problems of the first poll that has
+    /// any.
     ///
     /// The period is extended while it is undecided whether a type of request has stopped working.
     pub async fn run(&mut self, client: &Client, names: &Names, period: Duration) -> Result<Vec<String>> {
@@ -92,7 +97,8 @@ impl Watch {
             .collect()
     }
 
-    /// Compares two reports of a node, which are at least `elapsed` apart. The last poll cannot wait for the outcome of a crash.
+    /// Compares two reports of a node, taken at least `elapsed` apart, and describes any problem that must
+    /// stop the upgrade. The last poll reports a crash at once, without waiting for the rollback.
     fn problem(
         &self,
         before: &Report,
@@ -125,8 +131,8 @@ impl Watch {
         })
     }
 
-    /// The first reason why a node is unhealthy, apart from failures that preceded the upgrade. Those may spread to any node that
-    /// still runs the old version.
+    /// The first reason why a node is unhealthy, apart from failures that preceded the upgrade. Those may
+    /// spread to any node that still runs the old version.
     fn health_problem<'r>(&self, report: &'r Report) -> Option<&'r String> {
         let node = &report.status.node;
         let may_fail = if self.upgraded.contains_key(node) {

@@ -1,4 +1,5 @@
-//! A node's messages on their way to others over NATS: at most once, and what is lost here is counted and told.
+//! Sends a node's messages over NATS with at-most-once delivery, and names the reasons why a message can be
+//! lost.
 
 use std::collections::HashMap;
 
@@ -10,35 +11,35 @@ use super::fragments::{self, SendError};
 use super::metrics::{self, Metrics};
 use super::names::{MAX_SUBJECT_BYTES, Names, accepts_fragments};
 
-/// Subjects that are remembered.
+/// The capacity of the cache of destination subjects.
 const MAX_SUBJECTS: usize = 1 << 10;
 
-/// The reasons why messages are lost, as the metrics call them.
+/// The reasons why a message can be lost, as values of the metrics' `reason` label.
 pub(super) const LOSSES: [&str; 8] =
     ["disconnected", "too-large", "nobody", "slow-node", "not-json", "not-there", "incomplete", "membership"];
 
-/// Out of the queue to a server that cannot be reached, when it is full.
+/// The connection was down or stalled, and could not queue the message.
 pub(super) const DISCONNECTED: &str = LOSSES[0];
-/// Longer than the receiver can accept.
+/// The message was larger than its receiver can accept.
 pub(super) const TOO_LARGE: &str = LOSSES[1];
-/// To a name that nobody has.
+/// The destination is not a member or a client, or has no valid subject.
 pub(super) const NOBODY: &str = LOSSES[2];
-/// To this node, which did not take them in time.
+/// An incoming message was dropped, because this node's queue was full.
 pub(super) const SLOW_NODE: &str = LOSSES[3];
-/// To this node, and not what a message must be.
+/// An incoming message was not a JSON object.
 pub(super) const NOT_JSON: &str = LOSSES[4];
-/// To somebody who does not listen: a node that has not started, or a client that has given up.
+/// The destination had no subscriber, such as a node that has not started or a client that has timed out.
 pub(super) const NOT_THERE: &str = LOSSES[5];
-/// To this node, in fragments that could not be reassembled.
+/// The fragments of an incoming message could not be reassembled.
 pub(super) const INCOMPLETE: &str = LOSSES[6];
-/// From a node with a different `--nodes`.
+/// An incoming message came from a node with a different `--nodes`.
 pub(super) const MEMBERSHIP: &str = LOSSES[7];
 
-/// The way out of a node.
+/// Publishes a node's outgoing messages.
 pub(super) struct Wire {
     client: Client,
     names: Names,
-    /// Where the node listens.
+    /// This node's subject, which is the reply subject of its messages.
     own: Subject,
     nodes: Vec<String>,
     subjects: HashMap<String, Option<Subject>>,
@@ -46,13 +47,13 @@ pub(super) struct Wire {
 }
 
 impl Wire {
-    /// For one of these nodes.
+    /// Creates the sender for `node`, which is one of `nodes`.
     pub fn new(client: Client, names: Names, node: &str, nodes: &[String], metrics: Metrics) -> Wire {
         let own = names.subject(node).expect("a node has a subject").into();
         Wire { client, names, own, nodes: nodes.to_vec(), subjects: HashMap::new(), metrics }
     }
 
-    /// Sends nothing to somebody who only seems to be there.
+    /// Discards messages to `name`. The driver uses this for the fictitious client that sends `init`.
     pub fn ignore(&mut self, name: &str) {
         self.subjects.insert(name.to_owned(), None);
     }
@@ -86,10 +87,12 @@ impl Wire {
         }
     }
 
-    /// Sends an error in place of a reply that was lost. The request may have taken effect, so the error is indefinite.
+    /// Sends an error in place of a reply that was lost. The request may have taken effect, so the error is
+    /// indefinite.
     pub async fn send_error_for(&mut self, dest: &str, reply: &str, reason: &str) {
         let (bytes, limit) = (reply.len(), self.client.max_payload());
-        // A small reply is lost only when no error could be sent either.
+        // Replace only an oversized reply. If a small one could not be sent, an error could not be sent
+        // either.
         let Some(request) = json::field(reply, "in_reply_to").filter(|_| bytes > limit) else { return };
         let text = format!(
             "cannot deliver a reply of {bytes} bytes ({reason}): the NATS server's max_payload is {limit}; \
@@ -103,7 +106,7 @@ impl Wire {
         let _ = self.send(dest, &error).await;
     }
 
-    /// Where somebody listens; `None` if they want no answer.
+    /// Returns the subject of `dest`, or `None` if messages to it are discarded.
     fn subject(&mut self, dest: &str) -> Result<Option<Subject>, &'static str> {
         if let Some(subject) = self.subjects.get(dest) {
             return Ok(subject.clone());

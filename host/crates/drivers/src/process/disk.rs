@@ -1,5 +1,6 @@
-//! The disk of a node in a process of its own: a file under `--data`, written by a thread of its own, so that a sync never
-//! keeps the node from answering. Syncs that wait share one. Only a node that writes faster than its disk has to wait.
+//! A node's durable disk: a redb file under `--data`. A background thread writes it, so a sync never blocks
+//! the node, and pending syncs share one commit. The node blocks only if it writes faster than the disk can
+//! commit.
 
 #[cfg(test)]
 mod tests;
@@ -21,31 +22,32 @@ use glomers_runtime::guest::Change;
 use glomers_runtime::node::disk::{Contents, Disk, DiskLimits};
 use redb::{Database, DatabaseError, ReadableDatabase, ReadableTable, StorageError, TableDefinition};
 
-/// The file in a node's directory.
+/// The name of the database file in a node's data directory.
 const FILE: &str = "disk.redb";
 
 const TABLE: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("disk");
 
-/// The size of redb's page cache. Reads are served from [`Contents`], so a large cache would only hold a second copy.
+/// The size of redb's page cache. Reads are served from [`Contents`], so a large cache would only hold a
+/// second copy.
 const CACHE_BYTES: usize = 8 << 20;
 
 /// A write waits while the uncommitted ones take more memory than this.
 const MAX_QUEUED_BYTES: usize = 8 << 20;
 
-/// The memory of a queued write, and of each of its changes, apart from keys and values.
+/// The estimated memory overhead of a queued write, and of each change in it.
 const OVERHEAD_BYTES: usize = 128;
 
 /// A disk that is kept in a file.
 pub(crate) struct Stored {
     contents: Contents,
     work: Sender<Work>,
-    /// The memory of the writes that are not known to be committed.
+    /// The size of the queued writes that are not yet known to be committed.
     queued_bytes: usize,
-    /// The memory that each commit has released.
+    /// Receives the size of each committed batch, which is subtracted from `queued_bytes`.
     released: Receiver<usize>,
-    /// Syncs that are done.
+    /// Receives the call ID of each completed sync, or the error that stopped the writer.
     done: Receiver<Result<u64, String>>,
-    /// Becomes readable when there is one.
+    /// Becomes readable when `done` has a result.
     ready: UnixStream,
     /// When each unfinished sync began, oldest first.
     outstanding: VecDeque<Instant>,
@@ -59,7 +61,8 @@ enum Work {
 }
 
 impl Work {
-    /// Syncs do not count, because the number of open calls is limited.
+    /// Estimates the memory that this item takes in the queue. Syncs count as 0, because the limit on open
+    /// calls already bounds them.
     fn bytes(&self) -> usize {
         let Work::Write(changes) = self else { return 0 };
         let bytes =
@@ -68,19 +71,20 @@ impl Work {
     }
 }
 
-/// Whether a node has a disk there.
+/// Whether the directory `data` contains a disk file for `node`.
 pub fn has_disk(data: &Path, node: &str) -> bool {
     data.join(file_name(node)).join(FILE).exists()
 }
 
 impl Stored {
-    /// Opens the disk of a node, or makes an empty one. Fails, in a line, if another process has it or if it is damaged, and
-    /// leaves the file as it is.
+    /// Opens a node's disk, or creates an empty one. If the file is damaged or in use by another process,
+    /// returns a one-line error and leaves the file unchanged.
     pub fn open(data: &Path, node: &str, limits: DiskLimits) -> Result<Stored, String> {
         let folder = data.join(file_name(node));
         let file = folder.join(FILE);
         let cannot = |error: &dyn std::fmt::Display| format!("cannot open {}: {error}", file.display());
-        // With a handler, exceeding a file size limit is an error from `write` instead of a silent death.
+        // Handle SIGXFSZ, so that exceeding the file size limit makes `write` fail instead of killing the
+        // process.
         signal_hook::flag::register(signal_hook::consts::SIGXFSZ, Arc::default())
             .map_err(|error| cannot(&error))?;
         fs::create_dir_all(&folder).map_err(|error| cannot(&error))?;
@@ -105,7 +109,8 @@ cannot(&format!("another process is running this node; stop {process}, or choose
         let contents = read(&database, limits)?;
         let (ready, announce) = UnixStream::pair()?;
         ready.set_nonblocking(true)?;
-        // The writer must not wait for a node that waits for it. A full socket is readable anyway.
+        // A blocking write could deadlock with a node that waits for the writer. No wake-up is lost, because
+        // a full socket is already readable.
         announce.set_nonblocking(true)?;
         let ((work, orders), (report, done), (release, released)) = (channel(), channel(), channel());
         let write = move || write_all(&database, &orders, Reporter { report, release, announce });
@@ -138,9 +143,11 @@ cannot(&format!("another process is running this node; stop {process}, or choose
         self.ready.as_fd()
     }
 
-    /// The next sync that is done, or why nothing can be written any more.
+    /// Returns the call ID of the next completed sync, or the error that stopped the writer. It does not
+    /// block.
     pub fn take_done(&mut self) -> Option<Result<u64, String>> {
-        // Drain the wake-up bytes before the last look at the channel, so that none is left over and none is missed.
+        // Drain the wake-up bytes and then check the channel again, so that a sync that completes in between
+        // is not missed.
         let received = self.done.try_recv().or_else(|_| {
             while let Ok(1..) = self.ready.read(&mut [0; 256]) {}
             self.done.try_recv()
@@ -158,7 +165,7 @@ cannot(&format!("another process is running this node; stop {process}, or choose
     fn order(&mut self, work: Work) {
         self.queued_bytes += work.bytes();
         self.queued_bytes -= self.released.try_iter().sum::<usize>();
-        // If the writer has ended, it has said why.
+        // Sending fails only if the writer has stopped, which `take_done` reports.
         let _ = self.work.send(work);
     }
 }
@@ -168,7 +175,8 @@ impl Disk for Stored {
         &mut self.contents
     }
 
-    /// All changes up to a sync are written in one transaction, so every write is kept whole.
+    /// Queues the changes for the writer. They are always atomic, because a write is never split across
+    /// transactions.
     fn write(&mut self, changes: Vec<Change>, _is_whole: bool) {
         while self.queued_bytes > MAX_QUEUED_BYTES
             && let Ok(bytes) = self.released.recv()
@@ -185,8 +193,8 @@ impl Disk for Stored {
     }
 }
 
-/// Opens a file that is there; otherwise makes one and puts it in its place when it is whole. So a file without contents was
-/// emptied by somebody, and is not taken for a new one.
+/// Opens the database, and creates it if it is missing. Creation is atomic, so an empty file must have been
+/// truncated, and counts as damaged.
 fn open(file: &Path) -> Result<Database, DatabaseError> {
     if !file.exists() {
         create(file)?;
@@ -202,7 +210,8 @@ fn open(file: &Path) -> Result<Database, DatabaseError> {
         .open(file)
         .map_err(as_damage);
     if let Err(DatabaseError::Storage(StorageError::Corrupted(_))) = &opened {
-        // The first thing that is done with a file is to mark it as open.
+        // redb marks the header as open before it checks the file. Undo that, to leave a damaged file
+        // unchanged.
         OpenOptions::new().write(true).open(file)?.write_all(&head)?;
     }
     opened
@@ -238,10 +247,10 @@ fn create(file: &Path) -> Result<(), DatabaseError> {
     Ok(())
 }
 
-/// What a file says of itself, before its contents.
+/// How many bytes at the start of the file are saved, so that redb's header can be restored.
 const HEAD_BYTES: u64 = 4096;
 
-/// A file that ends too early, or is something else, is damaged as well.
+/// Reclassifies the I/O errors for a truncated file or an unknown format as corruption.
 fn as_damage(error: DatabaseError) -> DatabaseError {
     match error {
         DatabaseError::Storage(StorageError::Io(error)) if error.kind() == io::ErrorKind::UnexpectedEof => {
@@ -268,16 +277,16 @@ fn read(database: &Database, limits: DiskLimits) -> Result<Contents, redb::Error
     Ok(contents)
 }
 
-/// The writer's connection to the node. If the writer panics, the fields drop in this order: the channel is closed before the
-/// socket wakes the node.
+/// The writer's connection to the node. If the writer panics, the fields drop in this order: the channel is
+/// closed before the socket wakes the node.
 struct Reporter {
     report: Sender<Result<u64, String>>,
     release: Sender<usize>,
     announce: UnixStream,
 }
 
-/// Commits all waiting orders as one transaction, until the node ends or the disk fails. No sync succeeds after a failure,
-/// because it would vouch for writes that are lost.
+/// Commits the queued work in batches, one transaction each, until the node ends or the disk fails. No sync
+/// succeeds after a failure, because it would report lost writes as durable.
 fn write_all(database: &Database, orders: &Receiver<Work>, mut reporter: Reporter) {
     while let Ok(first) = orders.recv() {
         let batch: Vec<_> = [first].into_iter().chain(orders.try_iter()).collect();
@@ -297,10 +306,11 @@ fn write_all(database: &Database, orders: &Receiver<Work>, mut reporter: Reporte
     }
 }
 
-/// Returns the syncs that the transaction completes.
+/// Commits a batch in one transaction, and returns the call IDs of the syncs that it completes.
 fn commit(database: &Database, orders: Vec<Work>) -> Result<Vec<u64>, redb::Error> {
     let mut transaction = database.begin_write()?;
-    // With one phase a damaged commit looks like one that was cut short, and the one before it would be taken.
+    // With a one-phase commit, redb would take a corrupt commit for an interrupted one, and silently roll it
+    // back.
     transaction.set_two_phase_commit(true);
     let (mut table, mut syncs) = (transaction.open_table(TABLE)?, Vec::new());
     for order in orders {

@@ -1,5 +1,5 @@
-//! What a node in a process of its own runs on. The bench and conversations have an [`Environment`] of their own, in
-//! virtual time.
+//! The [`Environment`] of a node that runs in real time. The simulator and transcript tests have their own,
+//! in virtual time.
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -13,8 +13,8 @@ use serde_json::json;
 
 use super::disk::{Stored, has_disk};
 
-/// The real world: the operating system's clocks and random numbers, a directory for the disk, and standard error for the
-/// log.
+/// An environment that uses the operating system's clocks and random numbers, keeps the disk in a directory,
+/// and logs to standard error.
 pub struct Process {
     started: Instant,
     log: Log,
@@ -22,16 +22,16 @@ pub struct Process {
     disk: Option<NodeDisk>,
 }
 
-/// What is written to standard error, and how.
+/// The options of the log on standard error.
 #[derive(Clone, Copy, Debug)]
 pub struct Log {
     /// Lines below this level are not written.
     pub level: Level,
-    /// The form of a line.
+    /// The format of each log line.
     pub format: LogFormat,
 }
 
-/// The form of a line of the log.
+/// The format of a log line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum LogFormat {
     /// Plain text: node, level, origin and text.
@@ -40,12 +40,12 @@ pub enum LogFormat {
     Json,
 }
 
-/// Where nodes keep their disks, and how much these hold.
+/// The location and the size limits of the nodes' disks.
 #[derive(Clone, Debug, Default)]
 pub struct Data {
-    /// A directory, in which each node has one of its own; in memory without it.
+    /// The directory that has a subdirectory for each node. With `None`, disks are kept in memory.
     pub directory: Option<PathBuf>,
-    /// How much a disk holds.
+    /// The size limits of each disk.
     pub limits: DiskLimits,
 }
 
@@ -71,7 +71,8 @@ impl Process {
         }
     }
 
-    /// Logs how the plugin died. `occasion` is what the node was doing.
+    /// Logs the trap that ended the plugin. `occasion` describes what the node was doing, such as "on a
+    /// timer".
     pub(crate) fn report(&mut self, node: &str, occasion: &str, trap: &Trap) {
         let is_disk_failure = self.stored().is_some_and(|disk| disk.has_failed());
         let mut log = |line: &str| self.log(node, Level::Error, Origin::Host, line);
@@ -85,7 +86,7 @@ impl Process {
 
 impl Environment for Process {
     fn now_ns(&mut self) -> u64 {
-        // 584 years of uptime fit.
+        // The cast is safe, because a `u64` holds 584 years in nanoseconds.
         self.started.elapsed().as_nanos() as u64
     }
 
@@ -139,7 +140,8 @@ impl Environment for Process {
 }
 
 impl Log {
-    /// One line for each line of text, or one object for all of it. If standard error is closed, nobody wants to know.
+    /// Logs `text` as prefixed lines, or as one JSON object. Write errors are ignored, because a closed
+    /// standard error must not stop the node.
     pub fn write(self, node: &str, level: Level, origin: Origin, text: &str) {
         if level < self.level {
             return;

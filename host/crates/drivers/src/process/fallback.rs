@@ -1,7 +1,7 @@
 //! Keeps a restarted node from running a file that it has rolled back.
 //!
-//! After a rollback, a node with `--data` stores the version that took over in its directory, under the hash of the rejected file. It
-//! starts with that copy for as long as its file has this hash.
+//! After a rollback, a node with `--data` stores the version that took over in its directory, under the hash
+//! of the rejected file. It starts with that copy for as long as its file has this hash.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ const PREFIX: &str = "instead-of-";
 /// The files of the versions that a node runs or may return to.
 pub(super) struct Files {
     contents: HashMap<Hash, Arc<[u8]>>,
-    /// The file as it was last read.
+    /// The hash of the plugin file when it was last read.
     latest: Hash,
     /// The last version that came from the file and ran.
     installed: Hash,
@@ -111,7 +111,8 @@ pub(crate) fn record(node: &mut Node<Process>, reload: &Reload) {
     }
 }
 
-/// Leaves only this copy in the directory, or none.
+/// Stores `contents`, if given, as the fallback for the `rejected` version, and removes all other fallback
+/// copies.
 fn replace_copy(directory: &Path, rejected: Hash, contents: Option<&[u8]>) -> io::Result<()> {
     let path = copy_path(directory, rejected);
     if let Some(contents) = contents {

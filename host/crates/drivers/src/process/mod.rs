@@ -1,5 +1,6 @@
-//! The parts that the `stdio` and `cluster` drivers share to run a node in its own process: the system clock, a
-//! file-backed disk, the log, plugin reloading and signal handling. Each driver adds its own message transport.
+//! The parts that the `stdio` and `cluster` drivers share to run a node in its own process: the system clock,
+//! a file-backed disk, the log, plugin reloading and signal handling. Each driver adds its own message
+//! transport.
 
 mod disk;
 mod environment;
@@ -26,13 +27,13 @@ pub(crate) use self::watch::anchored;
 
 /// How a node is run.
 pub struct Options {
-    /// Bounds on the guest.
+    /// The guest's resource limits.
     pub limits: Limits,
     /// The timeouts for cluster startup and for client requests.
     pub timeouts: Timeouts,
     /// Settings for the plugin.
     pub settings: Vec<(String, String)>,
-    /// Where the node's disk is.
+    /// The location and the size limits of the node's disk.
     pub data: Data,
     /// The logging options.
     pub log: Log,
@@ -45,11 +46,12 @@ pub struct Options {
 pub enum End {
     /// The input ended, a signal arrived, or the reader closed the output.
     Finished,
-    /// The plugin died. It has been reported on standard error.
+    /// The plugin trapped. The reason has been logged to standard error.
     Trapped,
 }
 
-/// Creates a node that waits for `init`. If the plugin traps during startup, reports the trap and returns `None`.
+/// Creates a node that waits for `init`. If the plugin traps during startup, reports the trap and returns
+/// `None`.
 pub(crate) fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload)> {
     let has_directory = options.data.directory.is_some();
     options.reload.files().take_if(|_| !has_directory);

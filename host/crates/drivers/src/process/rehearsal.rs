@@ -1,7 +1,8 @@
 //! Finds out at startup whether a plugin can be swapped with its state.
 //!
-//! Most SDKs export `migrate` in every plugin and refuse in `save`, so the exports do not tell. A temporary node is therefore
-//! started and swapped for the same plugin. It has no effect outside its own memory.
+//! Most SDKs export `migrate` in every plugin, and fail in `save` if the plugin has no support, so the
+//! exports are not enough to decide. This module starts an isolated temporary node, and swaps it to the same
+//! plugin.
 
 use std::time::Duration;
 
@@ -27,7 +28,8 @@ pub fn warn_unless_swappable(plugin: &Plugin, options: &Options) {
     options.log.write("", Level::Warn, Origin::Host, &text);
 }
 
-/// Why a swap would fail. A plugin that does not start here, or that is still busy, gives no evidence.
+/// Returns the reason why a swap would fail. Returns `None` if the trial swap succeeds, or is inconclusive
+/// because the plugin does not start or is still busy.
 fn obstacle(plugin: &Plugin, options: &Options) -> Option<String> {
     if !plugin.can_migrate() {
         return Some(

@@ -1,5 +1,5 @@
-//! New versions of a plugin's file. A thread of its own waits for changes and for signals, and compiles: the node's
-//! thread only hears of plugins that are ready to run, and keeps answering meanwhile.
+//! Reloads a plugin's file. A background thread waits for changes and signals, and compiles each new version,
+//! so the node keeps serving until that version is ready.
 
 use std::io::{self, Read, Write};
 use std::os::fd::{AsFd, BorrowedFd};
@@ -22,29 +22,30 @@ use super::fallback::Files;
 use super::wake::Sleeper;
 use super::watch::{self, anchored};
 
-/// A file is read when it has not changed for this long: whoever writes it is done by then. If not, half a file is
-/// rejected, and the rest of it is one more change.
+/// A changed file is read once it has been stable for this long. If its writer has not finished, the partial
+/// file is rejected, and the next write triggers another reload.
 const SETTLE: Duration = Duration::from_millis(100);
 
 /// A file that keeps changing is read this long after the first change.
 const MAX_SETTLE: Duration = Duration::from_secs(1);
 
-/// How often the node's thread is woken until it has taken a version: it may just be about to wait.
+/// How often the node's thread is interrupted until it takes a new version. One signal is not enough, because
+/// it can arrive just before the thread blocks.
 const WAKE_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Compiles what is in the plugin's file.
+/// Compiles the contents of a plugin's file.
 pub type Load = Box<dyn Fn(&[u8]) -> Result<Plugin> + Send>;
 
-/// The versions of a plugin's file that come after the first.
+/// Delivers newly compiled versions of a plugin's file to the node's thread.
 pub struct Reload {
-    /// What becomes of a state that cannot be handed over.
+    /// What a swap does if the state cannot be transferred.
     pub otherwise: Otherwise,
     ready: UnixStream,
     versions: Receiver<Version>,
     is_ready: Arc<AtomicBool>,
     reason: Sender<Reason>,
     load: SharedLoad,
-    /// Present if the node has a data directory.
+    /// The plugin files to store after a rollback. `None` if the node has no data directory.
     files: Mutex<Option<Files>>,
 }
 
@@ -54,31 +55,32 @@ fn compile(load: &SharedLoad, contents: &[u8]) -> Result<Plugin> {
     load.lock().unwrap_or_else(PoisonError::into_inner)(contents)
 }
 
-/// A version of the file.
+/// The result of one reload, with the options for its swap.
 pub(crate) struct Version {
-    /// A plugin that is ready to run with the file's contents, or why there is none.
+    /// The compiled plugin and the file's contents, or the error from reading or compiling the file.
     pub plugin: Result<(Plugin, Arc<[u8]>)>,
     pub options: SwapOptions,
 }
 
-/// Why to look at the file.
+/// The trigger of a reload.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Reason {
-    /// It may have changed.
+    /// The file may have changed.
     Change,
     /// A signal or a command asks for a swap, whether the file has changed or not.
     Request(SwapOptions),
 }
 
 impl Reload {
-    /// From now on SIGHUP and SIGUSR2 mean: read the file again. It had these contents. To be called by the node's thread.
+    /// Reloads the file on each SIGHUP or SIGUSR2. `contents` is the running version. Call this on the node's
+    /// thread, because the calling thread is interrupted when a version is ready.
     pub fn on_hangup(path: &Path, contents: &[u8], load: Load, otherwise: Otherwise) -> Result<Reload> {
         let (reason, reasons) = channel();
         let file = File::new(path, contents, load);
         Reload::start(file, contents, reason, reasons, otherwise)
     }
 
-    /// The same, and every change of the file means it, too.
+    /// Like [`Reload::on_hangup`], but also reloads the file whenever it changes.
     pub fn watch(path: &Path, contents: &[u8], load: Load, otherwise: Otherwise) -> Result<Reload> {
         let (reason, reasons) = channel();
         let change = reason.clone();
@@ -123,9 +125,9 @@ impl Reload {
         })
     }
 
-    /// Has the file read and compiled, as a signal would.
+    /// Asks the reload thread to read and compile the file, as a signal does.
     pub(crate) fn request(&self, options: SwapOptions) {
-        // The thread lives as long as this sender.
+        // The reload thread runs for as long as this sender exists, so the error can be ignored.
         let _ = self.reason.send(Reason::Request(options));
     }
 
@@ -138,17 +140,18 @@ impl Reload {
         self.files.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether there is a version. If one comes while the node waits in `read`, it is woken.
+    /// Whether a new version is waiting. If one arrives while the node blocks in `read`, a signal interrupts
+    /// the call.
     pub(crate) fn is_ready(&self) -> bool {
         self.is_ready.load(SeqCst)
     }
 
-    /// Becomes readable when there is a version.
+    /// A descriptor that becomes readable when a new version is waiting.
     pub(crate) fn ready(&self) -> BorrowedFd<'_> {
         self.ready.as_fd()
     }
 
-    /// The newest version, compiled, or why it cannot be used.
+    /// Takes the result of the latest reload, and discards any earlier ones.
     pub(crate) fn take(&self) -> Option<Version> {
         self.is_ready.store(false, SeqCst);
         let _ = (&self.ready).read(&mut [0; 64]);
@@ -156,7 +159,7 @@ impl Reload {
     }
 }
 
-/// Tells the node's thread about versions.
+/// Passes new versions to the node's thread, and wakes it.
 struct Announcer {
     version: Sender<Version>,
     announce: UnixStream,
@@ -165,12 +168,12 @@ struct Announcer {
 }
 
 impl Announcer {
-    /// Returns when the node has taken it; false if nobody wants it.
+    /// Sends a version, and blocks until the node takes it. Returns `false` if the node has ended.
     fn tell(&mut self, version: Version) -> bool {
         if self.version.send(version).is_err() {
             return false;
         }
-        // Before the byte: the node may take the version as soon as it is there, and clears this.
+        // Set the flag before writing the wake-up byte, because the node clears the flag as soon as it wakes.
         self.is_ready.store(true, SeqCst);
         if self.announce.write_all(&[0]).is_err() {
             return false;
@@ -185,7 +188,7 @@ impl Announcer {
     }
 }
 
-/// A plugin's file, as it was when it was looked at last.
+/// A plugin's file, with the hash of its contents at the last read.
 struct File {
     path: PathBuf,
     seen: blake3::Hash,
@@ -197,7 +200,7 @@ impl File {
         File { path: anchored(path), seen: blake3::hash(contents), load: Arc::new(Mutex::new(load)) }
     }
 
-    /// Compiles every version, for as long as someone wants to know.
+    /// Runs the reload thread, which compiles each new version until the node ends.
     fn follow(mut self, reasons: &Receiver<Reason>, mut announcer: Announcer) {
         while let Ok(reason) = reasons.recv() {
             let reason = if reason == Reason::Change { settle(reasons) } else { reason };
@@ -210,11 +213,12 @@ impl File {
         }
     }
 
-    /// The file's plugin, if it has changed or is wanted anyway.
+    /// Reads and compiles the file. Returns `None` if it is unchanged or missing, unless the reload was
+    /// explicitly requested.
     fn look(&mut self, is_wanted: bool) -> Option<Result<(Plugin, Arc<[u8]>)>> {
         let contents = match fs::read(&self.path) {
             Ok(contents) => contents,
-            // Between the old file and the new one there may be none.
+            // The file can be missing briefly while a build replaces it.
             Err(error) if error.kind() == io::ErrorKind::NotFound && !is_wanted => return None,
             Err(error) => {
                 return Some(Err(error).with_context(|| format!("cannot read {}", self.path.display())));
@@ -230,7 +234,8 @@ impl File {
     }
 }
 
-/// Waits until a file that has changed is likely to be whole. A request ends the wait, and is returned.
+/// Waits until the file stops changing, so that it is probably complete. An explicit request ends the wait,
+/// and is returned.
 fn settle(reasons: &Receiver<Reason>) -> Reason {
     let began = Instant::now();
     loop {

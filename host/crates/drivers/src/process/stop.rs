@@ -1,7 +1,7 @@
-//! What ends a node from outside: SIGTERM, SIGINT, and the end of whoever reads its output.
+//! Stops a node on SIGTERM or SIGINT, or when the reader closes its standard output.
 //!
-//! A node that waits for input and for nothing else does so in `read`, which none of these interrupts. But it is idle
-//! then, so they may end the process, and do.
+//! A node that waits only for input blocks in `read`, which none of these events interrupts. Such a node is
+//! idle, so the signal handler or the watcher thread exits the process directly.
 
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
@@ -14,12 +14,14 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 use signal_hook::consts::{SIGINT, SIGTERM};
 
-/// Stack of a thread that does no more than wait.
+/// The stack size of the thread that watches standard output. It is small, because the thread only calls
+/// `poll`.
 const WATCHER_STACK: usize = 64 << 10;
 
-/// Whether the node is to end, and whether it may be ended from outside.
+/// Tracks whether a shutdown was requested, and whether the node is idle so that the process can exit at
+/// once.
 pub(crate) struct Stop {
-    /// Becomes readable on a signal.
+    /// Becomes readable on SIGTERM or SIGINT.
     signals: UnixStream,
     signalled: Arc<AtomicBool>,
     unread: Arc<AtomicBool>,
@@ -28,8 +30,8 @@ pub(crate) struct Stop {
 }
 
 impl Stop {
-    /// From now on signals are noted. A second one ends the process at once, should an event of the guest take too long
-    /// for the user's patience.
+    /// Installs the handlers for SIGTERM and SIGINT. The first signal requests a shutdown. A second one exits
+    /// at once, so that a user need not wait for a slow event.
     pub fn on_signals() -> io::Result<Stop> {
         let (signals, sender) = UnixStream::pair()?;
         let (signalled, idle) = (Arc::<AtomicBool>::default(), Arc::<AtomicBool>::default());
@@ -42,13 +44,16 @@ impl Stop {
         Ok(Stop { signals, signalled, unread: Arc::default(), idle, is_watching_reader: false })
     }
 
-    /// Becomes readable on a signal.
+    /// A descriptor that becomes readable on SIGTERM or SIGINT.
     pub fn signals(&self) -> BorrowedFd<'_> {
         self.signals.as_fd()
     }
 
-    /// Waits in a call that nothing interrupts; `None` if the node is to end instead. Either who wants the node to end
-    /// sees that it is idle, or the node sees that it is to end: each first says its part and then looks.
+    /// Marks the node as idle while it runs the blocking call `wait`. Returns `None` instead if a shutdown
+    /// was requested.
+    ///
+    /// Each side sets its own flag before it reads the other's. So either the node sees the request, or the
+    /// requester sees an idle node and exits the process.
     pub fn while_idle<R>(&mut self, wait: impl FnOnce() -> io::Result<R>) -> io::Result<Option<R>> {
         if !self.is_watching_reader {
             self.watch_reader()?;
@@ -62,7 +67,7 @@ impl Stop {
         result.map(Some)
     }
 
-    /// Starts a thread that waits until nobody reads the node's output any more.
+    /// Starts a thread that waits for the reader to close standard output.
     fn watch_reader(&mut self) -> io::Result<()> {
         let (unread, idle) = (self.unread.clone(), self.idle.clone());
         thread::Builder::new().name("reader".into()).stack_size(WATCHER_STACK).spawn(move || {

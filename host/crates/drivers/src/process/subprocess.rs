@@ -1,7 +1,7 @@
 //! Runs a task in a forked copy of the process, so that its failure cannot damage the node.
 //!
-//! The copy shares the guest's memory until one of them writes to it, and has only the calling thread. If it needs a lock that
-//! another thread held at the fork, it blocks, and the parent kills it.
+//! The copy shares the guest's memory until one of them writes to it, and has only the calling thread. If it
+//! needs a lock that another thread held at the fork, it blocks, and the parent kills it.
 
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
 use std::os::unix::process::ExitStatusExt;
@@ -10,18 +10,20 @@ use std::process::ExitStatus;
 use std::ptr;
 use std::time::{Duration, Instant};
 
-/// A child that has not ended after this many times its CPU limit, or after [`MIN_WAIT`] if that is longer, is blocked.
+/// A child is presumed deadlocked after this many times its CPU limit, or after [`MIN_WAIT`] if that is
+/// longer.
 const WAIT_FACTOR: u32 = 4;
 const MIN_WAIT: Duration = Duration::from_secs(20);
 
 const RETRY: &str = "To keep the state, try again when the machine is less busy";
 
-/// A [`Subprocess`](glomers_runtime::node::Subprocess) for `save`.
+/// Runs a guest's `save` in a forked child. This implements
+/// [`Subprocess`](glomers_runtime::node::Subprocess).
 pub(super) fn run(task: &mut dyn FnMut() -> Vec<u8>, cpu_limit: Duration) -> Result<Vec<u8>, String> {
     let cannot_start = |error: io::Error| format!("the host cannot fork a process for `save`: {error}");
     let (reader, writer) = io::pipe().map_err(cannot_start)?;
-    // SAFETY: the child runs only `task` and exits without returning or running destructors. It uses no data that another thread
-    // changes without a lock, and the C library makes its allocator usable after a fork.
+    // SAFETY: the child runs only `task` and exits without returning or running destructors. It uses no data
+    // that another thread changes without a lock, and the C library makes its allocator usable after a fork.
     let child = match unsafe { libc::fork() } {
         -1 => return Err(cannot_start(io::Error::last_os_error())),
         0 => {
@@ -48,7 +50,8 @@ pub(super) fn run(task: &mut dyn FnMut() -> Vec<u8>, cpu_limit: Duration) -> Res
     }
 }
 
-/// The output ends with its own length, because a parent that ignores SIGCHLD gets no exit status.
+/// Checks and removes the length at the end of the child's output. The length proves that the child finished,
+/// even if the parent ignores SIGCHLD and so gets no exit status.
 fn complete(mut output: Vec<u8>) -> Option<Vec<u8>> {
     let (payload, length) = output.split_last_chunk()?;
     let length = Some(usize::from_le_bytes(*length)).filter(|length| *length == payload.len())?;
@@ -57,7 +60,7 @@ fn complete(mut output: Vec<u8>) -> Option<Vec<u8>> {
 }
 
 fn run_child(task: &mut dyn FnMut() -> Vec<u8>, cpu_limit: Duration, mut writer: PipeWriter) -> ! {
-    // The thread that interrupts guests does not exist here.
+    // Use a CPU timer, because the thread that interrupts slow guests does not survive the fork.
     limit_cpu_time(cpu_limit.max(Duration::from_millis(1)));
     let is_done = catch_unwind(AssertUnwindSafe(task)).is_ok_and(|output| {
         limit_cpu_time(Duration::ZERO);
@@ -73,7 +76,8 @@ fn limit_cpu_time(limit: Duration) {
     let seconds = limit.as_secs().min(100_000_000);
     let it_value = libc::timeval { tv_sec: seconds as _, tv_usec: limit.subsec_micros() as _ };
     let timer = libc::itimerval { it_interval: libc::timeval { tv_sec: 0, tv_usec: 0 }, it_value };
-    // SAFETY: the default action is valid for any signal, `timer` outlives the call, and the old value is not requested.
+    // SAFETY: the default action is valid for any signal, `timer` outlives the call, and the old value is not
+    // requested.
     unsafe {
         libc::signal(libc::SIGPROF, libc::SIG_DFL);
         libc::setitimer(libc::ITIMER_PROF, &timer, ptr::null_mut());

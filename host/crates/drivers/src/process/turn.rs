@@ -11,7 +11,8 @@ use super::reload::{Reload, Version};
 /// A description of what the node was doing, and the trap that ended its plugin.
 pub(crate) type Fatal = (String, Trap);
 
-/// Switches to a new version of the plugin, or logs why it cannot. Returns the options of that swap, if there was a version.
+/// Switches to a new version of the plugin, or logs why it cannot. Returns the options of that swap, if there
+/// was a version.
 pub(crate) fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<Option<SwapOptions>, Fatal> {
     let Some(Version { plugin, options }) = reload.take() else { return Ok(None) };
     match plugin {

@@ -1,9 +1,9 @@
-//! Wakes a thread that waits in `read`: there is no other way to tell it that there is something to do.
+//! Wakes a thread that blocks in `read`, by sending it a signal.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{io, mem, ptr};
 
-/// Nobody else sends it, and it does nothing to a process that does not expect it.
+/// The wake-up signal. Nothing else in the host uses SIGURG, and a process ignores it by default.
 const SIGNAL: libc::c_int = libc::SIGURG;
 
 /// A thread that may wait in a system call. Holds the thread's ID until the thread exits.
@@ -24,11 +24,11 @@ thread_local! {
 }
 
 impl Sleeper {
-    /// The calling thread.
+    /// Installs the signal handler, and returns a handle that can interrupt the calling thread.
     pub fn this_thread() -> io::Result<Sleeper> {
         extern "C" fn nothing(_: libc::c_int) {}
-        // SAFETY: all zeroes are a valid `sigaction`: no flags, an empty mask. Without SA_RESTART a system call that is
-        // interrupted ends with EINTR, which is all that is wanted. The handler does nothing.
+        // SAFETY: a zeroed `sigaction` is valid, with no flags and an empty mask, and the handler does
+        // nothing. Without SA_RESTART, an interrupted system call fails with EINTR, which wakes the thread.
         let installed = unsafe {
             let mut action: libc::sigaction = mem::zeroed();
             action.sa_sigaction = nothing as extern "C" fn(libc::c_int) as libc::sighandler_t;
@@ -47,8 +47,8 @@ impl Sleeper {
     pub fn interrupt(&self) -> bool {
         let id = self.id();
         let Some(thread) = *id else { return false };
-        // SAFETY: the thread's `ExitGuard` has not cleared the ID and blocks on the lock held here, so the thread cannot
-        // finish exiting during the call.
+        // SAFETY: the thread's `ExitGuard` has not cleared the ID and blocks on the lock held here, so the
+        // thread cannot finish exiting during the call.
         unsafe { libc::pthread_kill(thread, SIGNAL) };
         true
     }

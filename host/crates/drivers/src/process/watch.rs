@@ -1,7 +1,7 @@
 //! Notices that a plugin's file has changed, by polling its path.
 //!
-//! File system events belong to directories, not paths: they stop when any ancestor or link is replaced, and network and container
-//! mounts may not deliver them. One `stat` resolves the whole path each time.
+//! File system events belong to directories, not paths: they stop when any ancestor or link is replaced, and
+//! network and container mounts may not deliver them. One `stat` resolves the whole path each time.
 
 use std::io;
 use std::os::unix::fs::MetadataExt;
@@ -12,7 +12,8 @@ use std::time::Duration;
 /// The time between two polls.
 const INTERVAL: Duration = Duration::from_millis(40);
 
-/// A change is reported again after this many polls, because some file systems give two writes within 2 s the same time.
+/// A change is reported again after this many polls, because some file systems give two writes within 2 s the
+/// same time.
 const POLLS_UNTIL_RECHECK: u64 = 60;
 
 /// Calls `changed` now and whenever the file may have changed, until it returns false.
@@ -39,7 +40,8 @@ fn stamp(path: &Path) -> Result<([u64; 3], [i64; 4]), io::ErrorKind> {
     Ok(([file.dev(), file.ino(), file.size()], times))
 }
 
-/// An absolute form of `path` that stays valid if the working directory is deleted or created again. Links are not resolved.
+/// An absolute form of `path` that stays valid if the working directory is deleted or created again. Links
+/// are not resolved.
 pub(crate) fn anchored(path: &Path) -> PathBuf {
     let Ok(mut base) = std::env::current_dir() else { return path.to_owned() };
     let mut parts = path.components().filter(|part| *part != Component::CurDir).peekable();

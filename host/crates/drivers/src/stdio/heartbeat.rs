@@ -1,5 +1,5 @@
-//! Measures how long the whole process was paused, for example by SIGSTOP. The event loop cannot do that alone, because
-//! a pause and an idle period look the same to a thread that blocks in `read`.
+//! Measures how long the whole process was paused, for example by SIGSTOP. The event loop cannot do that
+//! alone, because a pause and an idle period look the same to a thread that blocks in `read`.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -33,7 +33,8 @@ impl Clock {
 }
 
 impl Heartbeat {
-    /// After a pause, the heartbeat interrupts the calling thread's system calls until it calls [`Heartbeat::take_pause`].
+    /// Starts the heartbeat thread. After a pause, it keeps interrupting the calling thread's system calls
+    /// until that thread calls [`Heartbeat::take_pause`].
     pub fn start() -> io::Result<Heartbeat> {
         let clock = Arc::new(Mutex::new(Clock { last_read: Instant::now(), paused: Duration::ZERO }));
         let (shared, event_loop) = (Arc::downgrade(&clock), Sleeper::this_thread()?);

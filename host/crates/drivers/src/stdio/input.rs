@@ -6,7 +6,7 @@ use std::os::fd::BorrowedFd;
 
 use rustix::io::Errno;
 
-/// A line this long or longer is dropped: larger than any message, and small enough to hold.
+/// A line of this length or more is dropped, which bounds the buffer's memory.
 pub(super) const MAX_LINE: usize = 64 << 20;
 
 /// The initial buffer size. It bounds a read, and so the batch of lines whose replies share one write.
@@ -18,7 +18,7 @@ pub(super) struct Input {
     buffer: Vec<u8>,
     /// The part of `buffer` that has been read but not yet returned as a line.
     filled: Range<usize>,
-    /// The end of the lines that [`Input::take_returned`] has covered.
+    /// The offset at which the next result of [`Input::take_returned`] starts.
     taken: usize,
     /// `filled` has no line break before this offset.
     searched: usize,
@@ -30,15 +30,15 @@ pub(super) struct Input {
 
 /// A line of input.
 pub(super) struct Line<'a> {
-    /// Counted from 1.
+    /// The line number, starting at 1.
     pub number: u64,
-    /// Without its line break; `None` when it was too long.
+    /// The line without its newline, or `None` if it was too long.
     pub text: Option<&'a [u8]>,
 }
 
 impl Input {
-    /// Reads once, and blocks if no input is available. Call it when no complete line is left. Returns false if a
-    /// non-blocking descriptor has no input, or if a signal interrupted the read.
+    /// Reads once, and blocks if no input is available. Call it when no complete line is left. Returns false
+    /// if a non-blocking descriptor has no input, or if a signal interrupted the read.
     pub fn read(&mut self, fd: BorrowedFd<'_>) -> io::Result<bool> {
         self.make_room();
         match rustix::io::read(fd, &mut self.buffer[self.filled.end..]) {

@@ -1,8 +1,8 @@
-//! Counts a pause of the process against the timeout of the requests that waited in the pipe during it. The node dates a
-//! request from the moment it is read, so it would reply to clients that have gone (spec §19.2).
+//! Counts a pause of the process against the timeout of the requests that waited in the pipe during it. The
+//! node dates a request from the moment it is read, so it would reply to clients that have gone (spec §19.2).
 //!
-//! Input has no timestamps, so every request that is waiting after a pause is assumed to be as old as the pause. Without
-//! a pause, this module reads the clock once per batch and looks at no message.
+//! Input has no timestamps, so every request that is waiting after a pause is assumed to be as old as the
+//! pause. Without a pause, this module reads the clock once per batch and looks at no message.
 
 use std::collections::HashMap;
 use std::io;
@@ -18,7 +18,7 @@ use super::heartbeat::Heartbeat;
 /// A backlog of this size may have filled the pipe, so that more old messages wait in the sender.
 const FULL_PIPE_BYTES: usize = 8 << 10;
 
-/// How long a blocked sender may take to continue.
+/// How long to wait for a sender that was blocked on a full pipe to write more.
 const REFILL: Duration = Duration::from_millis(100);
 
 /// A saturated node never finds its input empty, so a backlog also ends after this long.
@@ -47,7 +47,8 @@ pub(super) struct Filtered {
 }
 
 impl Pauses {
-    /// Returns `None` if no client can time out: requests do not expire, or the input is a file or a terminal.
+    /// Starts to detect pauses. Returns `None` if no client can time out: requests do not expire, or the
+    /// input is a file or a terminal.
     pub fn watch(request_timeout: Duration) -> io::Result<Option<Pauses>> {
         let input = FileType::from_raw_mode(fstat(rustix::stdio::stdin())?.st_mode);
         if request_timeout.is_zero() || !matches!(input, FileType::Fifo | FileType::Socket) {
@@ -57,12 +58,14 @@ impl Pauses {
         Ok(Some(Pauses { heartbeat, request_timeout, backlog: None, delayed: HashMap::new() }))
     }
 
-    /// Whether [`Pauses::filter`] must run before the loop waits again, so that later input does not count as delayed.
+    /// Whether [`Pauses::filter`] must run before the loop waits again, so that later input does not count as
+    /// delayed.
     pub fn is_pending(&self) -> bool {
         self.heartbeat.has_pause()
     }
 
-    /// Takes the lines that the node has just handled and produced. Returns `None` if no pause affects them.
+    /// Removes the late replies from `output`. `input` has the lines that the node has just handled. Returns
+    /// `None` if no pause affects this batch.
     pub fn filter(&mut self, input: &[u8], output: &[u8]) -> Option<Filtered> {
         if let Some(pause) = self.heartbeat.take_pause() {
             let (earlier, bytes) = self.backlog.as_ref().map(|it| (it.pause, it.bytes)).unwrap_or_default();
@@ -75,7 +78,7 @@ impl Pauses {
         self.date_requests(input, pause);
         self.backlog.take_if(|backlog| backlog.ends_after(input.len()));
         let (late, timely): (Vec<_>, Vec<_>) = lines(output).partition(|line| self.is_late(line, pause));
-        // From then on, the node's own timeout applies.
+        // Forget a request once the node's own timeout has expired, because the node then drops its reply.
         self.delayed.retain(|_, (read, _)| read.elapsed() < self.request_timeout);
         Some(Filtered { output: timely.concat(), dropped: late.len() })
     }
@@ -90,7 +93,8 @@ impl Pauses {
         }
     }
 
-    /// `pause` also applies to older requests, because it may have come between the making of a reply and this check.
+    /// Whether `line` is a reply whose client has timed out. `pause` also applies to requests that were read
+    /// before it, because the process may have paused after it produced the reply.
     fn is_late(&mut self, line: &[u8], pause: Option<Duration>) -> bool {
         let Ok(message) = Envelope::parse(line) else { return false };
         let Some(request) = request_key(&message.dest, message.body, "in_reply_to") else { return false };

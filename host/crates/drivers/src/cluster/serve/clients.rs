@@ -1,4 +1,5 @@
-//! Counts the replies to clients, and replies in the plugin's place when an outside client would otherwise get nothing.
+//! Counts the replies to clients, and replies in the plugin's place when an outside client would otherwise
+//! get nothing.
 
 use std::time::Instant;
 

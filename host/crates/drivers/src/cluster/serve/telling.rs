@@ -1,4 +1,4 @@
-//! What a node that serves tells of itself: to its log, and to those who ask how it is.
+//! Logs a node's lost messages and connection events, and replies to status requests.
 
 use std::time::Instant;
 
@@ -13,7 +13,8 @@ use crate::cluster::{namesake, wire};
 use crate::process::Fatal;
 
 impl Server {
-    /// Counts messages that were lost, and tells of the first, the second, the fourth and so on.
+    /// Counts lost messages. To avoid flooding the log, it warns only when the total reaches another power of
+    /// two.
     pub(super) fn lost(&mut self, reason: &'static str, what: &str, count: u64) {
         let before = self.metrics.lost(reason, count);
         let total = before + count;
@@ -39,7 +40,7 @@ impl Server {
                 self.node.log(Level::Warn, "lost the connection to the NATS server; connecting again");
             }
             event => {
-                // While no server can be reached the same comes several times a second.
+                // While no server is reachable, the same event arrives several times a second. Log it once.
                 let trouble = event.to_string();
                 if trouble != self.trouble {
                     self.node.log(Level::Warn, &format!("NATS: {trouble}"));
@@ -49,7 +50,8 @@ impl Server {
         }
     }
 
-    /// NATS reports a refused publish or subscription later, in an `-ERR` line whose text is part of its protocol.
+    /// Updates the node's health from a connection event. This matches text, because NATS reports a refused
+    /// publish or subscription only in a later `-ERR` line, whose wording is part of its protocol.
     fn record_health(&self, event: &Event) {
         let mut health = self.health.lock();
         match event {
@@ -107,7 +109,7 @@ impl Server {
             report.status.state = to_raw_value("the state is larger than the NATS server's max_payload").ok();
             text = serde_json::to_vec(&report).expect("it is JSON");
         }
-        // Who asks has a timeout.
+        // If the reply cannot be sent, the requester times out.
         let _ = tokio::time::timeout(FLUSH, self.client.publish(inbox, text.into())).await;
         Ok(())
     }

@@ -13,18 +13,18 @@ use crate::cluster::status::{LastSwap, PluginFile, version_of};
 use crate::cluster::upgrade::{Action, Order, Outcome, Receipt, send_heartbeats};
 use crate::process::{Fatal, fallback, swap};
 
-/// An order that has no outcome yet.
+/// An upgrade request that has no outcome yet.
 pub(super) struct OpenOrder {
-    /// The subject for its outcome.
+    /// The subject on which to publish the outcome.
     reply: String,
-    /// Whether the node has got the file. Earlier outcomes belong to other swaps.
+    /// Whether the node has received the reloaded file. Earlier outcomes belong to other swaps.
     has_started: bool,
-    /// Dropping it ends the heartbeats.
+    /// The task that sends heartbeats to the requester. Dropping the set stops it.
     _heartbeats: JoinSet<()>,
 }
 
 impl Server {
-    /// Acknowledges an order, and has the file read and compiled.
+    /// Acknowledges an upgrade request, and asks the reload thread to read and compile the plugin file.
     pub(super) async fn take_order(&mut self, message: Message) {
         let order = serde_json::from_slice(&message.payload);
         let (Ok(Order { upgrade }), Some(inbox)) = (order, message.reply.clone()) else {
@@ -44,7 +44,7 @@ impl Server {
         heartbeats.spawn(send_heartbeats(self.client.clone(), inbox));
         self.order = Some(OpenOrder { reply, has_started: false, _heartbeats: heartbeats });
         let (is_forced, is_check) = (upgrade == Action::Force, upgrade == Action::Check);
-        // The operator has been told of a refusal, and does not expect a swap afterwards.
+        // Make only one attempt, because an operator who sees a refusal does not expect a later swap.
         self.reload.request(SwapOptions::default().forced(is_forced).check(is_check).single_attempt(true));
     }
 
@@ -57,7 +57,8 @@ impl Server {
         Ok(())
     }
 
-    /// Passes swaps, refusals and crashes on to the status, the metrics, the health check and an open order.
+    /// Reports swaps, refusals and crashes to the status, the metrics, the health check and any open upgrade
+    /// request.
     pub(super) async fn report_swaps(&mut self) {
         let mut outcome: Option<LastSwap> = None;
         while let Some(event) = self.node.take_swap_event() {
@@ -73,7 +74,8 @@ impl Server {
                 self.metrics.set_version(&self.plugin.version, Some(&swap.outcome));
                 self.last_swap = Some(swap.clone());
             }
-            // A request that waited during the swap can crash the new version at once. That crash is then the outcome.
+            // A request that waited during the swap can crash the new version at once. That crash is then the
+            // outcome.
             let is_outcome = match &outcome {
                 None => !swap.is_crash(),
                 Some(earlier) => {

@@ -1,11 +1,12 @@
-//! A key-value bucket of JetStream, as much of it as the services need and no client library offers: a read that says up to
-//! which entry of the log it is true.
+//! A minimal client for a JetStream key-value bucket. Unlike the client library's, its reads report the log
+//! position that they reflect, which the services need for their consistency guarantees.
 //!
-//! Every entry of the log has a number, and is acknowledged when a majority of the replicas have it. Any replica may answer a
-//! read, one that lags behind too; but its answer names the last entry that it knows.
+//! Each log entry has a sequence number, and is acknowledged once a majority of the replicas have it. Any
+//! replica can serve a read, even a lagging one, but its reply includes its last sequence number. A *mark* is
+//! an empty entry that is written only to learn the current end of the log.
 //!
-//! A log begins with the number of microseconds since 1970. So if a bucket was lost and made anew, its numbers go on rising, and
-//! nobody takes a new entry for one that he has seen.
+//! A new log starts at the Unix time in microseconds. Sequence numbers therefore keep rising if a bucket is
+//! lost and recreated, and no node mistakes a new entry for one that it has seen.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -22,10 +23,11 @@ use super::jetstream::{ApiError, JetStream};
 use super::setup;
 use crate::cluster::names::MAX_SUBJECT_BYTES;
 
-/// The key under which entries stand that only mark a place in the log. No JSON text begins with an underscore.
+/// The key of the empty entries that mark a position in the log. It cannot collide with a plugin's key,
+/// because no JSON text begins with an underscore.
 const MARK: &str = "_mark";
 
-/// JetStream's numbers for: the key was written since, and: it is being written just now.
+/// JetStream's error codes for a conditional write whose key has changed, or has another write in flight.
 const WRONG_LAST_SEQUENCE: [u32; 2] = [10071, 10164];
 
 /// JetStream's error codes for a full account, a full server, and a stream that cannot store an entry.
@@ -43,16 +45,16 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The length of the reply subject that the NATS client gives a request.
 const REPLY_SUBJECT_BYTES: usize = 52;
 
-/// The status of the message that ends an answer to a read.
+/// The status of the last message in the reply to a batched read.
 const END_OF_ANSWER: u16 = 204;
 
-/// The status if nothing was found, not even a mark.
+/// The status of a read that found neither the key nor a mark.
 const NOTHING_FOUND: u16 = 404;
 
-/// The status if no replica is there.
+/// The status of a read that reached no replica.
 const NOBODY_THERE: u16 = 503;
 
-/// How long a replica may take to answer a read. Then another is asked.
+/// How long to wait for a replica's reply before the read is retried.
 const READ_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// A bucket, shared by all nodes of a cluster.
@@ -60,50 +62,50 @@ pub(super) struct Bucket {
     jetstream: JetStream,
     name: String,
     is_replicated: bool,
-    /// Where answers to reads come, but for their number.
+    /// The prefix of the reply subjects of reads. Each read appends its ID.
     inbox: String,
     reads: Arc<Mutex<Reads>>,
 }
 
-/// Reads whose answers have not all come.
+/// The reads in flight, each with the part of its reply that has arrived.
 #[derive(Default)]
 struct Reads {
     given: u64,
     open: HashMap<u64, (Option<Entry>, oneshot::Sender<Answer>)>,
 }
 
-/// What a replica says of a key, or the status that says why not.
+/// A replica's view of a key, or the status code of a failed read.
 type Answer = Result<Seen, u16>;
 
-/// A key as a replica knows it.
+/// One replica's view of a key.
 pub(super) struct Seen {
-    /// What it holds, if it exists.
+    /// The key's latest entry, if it has one.
     pub entry: Option<Entry>,
-    /// The last entry of the log that the replica knows. Up to there, this is the truth.
+    /// The replica's last sequence number. `entry` reflects all writes up to this position.
     pub up_to: u64,
 }
 
 /// The last entry of a key.
 pub(super) struct Entry {
-    /// Its number.
+    /// The entry's sequence number.
     pub number: u64,
-    /// The value; none if it was deleted, which only people do.
+    /// The value, or `None` if an operator has deleted the key. The services never delete keys.
     pub value: Option<String>,
 }
 
-/// Why nothing was written, or why nobody knows.
+/// Why an operation on a bucket failed, or has an unknown outcome.
 pub(super) enum Failure {
-    /// The key has another entry by now than was expected.
+    /// A conditional write failed, because the key's latest entry is not the expected one.
     Conflict,
-    /// Nothing was written.
+    /// The operation definitely had no effect, for this reason.
     Refused(String),
     /// Nothing was written, because the value or the key exceeds a limit of NATS.
     TooLarge(String),
     /// JetStream has no space. Some replicas may have stored the entry.
     Full(String),
-    /// Nothing was written or read, for nobody answers for the bucket.
+    /// The operation had no effect, because no server responds for the bucket.
     Absent,
-    /// It may have been written, or still will be.
+    /// The write may have taken effect, or may still do so.
     Unknown(String),
 }
 
@@ -118,7 +120,7 @@ struct Reply {
 #[derive(Deserialize)]
 struct StoredMessage {
     seq: u64,
-    /// Absent in the marker of a deleted key.
+    /// The value. It is absent in the tombstone of a deleted key.
     data: Option<String>,
 }
 
@@ -138,7 +140,8 @@ impl Bucket {
         Ok(bucket)
     }
 
-    /// A position at or after every entry that was acknowledged before this call. It is a new mark, unless JetStream is full.
+    /// Returns a position at or after every entry that was acknowledged before this call. It writes a mark to
+    /// find one, or asks the only replica if JetStream is full.
     pub async fn end(&self) -> Result<u64, Failure> {
         match self.mark().await {
             Err(full @ Failure::Full(_)) => self.end_of_only_replica().await.ok_or(full),
@@ -146,7 +149,8 @@ impl Bucket {
         }
     }
 
-    /// The number of the last entry, if the bucket has only one replica. Among several, a deposed leader could answer.
+    /// Returns the last sequence number if the bucket has only one replica. With several, a deposed leader
+    /// could return a stale number.
     async fn end_of_only_replica(&self) -> Option<u64> {
         let info = setup::look_up(&self.jetstream, &self.name).await.ok()?;
         info["state"]["last_seq"].as_u64().filter(|_| info["config"]["num_replicas"] == 1)
@@ -168,16 +172,18 @@ impl Bucket {
         is_too_long.then(|| format!("_hash_{}", blake3::hash(key.as_bytes()).to_hex()))
     }
 
-    /// Writes an entry that only marks a place in the log. All that was acknowledged before stands before it.
+    /// Writes an empty entry, and returns its sequence number. Every previously acknowledged entry has a
+    /// lower one.
     pub async fn mark(&self) -> Result<u64, Failure> {
         self.write(MARK, "", None).await
     }
 
-    /// Writes a value, if the key's last entry still is the expected one (0: if the key has none), and returns the number of
-    /// the new entry.
+    /// Writes a value, and returns the new entry's sequence number. If `expected` is set, the key's latest
+    /// entry must have that number; 0 means that the key must not exist.
     pub async fn write(&self, key: &str, value: &str, expected: Option<u64>) -> Result<u64, Failure> {
         let subject = self.jetstream.write_subject(self.subject(key));
-        // A domain lengthens the subject. It cannot decide which keys get an alias, because all nodes must agree on that.
+        // A domain lengthens the subject, so a key without an alias can still be too long. `alias` must
+        // ignore the domain, because all nodes have to store a key under the same name.
         if subject.len() + REPLY_SUBJECT_BYTES > MAX_SUBJECT_BYTES {
             return Err(Failure::TooLarge(
                 "the key is too long for a subject with --js-domain; shorten it".to_owned(),
@@ -190,7 +196,7 @@ impl Bucket {
         let sent =
             self.jetstream.client.request_with_headers(subject, headers, value.to_owned().into()).await;
         let reply = sent.map_err(|error| match error.kind() {
-            // The server has found nobody to hand it to.
+            // No stream received the write, so it definitely had no effect.
             RequestErrorKind::NoResponders => Failure::Absent,
             RequestErrorKind::MaxPayloadExceeded => Failure::TooLarge(format!(
                 "the value exceeds the NATS server's max_payload of {} bytes; split it, or raise max_payload",
@@ -220,8 +226,9 @@ impl Bucket {
         }
     }
 
-    /// Like [`Bucket::read`], but also asks the stream's leader and takes the newer entry. Neither is enough alone: a follower
-    /// with a damaged file claims to be up to date although it lacks entries, and a deposed leader lacks the newest ones.
+    /// Like [`Bucket::read`], but also asks the stream's leader and takes the newer entry. Neither is enough
+    /// alone: a follower with a damaged file claims to be up to date although it lacks entries, and a deposed
+    /// leader lacks the newest ones.
     pub async fn read_with_leader(&self, key: &str) -> Result<Option<Seen>, Failure> {
         if !self.is_replicated {
             return self.read(key).await;
@@ -234,7 +241,7 @@ impl Bucket {
         }))
     }
 
-    /// `None` if no leader answers in time.
+    /// Reads a key from the stream's leader. Returns `None` if no leader replies in time.
     async fn read_from_leader(&self, key: &str) -> Option<Seen> {
         let payload = json!({"last_by_subj": self.subject(key)}).to_string();
         let request = Request::new().payload(payload.into()).timeout(Some(LEADER_TIMEOUT));
@@ -248,11 +255,11 @@ impl Bucket {
         Some(Seen { entry: Some(Entry { number: seq, value }), up_to: seq })
     }
 
-    /// Asks some replica for a key; `None` if it does not answer in time, or knows nothing.
+    /// Reads a key from any replica. Returns `None` if the replica is empty or does not reply in time.
     pub async fn read(&self, key: &str) -> Result<Option<Seen>, Failure> {
         let (answer, answered) = oneshot::channel();
         let number = self.reads.lock().unwrap_or_else(PoisonError::into_inner).open(answer);
-        // With the mark there is an answer in any case.
+        // Also request the mark, so that the reply has a log position even if the key does not exist.
         let keys = [key, MARK].map(|key| self.subject(key));
         let request = json!({"multi_last": keys, "batch": keys.len()}).to_string();
         let subject = self.jetstream.api_subject(&format!("DIRECT.GET.KV_{}", self.name));
@@ -270,7 +277,8 @@ impl Bucket {
             Some(Ok(seen)) => Ok(Some(seen)),
             Some(Err(NOBODY_THERE)) => Err(Failure::Absent),
             Some(Err(NOTHING_FOUND)) => {
-                // Somebody has emptied the bucket, or this replica knows nothing yet.
+                // The bucket was purged, or this replica is still empty. Write a mark for the next attempt to
+                // find.
                 let _ = tokio::time::timeout(READ_TIMEOUT, self.mark()).await;
                 Ok(None)
             }
@@ -286,7 +294,7 @@ impl Reads {
         self.given
     }
 
-    /// Takes a part of an answer: an entry, or the end.
+    /// Handles one message of a read's reply: either an entry, or the status that completes the read.
     fn take(&mut self, message: &Message) -> Option<()> {
         let number = message.subject.rsplit('.').next()?.parse().ok()?;
         let header = |name: &str| message.headers.as_ref()?.get(name).map(|value| value.as_str());

@@ -42,7 +42,8 @@ impl JetStream {
         }
     }
 
-    /// Where to publish an entry that is stored under `subject`. Only the API's subjects cross into another domain.
+    /// Where to publish an entry that is stored under `subject`. Only the API's subjects cross into another
+    /// domain.
     pub(super) fn write_subject(&self, subject: String) -> String {
         if self.domain.is_some() { self.api_subject(&subject) } else { subject }
     }

@@ -1,14 +1,14 @@
-//! The services that nodes can call, kept by JetStream: what `lin-kv`, `seq-kv`, `lww-kv` and `lin-tso` promise, on a log that
-//! all nodes share. `host/docs/cluster.md` has the table of what each gives, and what not.
+//! Implements `lin-kv`, `seq-kv`, `lww-kv` and `lin-tso` on JetStream, each on a log that all nodes share.
+//! `host/docs/cluster.md` lists their guarantees.
 //!
-//! Writes are entries of the log, so they have one order. What a read may answer is a question of how much of the log the
-//! replica that answers must know:
-//! * `lin-kv`: everything up to an entry that was written after the read began;
+//! Writes are log entries, so they are totally ordered. The services differ in how much of the log a replica
+//! must have before its reply to a read is accepted:
+//! * `lin-kv`: everything up to a *mark*, an empty entry that was written after the read began;
 //! * `seq-kv`: everything that this node has seen or written before;
-//! * `lww-kv`: anything.
+//! * `lww-kv`: no minimum.
 //!
-//! A restore shortens the log, and a read cannot tell that from a replica that lags. Only a new entry can: its number is
-//! greater than all acknowledged ones, unless some are lost.
+//! Restoring a backup shortens the log, which to a read looks like a lagging replica. Only a write reveals
+//! the difference: its sequence number exceeds all acknowledged ones, unless entries were lost.
 
 mod bucket;
 mod jetstream;
@@ -33,51 +33,51 @@ use super::health::Health;
 use super::metrics::Metrics;
 use super::outcomes::{Activity, ErrorReply};
 
-/// Requests of one node that are on their way. What comes after waits.
+/// The maximum number of one node's service calls in flight. Further calls wait.
 const MAX_UNDER_WAY: usize = 1 << 10;
 
-/// After so long nobody waits for an answer any more, whether the request has had its turn or not.
+/// A service call is abandoned after this long, including the time that it waited to start.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// How long a mark may take. Then another is written.
+/// How long to wait for the write of a mark before it is retried.
 const MARK_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long to wait before a replica that lags behind is asked again: at first, and at most.
+/// The initial and the maximum delay before a read from a lagging replica is retried.
 const MIN_PAUSE: Duration = Duration::from_micros(200);
 const MAX_PAUSE: Duration = Duration::from_millis(50);
 
 /// How long a read waits for replicas to catch up before it checks whether the log has become shorter.
 const MAX_LAG: Duration = Duration::from_millis(200);
 
-/// How often is looked for a bucket that does not answer.
+/// The minimum time between two lookups of a bucket that does not respond.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How often is told that a service fails.
+/// The minimum time between two warnings about a failing service.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
-/// JetStream stores the length of a subject in 16 bits.
+/// No longer key can have been stored unhashed, because JetStream stores the length of a subject in 16 bits.
 const MAX_PLAIN_KEY_BYTES: usize = u16::MAX as usize;
 
-/// What a service says, for the node that asked.
+/// A service's reply to one of the node's calls.
 pub(super) struct Answer {
     /// The service's name.
     pub service: &'static str,
-    /// The body of its message, or why there is none.
+    /// The body of the reply, or the reason why the service does not reply.
     pub body: Result<String, String>,
 }
 
-/// How much of the log a read must know.
+/// Which writes a read must reflect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Consistency {
-    /// All that was acknowledged before it began.
+    /// A read reflects every write that was acknowledged before it began.
     Linearizable,
-    /// All that this node has seen.
+    /// A read reflects every write that this node has made or seen.
     Sequential,
-    /// Nothing.
+    /// A read can be arbitrarily stale.
     Eventual,
 }
 
-/// The services, as one node sees them.
+/// One node's handle to the four services.
 #[derive(Clone)]
 pub(super) struct Services {
     all: Arc<[Service; 4]>,
@@ -88,7 +88,8 @@ pub(super) struct Services {
 }
 
 impl Services {
-    /// Answers come out of the channel. Buckets are opened when they are first needed. `warn` is told what fails.
+    /// Returns the services and the channel on which their replies arrive. Each bucket is opened on first
+    /// use, and failures are reported to `warn`.
     pub fn new(
         jetstream: &JetStream,
         cluster: &str,
@@ -103,7 +104,7 @@ impl Services {
         (Services { all: Arc::new(all), answers: tell, under_way, metrics, health }, answers)
     }
 
-    /// Asks a service, if there is one of that name.
+    /// Starts a service call in the background. Returns `false` if `service` is not the name of a service.
     pub fn ask(&self, service: &str, body: &str) -> bool {
         let Some(place) = NAMES.iter().position(|name| *name == service) else { return false };
         let (this, body) = (self.clone(), body.to_owned());
@@ -116,7 +117,8 @@ impl Services {
             let answer = tokio::time::timeout(PATIENCE, served).await;
             this.metrics.served(NAMES[place], began.elapsed());
             let Ok((_turn, reply)) = answer else {
-                // Its own timeout tells the plugin that the outcome is open.
+                // Send no reply. The plugin's call times out, which correctly means that the outcome is
+                // unknown.
                 let text = format!("no response within {PATIENCE:?}");
                 this.all[place].warn(&text);
                 return this.record(NAMES[place], &body, Some(ErrorReply { code: ErrorCode::TIMEOUT, text }));
@@ -169,21 +171,21 @@ pub struct Service {
     bucket: OnceCell<Bucket>,
     bucket_name: String,
     consistency: Consistency,
-    /// The last entry of the log that this node knows of.
+    /// The highest sequence number that this node has observed.
     seen: AtomicU64,
-    /// The newest mark for reads, and when its writing began.
+    /// The sequence number of the latest mark, and the time at which its write began.
     mark: Mutex<(u64, Instant)>,
-    /// When the bucket did not answer and was looked for last, and what was found.
+    /// The time and the result of the last lookup of an unresponsive bucket.
     search: Mutex<Option<(Instant, Result<(), String>)>>,
     warn: mpsc::Sender<String>,
-    /// When it was last told that something fails.
+    /// When the last failure was logged, for rate limiting.
     warned: std::sync::Mutex<Option<Instant>>,
     /// The warnings about the bucket's configuration that have been logged.
     setup_warnings: Mutex<BTreeSet<String>>,
 }
 
 impl Service {
-    /// A service of a cluster, by its name, with the consistency that is wanted of it. `warn` is told what fails.
+    /// Creates a cluster's service `name` with the given consistency. Failures are reported to `warn`.
     pub fn new(
         client: Client,
         cluster: &str,
@@ -216,7 +218,7 @@ impl Service {
         }
     }
 
-    /// The body of the answer to a request.
+    /// Handles a request, and returns the body of the reply.
     pub async fn handle(&self, body: &str) -> Result<String, Unanswered> {
         if self.name == "lin-tso" {
             let head = Body::scan(body).map_err(Unanswered::not_an_object)?;
@@ -234,12 +236,13 @@ impl Service {
         Ok(in_reply_to(msg_id.as_ref(), reply))
     }
 
-    /// The number of a new entry: greater than that of every entry before.
+    /// Serves `lin-tso`. The timestamp is the sequence number of a new entry, which exceeds all earlier ones.
     async fn timestamp(&self) -> Result<String, Failure> {
         let bucket = self.bucket().await?;
         let seen = self.seen.load(SeqCst);
         let mut number = bucket.mark().await?;
-        // A restored log would repeat timestamps. It holds nothing but a mark, so it can start again as a new one would.
+        // A log that was restored from a backup would repeat timestamps. It holds no data, so it can safely
+        // skip ahead to the current time.
         if number <= seen && bucket.skip_to(setup::now_us().max(seen + 1)).await.is_ok() {
             number = bucket.mark().await?;
         }
@@ -265,7 +268,8 @@ impl Service {
             return Ok(operation.apply(None).reply);
         }
         let is_linearizable = self.consistency == Consistency::Linearizable;
-        // What is written on condition is proved to be up to date by the entry itself. Anything else needs a mark.
+        // A linearizable read needs a mark to prove that it is fresh. A `cas` first tries without one,
+        // because a successful conditional write is proof enough.
         let mut is_proved = !is_linearizable || matches!(operation, Operation::Read);
         let mut at_least = match self.consistency {
             Consistency::Linearizable if is_proved => self.mark(bucket).await?,
@@ -274,7 +278,8 @@ impl Service {
         };
         loop {
             let Seen { mut entry, up_to } = self.read(bucket, stored_key, &mut at_least).await?;
-            // On a server with a raised `max_control_line`, an earlier release may have stored the long key itself.
+            // On a server with a raised `max_control_line`, an earlier release may have stored the long key
+            // itself.
             if entry.is_none()
                 && alias.is_some()
                 && key.len() <= MAX_PLAIN_KEY_BYTES.min(self.jetstream.client.max_payload() / 2)
@@ -299,7 +304,7 @@ impl Service {
                 Some(value) => {
                     match self.track_end(bucket.write(stored_key, &value.to_string(), Some(number))).await {
                         Ok(_) => return Ok(outcome.reply),
-                        // The replica did not know the newest entry: there is one after all that it knew.
+                        // The read was stale. Retry on a replica that has more of the log.
                         Err(Failure::Conflict) => at_least = at_least.max(up_to + 1),
                         Err(failure) => return Err(failure),
                     }
@@ -308,7 +313,8 @@ impl Service {
         }
     }
 
-    /// A place in the log behind all that was acknowledged before this call. Reads that wait for one share the next.
+    /// Returns a log position that covers every write acknowledged before this call. Concurrent reads share
+    /// the next mark, to save writes.
     async fn mark(&self, bucket: &Bucket) -> Result<u64, Failure> {
         let asked = Instant::now();
         let mut newest = self.mark.lock().await;
@@ -318,7 +324,8 @@ impl Service {
         }
         loop {
             let began = Instant::now();
-            // One that is lost on the way does no harm, and must not hold up the others.
+            // Retry after a timeout. An extra mark is harmless, and a lost one must not block the waiting
+            // reads.
             if let Ok(number) = tokio::time::timeout(MARK_TIMEOUT, self.track_end(bucket.end())).await {
                 *newest = (number?, began);
                 return Ok(newest.0);
@@ -326,12 +333,13 @@ impl Service {
         }
     }
 
-    /// Notes how far this node has seen the log.
+    /// Records that this node has observed the log up to sequence number `number`.
     fn saw(&self, number: u64) {
         self.seen.fetch_max(number, SeqCst);
     }
 
-    /// Runs an operation that returns the end of the log, and notes that position even if it is before an earlier one.
+    /// Runs an operation that returns the end of the log, and records that position. If it has moved
+    /// backwards, the bucket was restored, so this warns and continues from there.
     async fn track_end(&self, operation: impl Future<Output = Result<u64, Failure>>) -> Result<u64, Failure> {
         let seen = self.seen.load(SeqCst);
         let end = operation.await?;
@@ -358,7 +366,8 @@ impl Service {
     async fn bucket(&self) -> Result<&Bucket, Failure> {
         let asked = Instant::now();
         let open = || async {
-            // Calls that waited for a failed attempt share its error. Otherwise they would time out without a reason.
+            // Calls that waited for a failed attempt share its error. Otherwise they would time out without a
+            // reason.
             let mut last = self.search.lock().await;
             if let Some((ended, Err(reason))) = &*last
                 && *ended > asked
@@ -374,7 +383,8 @@ impl Service {
             let bucket =
                 Bucket::open(&self.jetstream, self.bucket_name.clone()).await.map_err(Failure::Refused)?;
             let began = Instant::now();
-            // What an earlier life of this node has seen stands before it. A new bucket has no leader for a moment.
+            // Start from the end of the log, which covers all that this node saw before a restart. Retry
+            // briefly, because a new bucket has no leader yet.
             let mark = loop {
                 match bucket.end().await {
                     Err(Failure::Absent) if began.elapsed() < MARK_TIMEOUT => {
@@ -389,7 +399,7 @@ impl Service {
         self.bucket.get_or_try_init(open).await
     }
 
-    /// The body that tells what came of a request. Failures are logged too.
+    /// Converts the outcome of a request to the body of its reply, and logs failures.
     async fn told(&self, outcome: Result<String, Failure>) -> String {
         let outcome = match outcome {
             Err(Failure::Absent) => self.search().await.and(Err(Failure::Absent)),
@@ -397,7 +407,7 @@ impl Service {
         };
         let (code, text) = match outcome {
             Ok(reply) => return reply,
-            // At times this is so for a moment.
+            // This is normal during a leader election, so it is not logged here.
             Err(Failure::Absent) => {
                 return kv::error(ErrorCode::TEMPORARILY_UNAVAILABLE, "the service has no leader");
             }
@@ -412,7 +422,8 @@ impl Service {
         kv::error(code, &text)
     }
 
-    /// Looks for the bucket, for which nobody answers. If it is gone, makes it anew, and fails to say so.
+    /// Looks up a bucket that does not respond. If it no longer exists, recreates it, and returns an error
+    /// that reports the data loss.
     async fn search(&self) -> Result<(), Failure> {
         let mut last = self.search.lock().await;
         if let Some((searched, found)) = &*last
@@ -423,7 +434,7 @@ impl Service {
         let name = &self.bucket_name;
         let found = match self.prepare().await {
             Ok(true) if self.bucket.initialized() => {
-                // Whatever was told before, this must be.
+                // Reset the rate limit, because data loss must always be logged.
                 *self.warned.lock().unwrap_or_else(PoisonError::into_inner) = None;
                 Err(format!(
                     "the bucket {name} no longer existed, so all of its data is lost; it has been \
@@ -448,7 +459,8 @@ impl Service {
         found.map_err(Failure::Refused)
     }
 
-    /// Asks replicas until one knows enough of the log. Lowers `at_least` if the log now ends before it.
+    /// Retries a read until a replica has the log up to `at_least`. Lowers `at_least` if a restore has
+    /// shortened the log.
     async fn read(&self, bucket: &Bucket, key: &str, at_least: &mut u64) -> Result<Seen, Failure> {
         let (mut pause, mut checked) = (MIN_PAUSE, Instant::now());
         loop {
@@ -476,7 +488,7 @@ impl Service {
         let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
         if warned.is_none_or(|warned| warned.elapsed() > WARNING_INTERVAL) {
             *warned = Some(Instant::now());
-            // Who does not keep up has been warned enough.
+            // Drop the warning if the queue is full, so that logging cannot block a call.
             let _ = self.warn.try_send(format!("the service {} failed: {text}", self.name));
         }
     }
@@ -487,8 +499,8 @@ fn parse(text: &str) -> Result<Value, Failure> {
         .map_err(|error| Failure::Refused(format!("the bucket contains a value that is not JSON: {error}")))
 }
 
-/// A key as a part of a subject: its JSON text, with everything that NATS does not allow there as `=` and two hexadecimal
-/// digits a byte. Members of objects are in order, for they have none.
+/// Encodes a key as a token of a NATS subject: its JSON text, with each unsafe byte written as `=XX` in
+/// hexadecimal. Object members are sorted, so that equal keys get the same subject.
 fn key_text(key: &Value) -> String {
     let mut text = String::new();
     for byte in ordered(key).to_string().bytes() {

@@ -1,4 +1,5 @@
-//! Makes a bucket usable: checks the configuration of one that exists, or creates one that the servers and the account allow.
+//! Makes a bucket usable: checks the configuration of one that exists, or creates one that the servers and
+//! the account allow.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -17,20 +18,22 @@ const NO_TIER_FOR_REPLICAS: u32 = 10120;
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Nodes that ask for a bucket within this many microseconds have mostly started together.
+/// A new bucket's first sequence number is the time rounded down to this many microseconds, so that nodes
+/// that start together usually request the same configuration.
 const TOGETHER_US: u64 = 10_000_000;
 
-/// The fewest copies that stay available without one of them.
+/// The smallest number of replicas that tolerates the loss of one.
 const REPLICAS: u64 = 3;
 
 /// The range of the size of a new bucket, if the account requires one. JetStream reserves all of it.
 const MAX_BYTES: u64 = 256 << 20;
 const MIN_BYTES: u64 = 64 << 10;
 
-/// A bucket reserves at most this fraction of an account's storage, so that the four services leave half of it free.
+/// A bucket reserves at most the account's storage divided by this, so that the four services leave half of
+/// it free.
 const SHARES: u64 = 8;
 
-/// A usable bucket.
+/// The result of finding or creating a bucket.
 #[derive(Default)]
 pub(super) struct Prepared {
     pub is_new: bool,
@@ -38,13 +41,14 @@ pub(super) struct Prepared {
     pub warnings: Vec<String>,
 }
 
-/// Finds or creates a bucket. `was_open` says that this node has used it before.
+/// Finds or creates a bucket. `was_open` is set if this node has used the bucket before.
 pub(super) async fn prepare(jetstream: &JetStream, name: &str, was_open: bool) -> Result<Prepared, String> {
     if let Ok(info) = look_up(jetstream, name).await {
         return adopt(jetstream, name, &info["config"]).await;
     }
     match create(jetstream, name, was_open).await {
-        // Callers are waiting for their error, and a bucket without a leader would not answer a second lookup either.
+        // The bucket exists, but probably has no leader. A second lookup would only delay the callers'
+        // errors.
         Err(error) if error.err_code == STREAM_NAME_IN_USE && was_open => Ok(Prepared::default()),
         // Another node was quicker, the bucket has no leader, or this user may not look it up.
         Err(error) if error.err_code == STREAM_NAME_IN_USE => match look_up(jetstream, name).await {
@@ -76,7 +80,7 @@ async fn adopt(jetstream: &JetStream, name: &str, config: &Value) -> Result<Prep
     let mut warnings: Vec<_> = risks(config)
         .map(|risk| format!("the bucket {name} can lose acknowledged writes, because {risk}"))
         .collect();
-    // Only a direct read says how much of the log its result reflects.
+    // The services need direct reads, because only those report the log position that they reflect.
     if config["allow_direct"] == false {
         let mut config = config.clone();
         config["allow_direct"] = true.into();
@@ -91,7 +95,7 @@ async fn adopt(jetstream: &JetStream, name: &str, config: &Value) -> Result<Prep
     Ok(Prepared { is_new: false, warnings })
 }
 
-/// A setting with which a stream does not work as a key-value store.
+/// Describes the first setting that makes a stream unusable as a key-value store, if there is one.
 fn defect(name: &str, config: &Value) -> Option<String> {
     let keys = format!("$KV.{name}.>");
     let has_keys = config["subjects"]
@@ -112,7 +116,8 @@ fn defect(name: &str, config: &Value) -> Option<String> {
     defects.into_iter().find_map(|(applies, text)| applies.then(|| text.to_owned()))
 }
 
-/// The settings with which a bucket works but forgets keys. An operator may want that.
+/// Describes the settings that can make a bucket lose keys. They are only warnings, because an operator may
+/// intend them.
 fn risks(config: &Value) -> impl Iterator<Item = &'static str> {
     let is_limited = |field| limit(config, field).is_some();
     let risks = [
@@ -126,14 +131,16 @@ fn risks(config: &Value) -> impl Iterator<Item = &'static str> {
     risks.into_iter().filter_map(|(applies, text)| applies.then_some(text))
 }
 
-/// JetStream writes "unlimited" as 0 or -1.
+/// Reads a limit, or returns `None` for "unlimited", which JetStream writes as 0 or -1.
 fn limit(object: &Value, field: &str) -> Option<u64> {
     object[field].as_u64().filter(|limit| *limit > 0)
 }
 
-/// Starts from the preferred configuration, and adapts it to each refusal that is permanent.
+/// Creates a bucket. If the servers or the account cannot support the preferred configuration, it retries
+/// with fewer replicas or a size limit.
 async fn create(jetstream: &JetStream, name: &str, is_lost: bool) -> Result<Prepared, ApiError> {
-    // Nodes that start together should ask for the same. But a lost log must not begin where it was.
+    // Round the time, so that nodes that start together request the same configuration. The replacement of a
+    // lost bucket uses the exact time, so that it reuses no sequence number.
     let first = if is_lost { now_us() } else { now_us() / TOGETHER_US * TOGETHER_US };
     let mut replicas = if jetstream.is_single_server() { 1 } else { REPLICAS };
     let (mut max_bytes, mut warnings) = (None, Vec::new());

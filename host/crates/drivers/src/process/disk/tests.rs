@@ -77,7 +77,7 @@ fn wait(disk: &mut Stored) -> Result<u64, String> {
     }
 }
 
-/// Large enough to make the file grow.
+/// A write that is large enough to make the file grow.
 fn change(key: u8) -> Change {
     Change { key: vec![key], value: Some(vec![key; 400_000]) }
 }
