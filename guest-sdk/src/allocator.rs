@@ -1,6 +1,6 @@
-//! A fast allocator for values that live for one event: strings from the host, a task, a body. The allocator of WASI's
-//! C library takes about 250 instructions to allocate and free a block, and a free list for one size takes 60. An
-//! `echo` needs four blocks, so this saves it 770 of 14,300 instructions.
+//! A fast allocator for values that live for one event: strings from the host, a task, a body. The allocator
+//! of WASI's C library takes about 250 instructions to allocate and free a block, and a free list for one
+//! size takes 60. An `echo` needs four blocks, so this saves it 770 of 14,300 instructions.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
@@ -14,14 +14,14 @@ static ALLOCATOR: Lists = Lists::new();
 const LARGEST: usize = 512;
 const STEP: usize = 16;
 
-/// New blocks are cut from chunks of this size. Allocated on its own, a 16-byte block takes three times its size, which
-/// adds up because every node stores the names of all nodes.
+/// New blocks are cut from chunks of this size. Allocated on its own, a 16-byte block takes three times its
+/// size, which adds up because every node stores the names of all nodes.
 const PIECE: usize = 4096;
 
-/// [`System`], and in front of it a list of free blocks for each size.
+/// An allocator with a free list for each small size class, which falls back to [`System`].
 pub struct Lists {
     lists: [Cell<*mut Free>; LARGEST / STEP],
-    /// What is left of the last piece: where it begins, and how many bytes.
+    /// The address and the length of the unused part of the current chunk.
     rest: Cell<(*mut u8, usize)>,
 }
 
@@ -30,12 +30,12 @@ struct Free {
     next: *mut Free,
 }
 
-// SAFETY: a component of this contract has one thread.
+// SAFETY: a plugin component has only one thread.
 #[cfg(target_arch = "wasm32")]
 unsafe impl Sync for Lists {}
 
 impl Lists {
-    /// Empty lists.
+    /// Creates an allocator whose free lists are empty.
     pub const fn new() -> Self {
         Lists {
             lists: [const { Cell::new(ptr::null_mut()) }; LARGEST / STEP],
@@ -43,7 +43,7 @@ impl Lists {
         }
     }
 
-    /// The list that serves a layout.
+    /// Returns the free list for a layout's size class, or `None` if [`System`] must serve it.
     #[inline]
     fn serving(&self, layout: Layout) -> Option<&Cell<*mut Free>> {
         if layout.align() > STEP {
@@ -53,14 +53,14 @@ impl Lists {
         self.lists.get(layout.size().wrapping_sub(1) / STEP)
     }
 
-    /// A new block for the list that serves a layout.
+    /// Cuts a block for `layout` from the current chunk, and allocates another chunk if it does not fit.
     #[cold]
     fn new_block(&self, layout: Layout) -> *mut u8 {
         let size = layout.size().next_multiple_of(STEP);
         let (mut block, mut left) = self.rest.get();
         if left < size {
             let Ok(piece) = Layout::from_size_align(PIECE, STEP) else { return ptr::null_mut() };
-            // SAFETY: a piece's size is not zero.
+            // SAFETY: the chunk's size is not zero.
             (block, left) = (unsafe { System.alloc(piece) }, PIECE);
             if block.is_null() {
                 return block;
@@ -71,14 +71,14 @@ impl Lists {
     }
 }
 
-// SAFETY: blocks come from `System`, or from a piece that does and belongs to nobody else, each with the size and alignment
-// that its list stands for, which are no less than those asked for. A layout always leads to the same list, and one too large
-// for a list always to `System`. A block is either in use or in its list, whose links are written only here.
+// SAFETY: each block comes from `System`, or from a chunk that this allocator owns. A block of a size class
+// has at least the requested size and alignment. A layout always maps to the same free list, or always to
+// `System`. A block is either in use or in its list, and only this allocator writes the links.
 unsafe impl GlobalAlloc for Lists {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         let Some(list) = self.serving(layout) else {
-            // SAFETY: the caller's promises are those that `System` asks for.
+            // SAFETY: `System.alloc` has the same preconditions as this method.
             return unsafe { System.alloc(layout) };
         };
         let first = list.get();
@@ -93,23 +93,24 @@ unsafe impl GlobalAlloc for Lists {
     #[inline]
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
         let Some(list) = self.serving(layout) else {
-            // SAFETY: it came from `System` with this layout.
+            // SAFETY: no list serves this layout, so `System` allocated the block with it.
             return unsafe { System.dealloc(block, layout) };
         };
         let block = block.cast::<Free>();
-        // SAFETY: the block is the caller's to give back, aligned to `STEP` and no smaller, so a link fits.
+        // SAFETY: the caller gives up the block. Its size and alignment are at least `STEP`, so a link fits.
         unsafe { (*block).next = list.get() };
         list.set(block);
     }
 
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        // SAFETY: the caller promises that the size, rounded up to the alignment, is no overflow.
+        // SAFETY: the caller guarantees that `size`, rounded up to the alignment, does not overflow `isize`.
         let wanted = unsafe { Layout::from_size_align_unchecked(size, layout.align()) };
         match (self.serving(layout), self.serving(wanted)) {
-            // SAFETY: it came from `System` with this layout, and stays there.
+            // SAFETY: `System` allocated the block with this layout, and also serves the new one.
             (None, None) => unsafe { System.realloc(block, layout, size) },
             (Some(old), Some(new)) if ptr::eq(old, new) => block,
-            // SAFETY: as by the default: another block, a copy of what both can hold, and the old block given back.
+            // SAFETY: the two blocks are distinct, the copy fits in both, and the old block is freed with its
+            // own layout.
             _ => unsafe {
                 let new = self.alloc(wanted);
                 if !new.is_null() {
@@ -127,7 +128,7 @@ mod tests {
     use super::*;
     use crate::random::Random;
 
-    /// Every block in use holds bytes of its own: what is written to one is still there after all that happens to others.
+    /// Fills each block with a marker byte, and checks that operations on other blocks never overwrite it.
     #[test]
     fn blocks_do_not_overlap_and_keep_what_is_in_them() {
         let lists = Lists::new();
@@ -136,7 +137,7 @@ mod tests {
         for step in 0..20_000u64 {
             let choice = usize::try_from(random.draw() >> 33).expect("31 bits");
             let size = [1, 15, 16, 17, 100, 511, 512, 513, 5000][choice % 9] + choice / 9 % 3;
-            // SAFETY: sizes are not zero, and each block is used with the layout it was made with until it is given back.
+            // SAFETY: no size is zero, and each block is used with its own layout until it is freed.
             unsafe {
                 if blocks.len() < 50 || choice % 2 == 0 {
                     let layout = Layout::from_size_align(size, 1 << (choice % 6)).expect("a layout");
@@ -164,12 +165,12 @@ mod tests {
             }
         }
         for (block, layout) in blocks {
-            // SAFETY: as above.
+            // SAFETY: each remaining block is live, and is freed once with its own layout.
             unsafe { lists.dealloc(block, layout) };
         }
     }
 
-    /// A byte that tells a block from its neighbours.
+    /// Derives a marker byte from a block's address, so that adjacent blocks get different ones.
     fn mark(block: *mut u8) -> u8 {
         (block.addr() / STEP % 251) as u8
     }

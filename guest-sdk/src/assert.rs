@@ -16,21 +16,23 @@
 //! }
 //! ```
 //!
-//! A failed assertion does not stop the node. `host test` reports it as an anomaly, with the time and the node's state.
-//! At the end of a sweep, it also lists each [`sometimes!`] and [`reachable!`] that was never satisfied. Outside
-//! `host test`, a failed assertion is an error in the node's log. In a unit test it panics, and
-//! [`Cluster::has_seen`](crate::testing::Cluster::has_seen) reports whether a `sometimes!` or `reachable!` was
-//! satisfied.
+//! A failed assertion does not stop the node. `host test` reports it as an anomaly, with the time and the
+//! node's state. At the end of a sweep, it also lists each [`sometimes!`] and [`reachable!`] that was never
+//! satisfied. Outside `host test`, a failed assertion is an error in the node's log. In a unit test it
+//! panics, and [`Cluster::has_seen`](crate::testing::Cluster::has_seen) reports whether a `sometimes!` or
+//! `reachable!` was satisfied.
 //!
-//! The name identifies an assertion. Write it as a sentence that is true when the algorithm works. The details, in
-//! braces, help with debugging. They can be any serializable values, and are evaluated only when they are reported. An
-//! assertion with nothing new to report makes no host call, so assertions are cheap enough for hot paths.
+//! The name identifies an assertion. Write it as a sentence that is true when the algorithm works. The
+//! details, in braces, help with debugging. They can be any serializable values, and are evaluated only when
+//! they are reported. An assertion with nothing new to report makes no host call, so assertions are cheap
+//! enough for hot paths.
 //!
-//! An assertion in a library is declared by every plugin that links the library, even if it never calls that function.
-//! So a library should use `sometimes!` and `reachable!` only for situations that all its users encounter.
+//! An assertion in a library is declared by every plugin that links the library, even if it never calls that
+//! function. So a library should use `sometimes!` and `reachable!` only for situations that all its users
+//! encounter.
 //!
-//! Call the macros through this module, because its [`unreachable!`] differs from the standard library's, which stops
-//! the node.
+//! Call the macros through this module, because its [`unreachable!`] differs from the standard library's,
+//! which stops the node.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -41,7 +43,7 @@ pub use crate::{
     __always as always, __reachable as reachable, __sometimes as sometimes, __unreachable as unreachable,
 };
 
-/// What is claimed.
+/// The kind of an assertion.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Claim {
@@ -51,7 +53,7 @@ pub enum Claim {
     Unreachable,
 }
 
-/// One place in the code that asserts something.
+/// The static state of one assertion's call site.
 #[doc(hidden)]
 pub struct Assertion {
     claim: Claim,
@@ -64,8 +66,8 @@ impl Assertion {
         Assertion { claim, name, is_told: AtomicBool::new(false) }
     }
 
-    /// Whether a success still needs to be reported. In unit tests it always does, because many nodes share one
-    /// process.
+    /// Whether a success still needs to be reported. In unit tests it always does, because many nodes share
+    /// one process.
     #[inline]
     pub fn is_news(&self) -> bool {
         cfg!(not(target_arch = "wasm32")) || !self.is_told.load(Ordering::Relaxed)
@@ -86,7 +88,7 @@ impl Assertion {
     }
 }
 
-/// The details of an assertion: an object in JSON, or nothing.
+/// The details of an assertion as a JSON object, or an empty string if it has none.
 #[doc(hidden)]
 #[derive(Default)]
 pub struct Details(String);
@@ -128,7 +130,7 @@ mod told {
     use crate::bindings::plugin::glomers::node::assert::{self, Kind};
     use crate::executor::lock;
 
-    /// Every assertion in the component. Constructors put them there, before the first event.
+    /// Every assertion in the component. Static constructors register them before the first event.
     static ALL: Mutex<Vec<&Assertion>> = Mutex::new(Vec::new());
 
     impl Assertion {
@@ -182,8 +184,8 @@ mod told {
         static SEEN: RefCell<BTreeSet<&'static str>> = const { RefCell::new(BTreeSet::new()) };
     }
 
-    /// Takes the names of the `sometimes!` and `reachable!` assertions that this thread has satisfied since the last
-    /// call.
+    /// Takes the names of the `sometimes!` and `reachable!` assertions that this thread has satisfied since
+    /// the last call.
     pub(crate) fn take_seen() -> BTreeSet<&'static str> {
         SEEN.take()
     }
@@ -202,8 +204,8 @@ mod told {
     }
 }
 
-/// The static [`Assertion`] of a call site. The component's constructors register each one, even in libraries and in
-/// functions that are never called.
+/// The static [`Assertion`] of a call site. The component's constructors register each one, even in libraries
+/// and in functions that are never called.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __assertion {
@@ -233,8 +235,8 @@ macro_rules! __details {
     };
 }
 
-/// Asserts that a condition holds every time: `always!(condition, "name", {"detail": value})`. The details are
-/// optional.
+/// Asserts that a condition holds every time: `always!(condition, "name", {"detail": value})`. The details
+/// are optional.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __always {
@@ -248,8 +250,8 @@ macro_rules! __always {
     }};
 }
 
-/// Asserts that a condition holds at least once in a set of runs: `sometimes!(condition, "name", {"detail": value})`.
-/// The details are optional.
+/// Asserts that a condition holds at least once in a set of runs:
+/// `sometimes!(condition, "name", {"detail": value})`. The details are optional.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __sometimes {
@@ -261,8 +263,8 @@ macro_rules! __sometimes {
     }};
 }
 
-/// Asserts that this is reached at least once in a set of runs: `reachable!("name", {"detail": value})`. The details
-/// are optional.
+/// Asserts that this is reached at least once in a set of runs: `reachable!("name", {"detail": value})`. The
+/// details are optional.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __reachable {
@@ -274,8 +276,8 @@ macro_rules! __reachable {
     }};
 }
 
-/// Asserts that this is never reached: `unreachable!("name", {"detail": value})`. The details are optional. The node
-/// keeps running.
+/// Asserts that this is never reached: `unreachable!("name", {"detail": value})`. The details are optional.
+/// The node keeps running.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __unreachable {

@@ -1,7 +1,8 @@
 //! The types, imports and exports of plugins and workloads.
 //!
-//! `wit-bindgen` generates them from `wit/`. They are committed, because compiling it took longer than the rest of a plugin's first
-//! build. After a change in `wit/`, run `GLOMERS_BINDINGS=write cargo test --test bindings`.
+//! `wit-bindgen` generates them from `wit/`. They are committed, because compiling it took longer than the
+//! rest of a plugin's first build. After a change in `wit/`, run
+//! `GLOMERS_BINDINGS=write cargo test --test bindings`.
 
 #![allow(missing_docs, clippy::all)]
 

@@ -13,16 +13,16 @@ use crate::runtime::Runtime;
 /// How long an attempt waits for its outcome by default.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The recommended time limit for handling a client's request, after which the handler should reply with an error. It
-/// is long enough for operations that can still succeed, and half a second short of the 4.9 s after which a request
-/// expires (`host --request-timeout`). Use 800 ms instead for the `lin-kv` workload, whose Maelstrom clients time out
-/// after a second.
+/// The recommended time limit for handling a client's request, after which the handler should reply with an
+/// error. It is long enough for operations that can still succeed, and half a second short of the 4.9 s after
+/// which a request expires (`host --request-timeout`). Use 800 ms instead for the `lin-kv` workload, whose
+/// Maelstrom clients time out after a second.
 ///
 /// The error is 0 (timeout) unless it is certain that the operation has not happened and never will.
 pub const PATIENCE: Duration = Duration::from_millis(4400);
 
-/// A request to a node or a service. It starts when it is awaited. If it is dropped before its outcome arrives, the
-/// outcome is discarded, but the operation may still take effect.
+/// A request to a node or a service. It starts when it is awaited. If it is dropped before its outcome
+/// arrives, the outcome is discarded, but the operation may still take effect.
 #[must_use = "a call starts when it is awaited"]
 pub struct Call<T> {
     runtime: Arc<Runtime>,
@@ -37,15 +37,15 @@ impl<T> Call<T> {
         Call { runtime, operation, timeout: DEFAULT_TIMEOUT, backoff: None, decode }
     }
 
-    /// How long each attempt waits for its outcome, [`DEFAULT_TIMEOUT`] by default. After that the outcome is error 0
-    /// (timeout), which leaves open whether the operation has happened.
+    /// How long each attempt waits for its outcome, [`DEFAULT_TIMEOUT`] by default. After that the outcome is
+    /// error 0 (timeout), which leaves open whether the operation has happened.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
     }
 
-    /// Tries again after error 0 (timeout) and error 11 (temporarily unavailable). After a timeout the operation may
-    /// happen twice, so it must be idempotent.
+    /// Tries again after error 0 (timeout) and error 11 (temporarily unavailable). After a timeout the
+    /// operation may happen twice, so it must be idempotent.
     pub fn retry(mut self, backoff: Backoff) -> Self {
         self.backoff = Some(backoff);
         self
@@ -81,8 +81,8 @@ impl<T: 'static> IntoFuture for Call<T> {
     }
 }
 
-/// Exponential backoff with jitter. The pause doubles after each attempt, and is shortened at random by up to half, so
-/// that nodes that failed together do not retry together.
+/// Exponential backoff with jitter. The pause doubles after each attempt, and is shortened at random by up to
+/// half, so that nodes that failed together do not retry together.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Backoff {
     /// The first pause, before the random shortening.
@@ -106,7 +106,8 @@ impl Backoff {
         Backoff { max_retries, ..self }
     }
 
-    /// The pause after `retries` earlier pauses, shortened by up to a half as `random` says.
+    /// Returns the delay after `retries` earlier retries. `random` scales it to between half and all of its
+    /// full length.
     fn pause(&self, retries: u32, random: u64) -> Duration {
         let full = self.initial.saturating_mul(1u32.checked_shl(retries).unwrap_or(u32::MAX)).min(self.max);
         let shortened = (full.as_nanos() * (u128::from(random) + (1 << 64))) >> 65;

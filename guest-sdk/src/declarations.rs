@@ -10,7 +10,8 @@ use crate::node::Node;
 pub(crate) const OPERATOR: &str = "operator";
 
 impl<S> Node<S> {
-    /// Declares the values that `host hunt` should try for each setting. Call it in [`Handler::start`](crate::Handler::start).
+    /// Declares the values that `host hunt` should try for each setting. Call it in
+    /// [`Handler::start`](crate::Handler::start).
     ///
     /// Give each threshold a tiny value next to its default, so that short runs reach the code behind it.
     pub fn declare_settings(&self, settings: &[(&str, &[&str])]) {
@@ -22,10 +23,11 @@ impl<S> Node<S> {
         self.send(OPERATOR, &Body::Declare { settings: settings.iter().copied().collect() });
     }
 
-    /// Declares named invariants that `host hunt` should check. Call it in [`Handler::start`](crate::Handler::start).
+    /// Declares named invariants that `host hunt` should check. Call it in
+    /// [`Handler::start`](crate::Handler::start).
     ///
-    /// Each is an expression over the [inspected](crate::inspect) states of all running nodes, as for `--invariant`, such as
-    /// `nodes.filter(n, n.state.holds_lock).size() <= 1`.
+    /// Each is an expression over the [inspected](crate::inspect) states of all running nodes, as for
+    /// `--invariant`, such as `nodes.filter(n, n.state.holds_lock).size() <= 1`.
     pub fn declare_invariants(&self, invariants: &[(&str, &str)]) {
         #[derive(Serialize)]
         #[serde(rename_all = "snake_case")]

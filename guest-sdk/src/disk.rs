@@ -29,16 +29,17 @@
 //!         Ok(Counter::default())
 //!     }
 //!
-//!     /// What has lasted is there from the start.
-//!     fn start(node: &Node<Self>) {
-//!         node.state().sum = node.disk().read("sum").expect("the disk is readable").unwrap_or(0);
+//!     /// Recovers the sum after a restart.
+//!     fn open(node: &Node<Self>) -> Result<()> {
+//!         node.state().sum = node.disk().read("sum")?.unwrap_or(0);
+//!         Ok(())
 //!     }
 //!
 //!     async fn handle(node: Node<Self>, Request::Add { delta }: Request, _: Origin) -> Result<Response> {
 //!         let sum = node.state().sum + delta;
 //!         node.state().sum = sum;
 //!         node.disk().write("sum", &sum)?;
-//!         // Whoever answers before this promises what a crash can take back.
+//!         // Sync before replying, so that a crash cannot lose an acknowledged addition.
 //!         node.disk().sync().await;
 //!         Ok(Response::AddOk { sum })
 //!     }
@@ -70,17 +71,18 @@ use crate::host::{Change, DiskError, Entry};
 use crate::json::nesting;
 use crate::runtime::Runtime;
 
-/// A disk error becomes error 13 (outcome unknown), because the request may have had effects before it failed.
+/// A disk error becomes error 13 (outcome unknown), because the request may have had effects before it
+/// failed.
 impl From<DiskError> for Error {
     fn from(error: DiskError) -> Error {
         Error::new(ErrorCode::Crash, error.to_string())
     }
 }
 
-/// The disk of a node. Values are written by serde, as JSON; `read_bytes` and `write_bytes` leave them as they are.
+/// A node's disk. Values are stored as JSON, except by the `_bytes` methods, which use raw bytes.
 ///
-/// A write is readable at once. It is durable when a [`sync`](Self::sync) that began after it has completed. A crash
-/// may keep all, none or any part of the writes that are not durable yet.
+/// A write is readable at once. It is durable when a [`sync`](Self::sync) that began after it has completed.
+/// A crash may keep all, none or any part of the writes that are not durable yet.
 #[derive(Clone)]
 pub struct Disk {
     runtime: Arc<Runtime>,
@@ -123,13 +125,13 @@ impl Disk {
         self.runtime.host.disk_write(vec![(key.as_ref().to_vec(), Some(to_bytes(value)))], true)
     }
 
-    /// Sets a key to raw bytes. A crash may tear the write and keep only a prefix of the value, so use this for data
-    /// that is written once and whose end is recognizable.
+    /// Sets a key to raw bytes. A crash may tear the write and keep only a prefix of the value, so use this
+    /// for data that is written once and whose end is recognizable.
     pub fn write_bytes(&self, key: impl AsRef<[u8]>, value: Vec<u8>) -> Result<(), DiskError> {
         self.runtime.host.disk_write(vec![(key.as_ref().to_vec(), Some(value))], false)
     }
 
-    /// Removes a key, if it is there.
+    /// Removes a key, if it exists.
     pub fn remove(&self, key: impl AsRef<[u8]>) {
         let removed = self.runtime.host.disk_write(vec![(key.as_ref().to_vec(), None)], false);
         debug_assert!(removed.is_ok(), "to remove takes no room");
@@ -168,17 +170,17 @@ impl Batch {
         self.changes.push((key.as_ref().to_vec(), Some(value)));
     }
 
-    /// Removes a key, if it is there.
+    /// Removes a key, if it exists.
     pub fn remove(&mut self, key: impl AsRef<[u8]>) {
         self.changes.push((key.as_ref().to_vec(), None));
     }
 
-    /// Whether there is nothing to do.
+    /// Whether the batch has no changes.
     pub fn is_empty(&self) -> bool {
         self.changes.is_empty()
     }
 
-    /// Makes all changes, or none if there is no room.
+    /// Applies all changes, or none if they would exceed a limit of the disk.
     pub fn write_all(self) -> Result<(), DiskError> {
         if self.changes.is_empty() { Ok(()) } else { self.runtime.host.disk_write(self.changes, true) }
     }
@@ -187,7 +189,7 @@ impl Batch {
 pub(crate) fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     let mut bytes = serde_json::to_vec(value)
         .unwrap_or_else(|error| panic!("a value cannot be written as JSON: {error}"));
-    // A batch holds many of these, and growth may have doubled each.
+    // Release the spare capacity, because a batch holds many of these buffers at once.
     bytes.shrink_to_fit();
     bytes
 }

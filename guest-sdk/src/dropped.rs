@@ -1,4 +1,5 @@
-//! Logs the one-way messages that have no handler: the first of each type, and every thousandth of all.
+//! Logs one-way messages that have no handler. To limit the rate, it logs the first of each type, and every
+//! thousandth message overall.
 
 use crate::error::Error;
 use crate::host::{Host, Incoming, Level};
@@ -15,7 +16,8 @@ pub(crate) struct Dropped {
 }
 
 impl Dropped {
-    /// `error` is serde's, which lists the types that do have handlers.
+    /// Counts an unhandled message, and logs it if the rate limit allows. `error` comes from serde, and lists
+    /// the types that have handlers.
     #[cold]
     pub(crate) fn log_unhandled(&mut self, host: &dyn Host, message: &Incoming, error: &Error) {
         let Incoming { src, body, .. } = message;

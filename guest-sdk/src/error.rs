@@ -1,5 +1,5 @@
-//! Errors with Maelstrom's codes (spec §7.1). Handlers, calls and key-value clients share one type: an error that a
-//! handler returns becomes an error reply, and the caller receives that reply as the same value.
+//! Errors with Maelstrom's codes (spec §7.1). Handlers, calls and key-value clients share one type: an error
+//! that a handler returns becomes an error reply, and the caller receives that reply as the same value.
 
 use std::fmt;
 
@@ -17,7 +17,7 @@ pub enum ErrorCode {
     NotSupported,
     /// 11: the request cannot be served now and certainly was not executed.
     TemporarilyUnavailable,
-    /// 12: the request did not parse, or its content makes no sense.
+    /// 12: the request could not be parsed, or is invalid.
     MalformedRequest,
     /// 13: any other failure whose outcome is unknown. Indefinite.
     Crash,
@@ -31,11 +31,11 @@ pub enum ErrorCode {
     PreconditionFailed,
     /// 30: a conflict with another transaction aborted this one.
     TxnConflict,
-    /// Any other code, kept as it came. Codes from 1000 on are free for applications. Indefinite.
+    /// Any other code. Applications may use the codes from 1000. Indefinite.
     Other(u32),
 }
 
-/// The named codes: number, code, Maelstrom's name.
+/// Each standard code's number, variant, and name in Maelstrom.
 const TABLE: [(u32, ErrorCode, &str); 11] = [
     (0, ErrorCode::Timeout, "timeout"),
     (1, ErrorCode::NodeNotFound, "node-not-found"),
@@ -51,7 +51,7 @@ const TABLE: [(u32, ErrorCode, &str); 11] = [
 ];
 
 impl ErrorCode {
-    /// The number that stands for this code in an error body.
+    /// The value of `code` in an error body.
     pub fn number(self) -> u32 {
         match self {
             ErrorCode::Other(number) => number,
@@ -80,17 +80,17 @@ impl fmt::Display for ErrorCode {
     }
 }
 
-/// An error: a code for programs and a text for people.
+/// An error with a machine-readable code and a description.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Error {
-    /// What kind of error it is.
+    /// The kind of error.
     pub code: ErrorCode,
-    /// What went wrong. May be empty.
+    /// A description of the error. It may be empty.
     pub text: String,
 }
 
 impl Error {
-    /// An error with the given code and text. A number is a code too: `Error::new(1000, "my own")`.
+    /// Creates an error. The code can also be a number: `Error::new(1000, "my own")`.
     pub fn new(code: impl Into<ErrorCode>, text: impl Into<String>) -> Self {
         Error { code: code.into(), text: text.into() }
     }

@@ -1,5 +1,5 @@
-//! Runs a node's tasks on its one thread. There is no reactor: a task that waits is woken when the event it waits for
-//! is delivered, and `run` polls until every task waits.
+//! Runs a node's tasks on its one thread. There is no reactor: a task that waits is woken when the event it
+//! waits for is delivered, and `run` polls until every task waits.
 
 use std::collections::VecDeque;
 use std::panic::Location;
@@ -8,38 +8,39 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Wake, Waker};
 
-/// A task, which returns nothing.
+/// The boxed future of a handler or a spawned task.
 pub(crate) type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// Locks a mutex that no other thread holds. Each node runs on one thread; the mutexes are there to make its futures
-/// `Send`, which lets the compiler reject a state guard held across an `await`.
+/// Locks a mutex that no other thread holds. Each node runs on one thread; the mutexes are there to make its
+/// futures `Send`, which lets the compiler reject a state guard held across an `await`.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// How `migrate.save` and `tasks.pending` treat a task. With `handover`, the host decides from its [`Lineage`].
+/// How `migrate.save` and `tasks.pending` treat a task. With `handover`, the host decides from its
+/// [`Lineage`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lifetime {
-    /// The swap waits for it.
+    /// `migrate.save` declines until the task has finished.
     Transient,
-    /// The swap drops it at any `await`.
+    /// A swap may drop the task at any `await`.
     Resident,
-    /// The same, and the start hook spawns it again.
+    /// A resident task that the start hook spawned, and so spawns again after a swap.
     FromStart,
 }
 
-/// A place in the plugin's source code.
+/// A location in the plugin's source code.
 pub(crate) type Source = &'static Location<'static>;
 
-/// Where a task comes from.
+/// The origin of a task, which the host uses to decide whether a swap must wait for it.
 #[derive(Clone, Copy, Default)]
 #[cfg_attr(not(target_arch = "wasm32"), allow(dead_code, reason = "only a component lists its tasks"))]
 pub(crate) struct Lineage {
-    /// A handler has none.
+    /// The call that spawned the task, or `None` for a message handler.
     pub(crate) spawn: Option<Spawn>,
-    /// Whether it descends from the start hook.
+    /// Whether the start hook spawned the task, directly or through other tasks.
     pub(crate) is_from_start: bool,
-    /// The request whose handler it is or descends from. A resident task has none.
+    /// The request that this task, or the handler that spawned it, handles. It is `None` for a resident task.
     pub(crate) request: Option<u64>,
 }
 
@@ -69,13 +70,14 @@ struct Slots {
     current: Option<usize>,
 }
 
-/// Holds one task. The waker stays with the slot, so that starting a task allocates nothing but its future. A waker
-/// left over from an earlier task causes a needless poll of the present one, which every future has to tolerate.
+/// Holds one task. The waker stays with the slot, so that starting a task allocates nothing but its future. A
+/// waker left over from an earlier task causes a needless poll of the present one, which every future has to
+/// tolerate.
 struct Slot {
     task: Option<Task>,
     lifetime: Lifetime,
     lineage: Lineage,
-    /// Absent while the task is polled.
+    /// The task's waker. `poll` takes it out while the task runs.
     waker: Option<Waker>,
     queued: Arc<SlotWaker>,
 }
@@ -122,7 +124,7 @@ impl Executor {
         slot.queued.wake_by_ref();
     }
 
-    /// Adds a handler and polls it at once, then those that are woken until none is left.
+    /// Adds a handler's task and polls it at once. Then polls woken tasks until none is left.
     pub(crate) fn run_with(&self, task: Task, request: Option<u64>) {
         let lineage = Lineage { request, ..Lineage::default() };
         let place = lock(&self.slots).place(&self.ready, Lifetime::Transient, lineage);
@@ -139,7 +141,8 @@ impl Executor {
         }
     }
 
-    /// Polls the task of a slot, which was taken out so that nothing is locked while it runs.
+    /// Polls a task, and returns it to its slot unless it finishes. No lock is held meanwhile, so the task
+    /// can spawn others.
     fn poll(&self, place: usize, mut task: Task) {
         let waker = {
             let mut slots = lock(&self.slots);
@@ -163,17 +166,17 @@ impl Executor {
         lock(&self.slots).current
     }
 
-    /// The slot and the lineage of each waiting task whose waker is in use.
+    /// Lists the slot and the lineage of each waiting task that something can still wake.
     #[cfg(target_arch = "wasm32")]
     pub(crate) fn wakeable(&self) -> Vec<(usize, Lineage)> {
         let slots = lock(&self.slots);
-        // The slot itself holds two references.
+        // The slot holds two references to its waker, so a third means that something can wake the task.
         let wakeable =
             slots.all.iter().filter(|slot| slot.task.is_some() && Arc::strong_count(&slot.queued) > 2);
         wakeable.map(|slot| (slot.queued.slot, slot.lineage)).collect()
     }
 
-    /// Whether every task is a resident.
+    /// Whether all handlers and other non-resident tasks have finished.
     pub(crate) fn is_at_rest(&self) -> bool {
         lock(&self.slots).transient == 0
     }
@@ -209,7 +212,7 @@ impl Executor {
 }
 
 impl Slots {
-    /// A free slot for a task.
+    /// Reserves a slot for a task, and returns its index.
     fn place(&mut self, ready: &Arc<ReadyQueue>, lifetime: Lifetime, lineage: Lineage) -> usize {
         self.transient += usize::from(lifetime == Lifetime::Transient);
         if let Some(place) = self.free.pop() {

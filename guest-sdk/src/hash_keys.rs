@@ -1,19 +1,20 @@
 //! Keeps inspection from changing the iteration order of later hash maps.
 //!
-//! The standard library keys each new `HashMap` from a per-thread counter, which it seeds from the host on first use. A map built
-//! while the state is inspected, as `json!` builds one, would therefore change every later map. The counter is private, but in a
-//! component it is a few bytes of static data: they are located once, by watching what `RandomState::new` changes, and restored
-//! after each inspection.
+//! The standard library keys each new `HashMap` from a per-thread counter, which it seeds from the host on
+//! first use. A map built while the state is inspected, as `json!` builds one, would therefore change every
+//! later map. The counter is private, but in a component it is a few bytes of static data: they are located
+//! once, by watching what `RandomState::new` changes, and restored after each inspection.
 
 use std::hash::RandomState;
 use std::hint::black_box;
 use std::ptr;
 use std::sync::OnceLock;
 
-/// The counter is two keys and a flag that says whether they are set.
+/// The counter's size in words: two hash keys, and a flag for whether they are initialized.
 const MAX_WORDS: usize = 3;
 
-/// Locating the counter copies the static data once. A plugin with more of it might not have the memory for that.
+/// Locating the counter copies the static data once. A plugin with more of it might not have the memory for
+/// that.
 const MAX_STATIC_BYTES: usize = 16 << 20;
 
 const WORD: usize = size_of::<u64>();
@@ -35,8 +36,9 @@ pub(crate) fn preserved<T>(work: impl FnOnce() -> T) -> T {
     result
 }
 
-/// The addresses of the words that making a hash map changes, left as they were. Empty if they do not look like the counter; the
-/// host then reports an inspection that changes the run.
+/// Finds the addresses of the words that `RandomState::new` changes, and restores their values. Returns no
+/// addresses if the changes do not look like the counter; the host then reports any inspection that changes
+/// the run.
 fn locate() -> Vec<usize> {
     let start = (&raw const __global_base).expose_provenance().next_multiple_of(WORD);
     let addresses = (start..(&raw const __data_end).expose_provenance()).step_by(WORD);
@@ -58,13 +60,14 @@ fn locate() -> Vec<usize> {
 }
 
 fn read(address: usize) -> u64 {
-    // SAFETY: the address is aligned and lies in the static data, which WebAssembly initializes entirely. A component has one
-    // thread.
+    // SAFETY: the address is aligned and lies in the static data, which WebAssembly initializes entirely. A
+    // component has one thread.
     unsafe { ptr::with_exposed_provenance::<u64>(address).read_volatile() }
 }
 
 fn write(address: usize, word: u64) {
-    // SAFETY: as for `read`. The word belongs to the counter, a `Cell` that is borrowed only inside `RandomState::new`, and all its
-    // changed words get back a value that they held together.
+    // SAFETY: the address is aligned and in the static data. The word belongs to the counter, a `Cell` that
+    // only `RandomState::new` accesses. Callers restore all of its changed words together, so its value stays
+    // valid.
     unsafe { ptr::with_exposed_provenance_mut::<u64>(address).write_volatile(word) }
 }

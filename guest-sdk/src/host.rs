@@ -1,6 +1,6 @@
-//! The imports of `wit/node.wit` as a trait, except for `assert`, which works without a node. `wasm` implements the
-//! trait with the real imports, and `testing` implements it in memory. The rest of this crate depends only on the
-//! trait.
+//! The imports of `wit/node.wit` as a trait, except for `assert`, which works without a node. `wasm`
+//! implements the trait with the real imports, and `testing` implements it in memory. The rest of this crate
+//! depends only on the trait.
 
 use std::fmt;
 
@@ -13,24 +13,24 @@ pub type CallId = u64;
 /// Identifies one timer. Unique for the life of a node.
 pub type TimerId = u64;
 
-/// Identifies one request that wants an answer. Unique for the life of a node.
+/// Identifies one request that expects a reply. Unique for the life of a node.
 pub type RequestId = u64;
 
-/// The outcome of a call: the JSON that the answer carries (a body, a value, a timestamp), or the error.
+/// The outcome of a call: the reply's JSON (a body, a value or a timestamp), or an error.
 pub type Outcome = Result<String>;
 
-/// How much a log line matters.
+/// The severity of a log line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
-    /// Every step.
+    /// A detailed record of each step.
     Trace,
     /// Details for debugging.
     Debug,
-    /// What a reader of the log wants to know.
+    /// A notable event in normal operation.
     Info,
-    /// Something odd that the node can live with.
+    /// An unexpected event that the node can tolerate.
     Warn,
-    /// Something that should never happen.
+    /// A failure.
     Error,
 }
 
@@ -39,17 +39,18 @@ pub enum Level {
 pub enum Store {
     /// `lin-kv`: every operation sees all that completed before it began.
     Linearizable,
-    /// `seq-kv`: a read may be stale, but never goes backwards for one node. Writing a value that is new to the store
-    /// brings the writer up to date.
+    /// `seq-kv`: a read may be stale, but never goes backwards for one node. Writing a value that is new to
+    /// the store brings the writer up to date.
     Sequential,
     /// `lww-kv`: last write wins; updates can be lost.
     LastWriteWins,
 }
 
-/// An asynchronous operation: a request to a node, or an operation on a service. Bodies, keys and values are JSON.
+/// An asynchronous operation: a request to a node, or an operation on a service. Bodies, keys and values are
+/// JSON.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Operation {
-    /// A request to a node, a client or a service. Outcome: the body of the answer.
+    /// A request to a node, a client or a service. Outcome: the body of the reply.
     Request {
         /// The destination.
         dest: String,
@@ -58,29 +59,29 @@ pub enum Operation {
     },
     /// Reads a key. Outcome: its value.
     Read {
-        /// Which service.
+        /// The service to read from.
         store: Store,
-        /// Which key.
+        /// The key to read.
         key: String,
     },
     /// Sets a key. Outcome: `null`.
     Write {
-        /// Which service.
+        /// The service to write to.
         store: Store,
-        /// Which key.
+        /// The key to set.
         key: String,
-        /// Its new value.
+        /// The key's new value.
         value: String,
     },
-    /// Sets a key if it holds the value expected. Outcome: `null`.
+    /// Sets a key if it has the expected value. Outcome: `null`.
     Cas {
-        /// Which service.
+        /// The service that holds the key.
         store: Store,
-        /// Which key.
+        /// The key to compare and set.
         key: String,
-        /// The value it must hold.
+        /// The expected value.
         from: String,
-        /// Its new value.
+        /// The key's new value.
         to: String,
         /// Whether a missing key is created with the new value.
         create: bool,
@@ -89,7 +90,7 @@ pub enum Operation {
     Timestamp,
 }
 
-/// What a node learns when it starts.
+/// The configuration that a node receives when it starts.
 #[derive(Clone, Debug)]
 pub struct Context {
     /// This node's name.
@@ -107,12 +108,12 @@ impl Context {
     }
 }
 
-/// A message as it came in.
+/// A received message, before its body is parsed.
 #[derive(Clone, Debug)]
 pub struct Incoming {
-    /// Who sent it.
+    /// The sender's name.
     pub src: String,
-    /// Present when the sender wants an answer.
+    /// The request's ID, if the sender expects a reply.
     pub request: Option<RequestId>,
     /// The body, an object, as the sender wrote it.
     pub body: String,
@@ -121,7 +122,7 @@ pub struct Incoming {
 /// Why a disk operation failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskError {
-    /// There is no room for it. Nothing was written.
+    /// The write would exceed the disk's capacity. Nothing was written.
     Full,
     /// A key or a value is longer than the host allows. Nothing was written.
     TooLarge,
@@ -153,19 +154,20 @@ pub type Change = (Vec<u8>, Option<Vec<u8>>);
 /// The effects a node can cause. Nothing blocks; an outcome arrives later, through
 /// [`Instance::on_reply`](crate::Instance::on_reply) or [`Instance::on_timer`](crate::Instance::on_timer).
 pub trait Host: Send + Sync + 'static {
-    /// Sends a body, an object, that expects no answer.
+    /// Sends a message that expects no reply. `body` must be a JSON object.
     fn send(&self, dest: &str, body: &str);
 
-    /// Answers a request with a body, an object.
+    /// Replies to a request. `body` must be a JSON object.
     fn reply(&self, to: RequestId, body: &str);
 
-    /// Answers a request with an error.
+    /// Replies to a request with an error.
     fn fail(&self, to: RequestId, error: &Error);
 
-    /// Starts an operation. Its outcome comes exactly once, error 0 after `timeout_ms` milliseconds at the latest.
+    /// Starts an operation, which gets exactly one outcome. Without a reply in `timeout_ms` milliseconds,
+    /// that is error 0.
     fn call(&self, operation: &Operation, timeout_ms: u32) -> CallId;
 
-    /// Asks for one event after `after_ms` milliseconds.
+    /// Sets a timer that fires once, after `after_ms` milliseconds.
     fn set_timer(&self, after_ms: u32) -> TimerId;
 
     /// Cancels a timer. Does nothing if it has fired.
@@ -174,7 +176,7 @@ pub trait Host: Send + Sync + 'static {
     /// The value of a key on the disk.
     fn disk_read(&self, key: &[u8]) -> std::result::Result<Option<Vec<u8>>, DiskError>;
 
-    /// Up to `limit` keys on the disk from `start` on, and before `end`, with their values.
+    /// Reads up to `limit` entries from the disk, with keys from `start` (inclusive) to `end` (exclusive).
     fn disk_scan(
         &self,
         start: &[u8],
@@ -185,13 +187,14 @@ pub trait Host: Send + Sync + 'static {
     /// Applies changes to the disk. If `is_whole` is set, they are atomic: a crash keeps all of them or none.
     fn disk_write(&self, changes: Vec<Change>, is_whole: bool) -> std::result::Result<(), DiskError>;
 
-    /// Makes all earlier writes durable. Completion arrives like the outcome of a call, but there is no timeout.
+    /// Makes all earlier writes durable. Completion arrives like the outcome of a call, but there is no
+    /// timeout.
     fn disk_sync(&self) -> CallId;
 
     /// The node's monotonic clock, in nanoseconds from an arbitrary origin.
     fn now(&self) -> u64;
 
-    /// 64 uniformly distributed bits.
+    /// Returns 64 uniformly distributed random bits.
     fn random(&self) -> u64;
 
     /// Writes a line to the node's log.

@@ -10,7 +10,7 @@
 //! struct Counter {
 //!     sum: u64,
 //!     #[serde(skip)]
-//!     untold: Vec<u64>,
+//!     unsent: Vec<u64>,
 //! }
 //! # #[derive(Deserialize)]
 //! # #[serde(rename_all = "snake_case")]
@@ -25,7 +25,7 @@
 //!     // …
 //! #   type Request = Request;
 //! #   type Response = Response;
-//! #   fn init(_: &Context) -> Result<Self> { Ok(Counter { sum: 0, untold: Vec::new() }) }
+//! #   fn init(_: &Context) -> Result<Self> { Ok(Counter { sum: 0, unsent: Vec::new() }) }
 //! #   async fn handle(node: Node<Self>, Request::Add { delta }: Request, _: Origin) -> Result<Response> {
 //! #       node.state().sum += delta;
 //! #       Ok(Response::AddOk)
@@ -34,7 +34,7 @@
 //!
 //! guest_sdk::export!(Counter, inspect);
 //!
-//! // A unit test sees the same.
+//! // A unit test can inspect the state too.
 //! use guest_sdk::testing::Cluster;
 //! use serde_json::json;
 //!
@@ -44,29 +44,29 @@
 //! # Ok::<(), guest_sdk::Error>(())
 //! ```
 //!
-//! The state that is saved for a [hot swap](crate::migrate) often has more detail than a reader wants. In that case,
-//! return a summary:
+//! The state that is saved for a [hot swap](crate::migrate) often has more detail than a reader wants. In
+//! that case, return a summary:
 //!
 //! ```
 //! # use guest_sdk::{Context, Handler, Inspect, Node, Origin, Result};
 //! # use serde::Serialize;
 //! # #[derive(Serialize)]
-//! # struct Counter { sum: u64, untold: Vec<u64> }
+//! # struct Counter { sum: u64, unsent: Vec<u64> }
 //! # impl Handler for Counter {
 //! #   type Request = ();
 //! #   type Response = ();
-//! #   fn init(_: &Context) -> Result<Self> { Ok(Counter { sum: 0, untold: Vec::new() }) }
+//! #   fn init(_: &Context) -> Result<Self> { Ok(Counter { sum: 0, unsent: Vec::new() }) }
 //! #   async fn handle(_: Node<Self>, _: (), _: Origin) -> Result<()> { Ok(()) }
 //! # }
 //! #[derive(Serialize)]
-//! struct Picture {
+//! struct Summary {
 //!     sum: u64,
-//!     untold: usize,
+//!     unsent: usize,
 //! }
 //!
 //! impl Inspect for Counter {
 //!     fn inspect(&self, _: &Context) -> impl Serialize {
-//!         Picture { sum: self.sum, untold: self.untold.len() }
+//!         Summary { sum: self.sum, unsent: self.unsent.len() }
 //!     }
 //! }
 //! ```
@@ -80,14 +80,14 @@ use crate::host::Context;
 
 /// A handler that shows its state. `export!(Counter, inspect)` makes it visible; see the [module](self).
 pub trait Inspect: Handler + Serialize {
-    /// Returns the value to show, preferably a small object. While inspection is on, the host calls this after every
-    /// event, so return the length of a long list instead of its items. The default is the whole state. A value whose
-    /// JSON exceeds 1 MiB is not shown.
+    /// Returns the value to show, preferably a small object. While inspection is on, the host calls this
+    /// after every event, so return the length of a long list instead of its items. The default is the whole
+    /// state. A value whose JSON exceeds 1 MiB is not shown.
     ///
     /// `context` provides the node names, for a state that refers to nodes by index.
     ///
-    /// Inspection must have no side effects; a node that sends a message here traps. Building a `HashMap` or a `json!` value is
-    /// fine: the SDK keeps that from changing the iteration order of later maps.
+    /// Inspection must have no side effects; a node that sends a message here traps. Building a `HashMap` or
+    /// a `json!` value is fine: the SDK keeps that from changing the iteration order of later maps.
     fn inspect(&self, context: &Context) -> impl Serialize {
         let _ = context;
         self
@@ -97,8 +97,8 @@ pub trait Inspect: Handler + Serialize {
 /// The host's size limit for an inspected state, in bytes of JSON.
 const MAX_SHOWN: usize = 1 << 20;
 
-/// A bounded output buffer, so that inspecting a large state does not double its memory. On overflow, it pads itself
-/// with spaces to one byte over the limit and fails.
+/// A bounded output buffer, so that inspecting a large state does not double its memory. On overflow, it pads
+/// itself with spaces to one byte over the limit and fails.
 struct BoundedBuffer(Vec<u8>);
 
 impl Write for BoundedBuffer {
@@ -116,8 +116,8 @@ impl Write for BoundedBuffer {
     }
 }
 
-/// The inspected state as JSON, or a JSON string with the reason if serialization fails. An oversized state yields
-/// truncated text that is just over the limit, which the host recognizes by its length.
+/// The inspected state as JSON, or a JSON string with the reason if serialization fails. An oversized state
+/// yields truncated text that is just over the limit, which the host recognizes by its length.
 pub(crate) fn picture<S: Inspect>(state: &S, context: &Context) -> String {
     let mut buffer = BoundedBuffer(Vec::new());
     match serde_json::to_writer(&mut buffer, &state.inspect(context)) {

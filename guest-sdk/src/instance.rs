@@ -38,8 +38,8 @@ impl<S: Handler> Instance<S> {
         Ok(instance)
     }
 
-    /// Loads a predecessor's state without running the start hook. New fields get their values from `initial`, the JSON of the
-    /// state that `init` returned.
+    /// Loads a predecessor's state without running the start hook. New fields get their values from
+    /// `initial`, the JSON of the state that `init` returned.
     pub(crate) fn restore(
         host: impl Host,
         context: Context,
@@ -81,14 +81,14 @@ impl<S: Handler> Instance<S> {
         inspect::picture(&*self.node.state(), &self.node.runtime().context)
     }
 
-    /// Begins an event.
+    /// Returns the runtime at the start of an event, and directs libraries' log records to this node.
     fn enter(&self) -> &Arc<Runtime> {
         #[cfg(any(feature = "log", feature = "tracing"))]
         crate::adapter::logging::enter(self.node.runtime());
         self.node.runtime()
     }
 
-    /// The node.
+    /// The handle to this instance's node.
     pub fn node(&self) -> &Node<S> {
         &self.node
     }
@@ -138,7 +138,7 @@ impl<S: Handler> Instance<S> {
 }
 
 impl<S: Handler> Drop for Instance<S> {
-    /// Tasks hold handles to the node, and the node holds its tasks: without this neither would ever be freed.
+    /// Drops the tasks to break a reference cycle: they hold handles to the node, which owns them.
     fn drop(&mut self) {
         self.node.runtime().executor.clear();
     }

@@ -1,10 +1,10 @@
-//! Waiting for several things at once.
+//! Awaits several futures concurrently.
 
 use std::pin::Pin;
 use std::task::Poll;
 
-/// Runs futures side by side until all have succeeded. Returns their results in the order of the futures; or the first
-/// error that occurs, and then drops those that are still running.
+/// Runs futures concurrently, and returns their results in the same order. At the first error, it drops the
+/// unfinished futures and returns that error.
 ///
 /// ```
 /// # use guest_sdk::{Node, Result, try_join_all};
@@ -17,7 +17,7 @@ use std::task::Poll;
 ///     count: u64,
 /// }
 ///
-/// /// What all peers have counted. This takes as long as the slowest answer, not as long as all of them together.
+/// /// Sums the peers' counts. The calls run concurrently, so this takes as long as the slowest one.
 /// async fn total<S>(node: &Node<S>) -> Result<u64> {
 ///     let counts = node.peers().map(|peer| node.call::<Count, _>(peer, &Request::Count));
 ///     Ok(try_join_all(counts).await?.iter().map(|answer| answer.count).sum())
@@ -61,7 +61,7 @@ mod tests {
 
     use super::*;
 
-    /// Succeeds with `name` at its poll number `polls`, or fails if the name is 'x'.
+    /// A future that completes with `name` after `polls` polls. It fails if the name is 'x'.
     fn after(polls: u32, name: char) -> impl Future<Output = Result<char, char>> {
         let mut left = polls;
         std::future::poll_fn(move |_| {
@@ -73,7 +73,7 @@ mod tests {
         })
     }
 
-    /// The outcome, and how many polls it took.
+    /// Polls a future to completion, and returns its output and the number of polls.
     fn run<T>(future: impl Future<Output = T>) -> (T, u32) {
         let mut future = std::pin::pin!(future);
         for polls in 1.. {

@@ -11,8 +11,8 @@ use crate::host::{Operation, Outcome, Store};
 use crate::message::from_value;
 use crate::runtime::Runtime;
 
-/// A client of one key-value service. Keys and values are anything that serialises to JSON; the service compares them
-/// by structure, so that the keys `1` and `"1"` differ.
+/// A client of one key-value service. Keys and values are anything that serialises to JSON; the service
+/// compares them by structure, so that the keys `1` and `"1"` differ.
 ///
 /// # Panics
 /// Every method panics if a key or value cannot be written as JSON, such as a map whose keys are not strings.
@@ -50,8 +50,8 @@ impl Kv {
         self.compare_and_set(&key, &from, &to, false)
     }
 
-    /// Sets a key to `to` if it holds `from` or does not exist. Error 22 if it holds something else. (`lww-kv` does not
-    /// create keys: there a missing one is error 20.)
+    /// Sets a key to `to` if it holds `from` or does not exist. Error 22 if it holds something else.
+    /// (`lww-kv` does not create keys: there a missing one is error 20.)
     pub fn cas_or_create(&self, key: impl Serialize, from: impl Serialize, to: impl Serialize) -> Call<()> {
         self.compare_and_set(&key, &from, &to, true)
     }

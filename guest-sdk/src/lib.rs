@@ -1,7 +1,9 @@
-//! The Rust SDK for writing a distributed-systems node as `async` handlers. The node runs as a sandboxed WebAssembly
-//! component, in the deterministic simulator or on a real network, and its unit tests run natively.
+//! The Rust SDK for writing a distributed-systems node as `async` handlers. The node runs as a sandboxed
+//! WebAssembly component, in the deterministic simulator or on a real network, and its unit tests run
+//! natively.
 //!
-//! The [guide] builds nodes step by step. To test an existing library, see the `adapter` module (feature `adapter`).
+//! The [guide] builds nodes step by step. To test an existing library, see the `adapter` module (feature
+//! `adapter`).
 //!
 //! This example is a grow-only counter stored in `seq-kv`, a key-value service whose reads can be stale.
 //!
@@ -89,8 +91,9 @@
 //!
 //! # Concurrency
 //!
-//! A node has one thread. The host delivers one event at a time, and the event ends when every handler and task is
-//! waiting. Handlers therefore interleave only at an `await`, and the compiler rejects a [`State`] held across one:
+//! A node has one thread. The host delivers one event at a time, and the event ends when every handler and
+//! task is waiting. Handlers therefore interleave only at an `await`, and the compiler rejects a [`State`]
+//! held across one:
 //!
 //! ```compile_fail
 //! # use guest_sdk::{Context, Handler, Node, Origin, Result};
@@ -109,19 +112,21 @@
 //!
 //! # Messages
 //!
-//! Requests and responses are ordinary serde enums. Use [`Json`] for a field that must keep any JSON value unchanged;
-//! `serde_json::Value` rounds some numbers. The host sets `msg_id` and `in_reply_to`, so leave them out.
+//! Requests and responses are ordinary serde enums. Use [`Json`] for a field that must keep any JSON value
+//! unchanged; `serde_json::Value` rounds some numbers. The host sets `msg_id` and `in_reply_to`, so leave
+//! them out.
 //!
 //! # Memory
 //!
-//! By default, a component uses this crate's allocator, which reuses freed blocks of up to 512 bytes. To use another
-//! allocator, disable the `allocator` feature:
+//! By default, a component uses this crate's allocator, which reuses freed blocks of up to 512 bytes. To use
+//! another allocator, disable the `allocator` feature:
 //!
 //! ```toml
 //! guest-sdk = { path = "…", default-features = false }
 //! ```
 //!
-//! Cargo unifies features across the crates that it builds together, so build such a plugin alone with `host build DIR`.
+//! Cargo unifies features across the crates that it builds together, so build such a plugin alone with
+//! `host build DIR`.
 
 #![deny(missing_docs)]
 
@@ -155,7 +160,7 @@ pub mod disk;
 mod dropped;
 mod error;
 mod executor;
-// Only documentation; its code is compiled and run by `host/tests/simulator/guide.rs`.
+// The guide is only documentation. `host/tests/simulator/guide.rs` compiles and runs its code.
 #[cfg(all(doc, not(doctest)))]
 pub mod guide;
 mod handler;
@@ -214,10 +219,12 @@ pub use random::Random;
 pub use runtime::Sleep;
 pub use settings::Settings;
 
-/// Makes a [`Handler`] the node of this component. Use it once per component. A native build only checks the type.
+/// Makes a [`Handler`] the node of this component. Use it once per component. A native build only checks the
+/// type.
 ///
 /// `export!(Counter, migrate)` takes a [`Migrate`] and lets the plugin be swapped while its node runs;
-/// `export!(Counter, inspect)` takes an [`Inspect`] and shows its state; `export!(Counter, inspect, migrate)` does both.
+/// `export!(Counter, inspect)` takes an [`Inspect`] and shows its state; `export!(Counter, inspect, migrate)`
+/// does both.
 #[macro_export]
 macro_rules! export {
     ($handler:ty $(, $part:ident)* $(,)?) => {

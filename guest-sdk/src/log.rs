@@ -1,4 +1,4 @@
-//! `info!(node, "heard {n} from {peer}")` and its siblings: lines for the node's log.
+//! Macros that write to the node's log, such as `info!(node, "received {n} from {peer}")`.
 
 /// Writes a line to the node's log at [`Level::Trace`](crate::Level::Trace): `trace!(node, "…")`.
 #[macro_export]

@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 
 use crate::executor::{Source, lock};
 
-/// Outcomes expected, by the id under which the host will deliver them.
+/// The pending outcomes of calls or timers, by the ID that the host assigned.
 pub(crate) struct Mailbox<T>(Mutex<BTreeMap<u64, Letter<T>>>);
 
 enum Letter<T> {
@@ -14,13 +14,13 @@ enum Letter<T> {
     Arrived(T),
 }
 
-/// Which task waits for an outcome, and where.
+/// The task that awaits an outcome, and the source location of the wait.
 #[derive(Clone, Copy)]
 #[cfg_attr(not(target_arch = "wasm32"), allow(dead_code, reason = "only a component lists its tasks"))]
 pub(crate) struct Waiter {
     /// The task's slot in the executor.
     pub(crate) task: Option<usize>,
-    /// Absent if the SDK began the wait.
+    /// The location in the plugin's code, or `None` for a wait inside the SDK.
     pub(crate) source: Option<Source>,
 }
 
@@ -36,7 +36,8 @@ impl<T> Mailbox<T> {
         lock(&self.0).insert(id, Letter::Expected(None));
     }
 
-    /// Stores an outcome and wakes whoever waits for it. One that is no longer expected is dropped.
+    /// Stores an outcome, and wakes the task that awaits it. An outcome that is no longer expected is
+    /// dropped.
     pub(crate) fn deliver(&self, id: u64, outcome: T) {
         let previous =
             lock(&self.0).get_mut(&id).map(|letter| std::mem::replace(letter, Letter::Arrived(outcome)));

@@ -80,8 +80,8 @@ impl<S> Node<S> {
         &self.runtime().context.settings
     }
 
-    /// Borrows the state. Keep the borrow short: it cannot be held across an `await` (the compiler says "future is not
-    /// `Send`"), and only one borrow may exist at a time.
+    /// Borrows the state. Keep the borrow short: it cannot be held across an `await` (the compiler says
+    /// "future is not `Send`"), and only one borrow may exist at a time.
     ///
     /// # Panics
     /// If the state is already borrowed.
@@ -96,7 +96,7 @@ impl<S> Node<S> {
         }
     }
 
-    /// Sends a message that expects no answer. It may be lost without notice.
+    /// Sends a message that expects no reply. It may be lost without notice.
     ///
     /// # Panics
     /// If the body is not an object.
@@ -109,8 +109,8 @@ impl<S> Node<S> {
         }
     }
 
-    /// Sends a request, when awaited, and waits for its answer. See [`Call`] for timeout and retry. To ignore the
-    /// reply's body, use `()` as its type: `node.call::<(), _>(peer, &request).await?`.
+    /// Sends a request when it is awaited, and returns the reply. See [`Call`] for timeouts and retries. To
+    /// ignore the reply's body, use `()` as its type: `node.call::<(), _>(peer, &request).await?`.
     ///
     /// # Panics
     /// If the body is not an object.
@@ -133,13 +133,14 @@ impl<S> Node<S> {
         })
     }
 
-    /// Whether another large message can be sent now. The host stops a node that sends more than 64 MiB in one event;
-    /// this turns false after 8 MiB, and true again with the next timer or call outcome.
+    /// Whether another large message can be sent now. The host stops a node that sends more than 64 MiB in
+    /// one event; this turns false after 8 MiB, and true again with the next timer or call outcome.
     pub fn is_writable(&self) -> bool {
         self.runtime().is_writable()
     }
 
-    /// Waits until the node [is writable](Self::is_writable). Await it before each message or reply that may be large.
+    /// Waits until the node [is writable](Self::is_writable). Await it before each message or reply that may
+    /// be large.
     pub async fn writable(&self) {
         while !self.is_writable() {
             self.runtime().sleep(Duration::from_millis(1), None).await;
@@ -176,8 +177,8 @@ impl<S> Node<S> {
         Call::new(self.runtime().clone(), Operation::Timestamp, |outcome| from_value(&outcome?))
     }
 
-    /// Runs a task alongside the handlers. It starts when the current task waits or ends. It must own the data that it
-    /// uses:
+    /// Runs a task alongside the handlers. It starts when the current task waits or ends. It must own the
+    /// data that it uses:
     ///
     /// ```
     /// # use guest_sdk::{Handler, Node};
@@ -191,22 +192,35 @@ impl<S> Node<S> {
     /// # }
     /// ```
     ///
-    /// A [hot swap](crate::migrate) waits for the task, unless the state and [`Handler::start`](crate::Handler::start) would
-    /// bring its work back.
+    /// A [hot swap](crate::migrate) waits for the task, unless the state and
+    /// [`Handler::start`](crate::Handler::start) would bring its work back.
     #[track_caller]
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.runtime().spawn(task);
     }
 
-    /// Runs a resident task: a background task that does not belong to the current request. Its work must be derivable from
-    /// the state, so that [`Migrate::resume`](crate::Migrate::resume) can start it again after a [hot swap](crate::migrate).
-    /// Swap models 1 to 3 wait for every other task that the start hook did not spawn itself.
+    /// Runs a *resident* task: a background task that does not belong to the current request. Its work must
+    /// be derivable from the state, so that [`Migrate::resume`](crate::Migrate::resume) can start it again
+    /// after a [hot swap](crate::migrate).
+    ///
+    /// Most plugins need only [`spawn`](Self::spawn), because the host works out which tasks a swap may end.
+    /// Use this method for a long-lived task that a handler or another task spawns, in these cases:
+    ///
+    /// - A unit test swaps the node with `testing::Cluster::swap`, which refuses while a non-resident task
+    ///   runs.
+    /// - The plugin is swapped by a host that predates the `handover` interface, or by a schedule with
+    ///   `--swap-model` 1 to 3. Both wait for every non-resident task.
+    /// - The handler defers its reply. The host counts a non-resident task as part of that handler until the
+    ///   request is answered.
+    ///
+    /// A task that the start hook spawns directly is always resident.
     #[track_caller]
     pub fn spawn_resident(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.runtime().spawn_resident(task);
     }
 
-    /// Waits at least `duration`, in whole milliseconds, rounded up. The time starts with this call, not when it is awaited.
+    /// Waits at least `duration`, in whole milliseconds, rounded up. The time starts with this call, not when
+    /// it is awaited.
     #[track_caller]
     pub fn sleep(&self, duration: Duration) -> Sleep {
         self.runtime().sleep(duration, Some(Location::caller()))
@@ -239,8 +253,8 @@ impl<S> Node<S> {
         self.runtime().host.random()
     }
 
-    /// A random nonzero ID, for example for this incarnation of the node. It has 53 bits, so that every JSON parser
-    /// preserves it exactly.
+    /// A random nonzero ID, for example for this incarnation of the node. It has 53 bits, so that every JSON
+    /// parser preserves it exactly.
     pub fn random_id(&self) -> u64 {
         (self.random() >> 11).max(1)
     }

@@ -6,8 +6,8 @@ use std::task::{Context, Poll, Waker};
 
 use crate::executor::lock;
 
-/// Wakes tasks that wait for a change of the state. Keep one in the state; a clone is another handle to the same
-/// `Notify`.
+/// Wakes tasks that wait for a change of the state. Keep one in the state; a clone is another handle to the
+/// same `Notify`.
 #[derive(Clone, Default)]
 pub struct Notify(Arc<Mutex<Changes>>);
 
@@ -27,8 +27,8 @@ impl Notify {
         waiting.into_iter().for_each(Waker::wake);
     }
 
-    /// Waits for the first [`notify`](Self::notify) after this call. Call it before you check the state, so that you
-    /// cannot miss a change between the check and the wait.
+    /// Waits for the first [`notify`](Self::notify) after this call. Call it before you check the state, so
+    /// that you cannot miss a change between the check and the wait.
     pub fn changed(&self) -> Changed {
         Changed { seen: lock(&self.0).count, changes: self.0.clone() }
     }

@@ -11,7 +11,7 @@ use crate::error::Result;
 use crate::host::{Incoming, RequestId};
 use crate::runtime::{ReplyTo, Runtime};
 
-/// Where a message came from, and how to answer it later.
+/// The sender and the raw body of the message that is being handled. It also lets a handler defer its reply.
 pub struct Origin {
     runtime: Arc<Runtime>,
     message: Incoming,
@@ -22,42 +22,42 @@ impl Origin {
         Origin { runtime, message }
     }
 
-    /// Who sent the message.
+    /// The sender's name.
     pub fn src(&self) -> &str {
         &self.message.src
     }
 
-    /// Whether the sender wants an answer.
+    /// Whether the sender expects a reply.
     pub fn is_request(&self) -> bool {
         self.message.request.is_some()
     }
 
-    /// Which request this is, if the sender wants an answer.
+    /// The request's ID, if the sender expects a reply.
     pub fn request(&self) -> Option<RequestId> {
         self.message.request
     }
 
-    /// Whether the client that sent this request has given up, so that an answer would be dropped. Other nodes never give
-    /// up.
+    /// Whether this request has expired, so that a reply would be dropped. Only clients' requests expire.
     pub fn is_expired(&self) -> bool {
         let is_client = self.message.src.starts_with('c');
         is_client && self.message.request.is_some_and(|request| self.runtime.has_expired(request))
     }
 
-    /// The body as the sender wrote it, for passing it on.
+    /// The body as the sender wrote it, for example to forward it.
     pub fn body(&self) -> &str {
         &self.message.body
     }
 
-    /// Lets the request be answered later, by another task or in another event. The handler itself then returns `Ok(None)`.
-    /// Only the first answer counts.
+    /// Lets the request be answered later, by another task or in another event. The handler itself then
+    /// returns `Ok(None)`. Only the first answer counts.
     pub fn defer<T: Serialize>(&self) -> Deferred<T> {
         let reply_to = ReplyTo::sender_of(&self.message);
         Deferred { runtime: self.runtime.clone(), reply_to, of: PhantomData }
     }
 }
 
-/// A handle for replying to a request later, from [`Origin::defer`]. If it is dropped unused, the sender gets no reply.
+/// A handle for replying to a request later, from [`Origin::defer`]. If it is dropped unused, the sender gets
+/// no reply.
 #[must_use = "the sender is waiting for a reply"]
 pub struct Deferred<T> {
     runtime: Arc<Runtime>,
@@ -66,7 +66,7 @@ pub struct Deferred<T> {
 }
 
 impl<T> Deferred<T> {
-    /// Which request it answers, if its sender wants an answer.
+    /// The ID of the deferred request, if its sender expects a reply.
     pub fn request(&self) -> Option<RequestId> {
         match self.reply_to {
             ReplyTo::Request(request) => Some(request),
@@ -101,7 +101,8 @@ impl<'de, T> Deserialize<'de> for Deferred<T> {
 }
 
 thread_local! {
-    /// The node whose saved state is being read: a `Deferred` in that state answers through it.
+    /// The runtime of the node whose state is being loaded. A deserialized `Deferred` needs it to reply, and
+    /// serde cannot pass it as an argument.
     static LOADING: RefCell<Option<Arc<Runtime>>> = const { RefCell::new(None) };
 }
 
@@ -109,7 +110,7 @@ thread_local! {
 pub(crate) struct Loading;
 
 impl Loading {
-    /// Begins to read the saved state of a node.
+    /// Binds each `Deferred` that is deserialized from now on to `runtime`.
     pub(crate) fn begin(runtime: &Arc<Runtime>) -> Loading {
         LOADING.set(Some(runtime.clone()));
         Loading

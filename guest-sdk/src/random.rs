@@ -2,14 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A seeded, deterministic random number generator, for tests and for algorithms that take their randomness as an input
-/// so that a run can be repeated. It is not cryptographically secure. [`Node::random`](crate::Node::random) is a good
-/// seed.
+/// A seeded, deterministic random number generator, for tests and for algorithms that take their randomness
+/// as an input so that a run can be repeated. It is not cryptographically secure.
+/// [`Node::random`](crate::Node::random) is a good seed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Random(u64);
 
 impl Random {
-    /// A source that starts from `seed`; any number will do.
+    /// Creates a generator. Every seed is valid, including 0.
     pub fn new(seed: u64) -> Self {
         Random(seed)
     }
@@ -37,7 +37,7 @@ impl Random {
 mod tests {
     use super::*;
 
-    /// The first numbers that the authors' own implementation gives for seed 0.
+    /// The expected values are the output of the reference implementation for seed 0.
     #[test]
     fn the_numbers_are_those_of_splitmix64() {
         let mut random = Random::new(0);

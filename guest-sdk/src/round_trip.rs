@@ -1,5 +1,5 @@
-//! A property test for plugins that store clients' values: each value is either refused with a definite error, or reads
-//! back unchanged on every node after replication, a swap and a restart.
+//! A property test for plugins that store clients' values: each value is either refused with a definite
+//! error, or reads back unchanged on every node after replication, a swap and a restart.
 
 use std::time::Duration;
 
@@ -12,7 +12,8 @@ const EDGE_CASES: &str = r#"null true 0 -0.0 1.0 1E+2 1e400 -1e-400 5e-324 7.660
     9007199254740993 -9223372036854775809 18446744073709551616 18446744073709551617 "" "0" "é😀" "\u0000" "a/\"\\\n"
     "\ud800" "\udc00\ud83d\ude00" [] {} {"b":1,"a":2,"b":3} {"":{"\u0000":null}} {"$serde_json::private::RawValue":"1"}"#;
 
-/// Distinct JSON texts that parsers tend to alter or reject: fixed edge cases, and random combinations of them.
+/// Distinct JSON texts that parsers tend to alter or reject: fixed edge cases, and random combinations of
+/// them.
 pub fn awkward_values(seed: u64) -> Vec<String> {
     let mut random = Random::new(seed);
     let mut values: Vec<String> = EDGE_CASES.split_whitespace().map(str::to_owned).collect();
@@ -29,9 +30,9 @@ pub fn awkward_values(seed: u64) -> Vec<String> {
     values
 }
 
-/// Runs the test on three nodes, with [`awkward_values`] and with a backlog of several batches. `write` and `read` make
-/// request bodies from a value's number and text; the reply to `read` must contain the text. Only `null` and values
-/// deeper than [`Json::MAX_DEPTH`] may be refused.
+/// Runs the test on three nodes, with [`awkward_values`] and with a backlog of several batches. `write` and
+/// `read` make request bodies from a value's number and text; the reply to `read` must contain the text. Only
+/// `null` and values deeper than [`Json::MAX_DEPTH`] may be refused.
 ///
 /// # Panics
 /// If the property does not hold, or if [`Cluster::swap`] refuses because a handler has left a task running.

@@ -15,14 +15,14 @@ use crate::host::{CallId, Context, Host, Incoming, Level, Operation, Outcome, Re
 use crate::mailbox::{Mailbox, Waiter};
 use crate::message::to_body;
 
-/// After this much output, large messages wait for another event.
+/// After this many bytes of output, `Node::writable` waits for another event.
 const OUTPUT_BUDGET_BYTES: u64 = 8 << 20;
-/// The host's limit for one event, less an allowance for the envelope.
+/// The host's limit on the output of one event, minus an allowance for the envelope.
 const MAX_REPLY_BYTES: usize = (64 << 20) - 1024;
-/// A larger buffer is freed after use.
+/// The serialization buffer is freed after use if it has grown beyond this size.
 const MAX_IDLE_BUFFER_BYTES: usize = 4 << 20;
 
-/// Who gets the answer to a message.
+/// The target of a reply: an open request, or no one if the message was one-way.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ReplyTo {
@@ -39,7 +39,7 @@ impl ReplyTo {
     }
 }
 
-/// One for each node.
+/// The SDK's state for one node, apart from the plugin's own state.
 pub(crate) struct Runtime {
     pub(crate) host: Box<dyn Host>,
     pub(crate) context: Context,
@@ -47,14 +47,15 @@ pub(crate) struct Runtime {
     pub(crate) calls: Mailbox<Outcome>,
     pub(crate) timers: Mailbox<()>,
     pub(crate) dropped: Mutex<Dropped>,
-    /// The lifetime of the tasks that are spawned now.
+    /// The lifetime that `spawn` gives new tasks. It is `Transient` except during startup.
     lifetime: Mutex<Lifetime>,
-    /// Unanswered client requests up to this ID have expired. One ID suffices, because requests expire in arrival
-    /// order.
+    /// Unanswered client requests up to this ID have expired. One ID suffices, because requests expire in
+    /// arrival order.
     expired_until: AtomicU64,
     /// A reusable buffer in which each body is serialized before it is passed to the host.
     buffer: Mutex<Vec<u8>>,
-    /// Bytes written since the last timer or call outcome. Messages do not reset it: several can arrive in one event.
+    /// Bytes written since the last timer or call outcome. Messages do not reset it: several can arrive in
+    /// one event.
     output_bytes: AtomicU64,
     /// The lowest level of library output to log. Unset while that output is discarded.
     #[cfg(any(feature = "log", feature = "tracing"))]
@@ -79,7 +80,8 @@ impl Runtime {
         })
     }
 
-    /// Runs the node's startup code: first the part that runs only once, and then the start hook. The tasks of both are resident.
+    /// Runs the node's startup code: first the part that runs only once, and then the start hook. The tasks
+    /// of both are resident.
     pub(crate) fn start(&self, once: impl FnOnce() -> Result<()>, hook: impl FnOnce()) -> Result<()> {
         *lock(&self.lifetime) = Lifetime::Resident;
         once()?;
@@ -109,12 +111,13 @@ impl Runtime {
         self.expired_until.fetch_max(request, Ordering::Relaxed);
     }
 
-    /// Whether a client's request has waited too long, if it was not answered.
+    /// Whether an unanswered client request has expired.
     pub(crate) fn has_expired(&self, request: RequestId) -> bool {
         request <= self.expired_until.load(Ordering::Relaxed)
     }
 
-    /// Writes a body and hands it to `use_it`; `None` and `()` are not bodies and are not handed on.
+    /// Serializes a body into the shared buffer, and passes the text to the callback. For `None` and `()`, it
+    /// returns `Ok(None)` without calling it.
     pub(crate) fn with_body<T: Serialize + ?Sized, R>(
         &self,
         body: &T,
@@ -125,8 +128,8 @@ impl Runtime {
         if !to_body(body, &mut buffer)? {
             return Ok(None);
         }
-        // SAFETY: all that is in the buffer was written by serde_json since `clear`. It writes UTF-8 only, as its own
-        // `to_string` relies on: strings of Rust, `RawValue`s, which are strings, and ASCII.
+        // SAFETY: since `clear`, only `to_body` has written to the buffer. It writes ASCII and the output of
+        // serde_json, which is always UTF-8.
         let text = unsafe { std::str::from_utf8_unchecked(&buffer) };
         let result = use_it(text);
         self.output_bytes.fetch_add(text.len() as u64, Ordering::Relaxed);
@@ -144,7 +147,7 @@ impl Runtime {
         self.output_bytes.store(0, Ordering::Relaxed);
     }
 
-    /// Answers a message with the outcome of handling it.
+    /// Replies to a message with its handler's response or error.
     pub(crate) fn answer<T: Serialize>(&self, to: &ReplyTo, outcome: Result<T>) {
         match outcome {
             Ok(response) => self.reply(to, &response),
@@ -152,7 +155,7 @@ impl Runtime {
         }
     }
 
-    /// Answers a message, unless nobody wants an answer or the response is not a body.
+    /// Sends a response, unless the message was one-way or the response is `None` or `()`.
     fn reply<T: Serialize>(&self, to: &ReplyTo, response: &T) {
         let ReplyTo::Request(request) = to else { return };
         let send = |body: &str| match body.len() {
@@ -164,7 +167,7 @@ impl Runtime {
         }
     }
 
-    /// Answers a message with an error, or logs the error if nobody wants an answer.
+    /// Replies with an error, or logs the error if the message was one-way.
     pub(crate) fn refuse(&self, to: &ReplyTo, error: &Error) {
         match to {
             ReplyTo::Request(request) => self.host.fail(*request, error),
@@ -174,7 +177,7 @@ impl Runtime {
         }
     }
 
-    /// Waits for the outcome of an operation.
+    /// Starts an operation, and waits for its outcome.
     pub(crate) async fn call(
         self: &Arc<Self>,
         operation: &Operation,
@@ -193,7 +196,7 @@ impl Runtime {
         Waiting { runtime: self.clone(), call, source: None }.await
     }
 
-    /// Waits for a time.
+    /// Sets a timer, and returns a future that completes when it fires.
     pub(crate) fn sleep(self: &Arc<Self>, duration: Duration, source: Option<Source>) -> Sleep {
         let timer = self.host.set_timer(millis(duration));
         self.timers.expect(timer);

@@ -1,5 +1,5 @@
-//! A plugin's settings: the `--set key=value` of the command line, parsed into typed values. An invalid setting keeps
-//! the node from starting, with an error that names the key.
+//! A plugin's settings: the `--set key=value` of the command line, parsed into typed values. An invalid
+//! setting keeps the node from starting, with an error that names the key.
 
 use std::fmt::Display;
 use std::str::FromStr;
@@ -28,7 +28,7 @@ impl Settings {
         Ok(self.get(key)?.unwrap_or(default))
     }
 
-    /// An error if there is a key that is not `known`, so that a misspelt one does not go unnoticed.
+    /// Fails if a setting's key is not in `known`, so that a misspelt key does not go unnoticed.
     pub fn expect_only(&self, known: &[&str]) -> Result<()> {
         match self.0.iter().find(|(key, _)| !known.contains(&key.as_str())) {
             Some((key, _)) if known.is_empty() => {

@@ -6,16 +6,17 @@ use serde::Serialize;
 
 use crate::error::{Error, ErrorCode, Result};
 
-/// The payload of one batch. With its envelope it fits NATS's default `max_payload` of 1 MiB.
+/// The maximum payload of one batch. With its envelope, it fits NATS's default `max_payload` of 1 MiB.
 pub const MAX_BATCH_BYTES: usize = 512 << 10;
 
 /// The most data that one request may store. Replication holds several copies of it in a guest's 256 MiB.
 pub const MAX_REQUEST_BYTES: usize = 16 << 20;
 
-/// The length of a value as JSON, computed without allocating. Counting stops at a part that cannot be serialized.
+/// The length of a value as JSON, computed without allocating. Counting stops at a part that cannot be
+/// serialized.
 pub fn json_bytes<T: Serialize + ?Sized>(value: &T) -> usize {
     let mut count = 0;
-    // The error recurs, and is reported, where the value is really serialized.
+    // Ignore errors, because the caller gets the same error when it serializes the value.
     let _ = serde_json::to_writer(Sink(|bytes: &[u8]| count += bytes.len()), value);
     count
 }
@@ -44,7 +45,7 @@ impl Default for Budget {
 }
 
 impl Budget {
-    /// An empty batch with another limit than the default.
+    /// Creates the budget of an empty batch with a custom limit.
     pub fn new(limit_bytes: usize) -> Self {
         Budget { used_bytes: 0, limit_bytes }
     }
@@ -57,8 +58,8 @@ impl Budget {
     }
 }
 
-/// A value's JSON in pieces of `chunk_bytes`, plus up to three bytes to complete a character. Unlike one growing
-/// buffer, this needs no more memory than the text itself.
+/// A value's JSON in pieces of `chunk_bytes`, plus up to three bytes to complete a character. Unlike one
+/// growing buffer, this needs no more memory than the text itself.
 ///
 /// # Panics
 /// If the value cannot be written as JSON, or `chunk_bytes` is zero.

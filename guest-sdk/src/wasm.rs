@@ -28,7 +28,7 @@ use crate::settings::Settings;
 /// Implements the component's exports for its single node, whose handler is `S`.
 pub struct Component<S>(PhantomData<S>);
 
-/// An [`Instance`] whose type the exports need not know.
+/// A type-erased [`Instance`], which is needed because a static cannot be generic.
 trait Events: Any + Send + Sync {
     fn on_message(&self, message: Incoming);
     fn on_reply(&self, call: CallId, outcome: Outcome);
@@ -220,7 +220,7 @@ impl<S: Handler> expiry::Guest for Component<S> {
     }
 }
 
-/// A panic ends in a trap that says no more than "unreachable"; this line in the log says what it was.
+/// Logs a panic's message and location, because the trap that follows reports only "unreachable".
 fn log_panic(panic: &std::panic::PanicHookInfo<'_>) {
     let reason = panic.payload_as_str().unwrap_or("no reason given");
     let text = match panic.location() {

@@ -34,8 +34,8 @@ pub(crate) fn pending(runtime: &Runtime) -> Vec<Work> {
     pending
 }
 
-/// The host matches tasks by name, and a handler and the start hook may spawn one `async fn` from different lines. Such a task
-/// is therefore named after its function, and any other after the line that spawned it.
+/// The host matches tasks by name, and a handler and the start hook may spawn one `async fn` from different
+/// lines. Such a task is therefore named after its function, and any other after the line that spawned it.
 fn task_name(Spawn { source, future }: Spawn) -> String {
     let is_anonymous = |path: &str| path.ends_with('}') || path.starts_with('<');
     match future.strip_suffix("::{{closure}}") {

@@ -14,14 +14,16 @@ use crate::notify::Notify;
 /// The new value of each changed key, or `None` if it is removed.
 type Changes = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
-/// A node's disk behind a write buffer, from [`Io::disk`](super::Io::disk). A clone is another handle to the same buffer.
+/// A node's disk behind a write buffer, from [`Io::disk`](super::Io::disk). A clone is another handle to the
+/// same buffer.
 ///
-/// A synchronous storage trait promises that a write is durable when it returns, but a node cannot block. Instead, all
-/// writes between two syncs form one atomic batch, and [`Io`](super::Io) holds the node's output until that batch is
-/// durable. A crash therefore restores the state at the end of an earlier event; it never falls between two writes of
-/// one event.
+/// A synchronous storage trait promises that a write is durable when it returns, but a node cannot block.
+/// Instead, all writes between two syncs form one atomic batch, and [`Io`](super::Io) holds the node's output
+/// until that batch is durable. A crash therefore restores the state at the end of an earlier event; it never
+/// falls between two writes of one event.
 ///
-/// Reads see buffered writes. If the disk refuses a batch because it is full or a value is too large, the node panics.
+/// Reads see buffered writes. If the disk refuses a batch because it is full or a value is too large, the
+/// node panics.
 #[derive(Clone)]
 pub struct BufferedDisk {
     disk: Disk,

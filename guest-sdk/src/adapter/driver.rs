@@ -16,7 +16,8 @@ use crate::inspect::Inspect;
 use crate::node::Node;
 use crate::origin::Origin;
 
-/// Connects a synchronous library to a node. Export it as an [`AdapterNode`]; the [module](super) has an example.
+/// Connects a synchronous library to a node. Export it as an [`AdapterNode`]; the [module](super) has an
+/// example.
 #[expect(unused_variables, reason = "default methods name their parameters for the documentation")]
 pub trait Adapter: Sized + Send + 'static {
     /// The clients' requests, as for [`Handler::Request`].
@@ -28,7 +29,8 @@ pub trait Adapter: Sized + Send + 'static {
     /// Creates the library from the disk, at the first start and after each crash. An error stops the node.
     fn open(io: &Io) -> Result<Self>;
 
-    /// Handles a request. Reply with [`Io::reply`] and [`Origin::defer`], or return an error, which is sent at once.
+    /// Handles a request. Reply with [`Io::reply`] and [`Origin::defer`], or return an error, which is sent
+    /// at once.
     fn on_request(&mut self, io: &Io, request: Self::Request, origin: &Origin) -> Result<()>;
 
     /// Handles a peer's message. An error is logged.
@@ -46,8 +48,8 @@ pub trait Adapter: Sized + Send + 'static {
     /// Reports that the writes before an [`Io::mark`] are durable.
     fn on_sync(&mut self, io: &Io, mark: u64) {}
 
-    /// Takes the library's output: stores, sends and applies it. Runs after each method above and after each sync. To
-    /// collect larger batches, return early while [`Io::is_syncing`].
+    /// Takes the library's output: stores, sends and applies it. Runs after each method above and after each
+    /// sync. To collect larger batches, return early while [`Io::is_syncing`].
     fn flush(&mut self, io: &Io) {}
 
     /// The node state for reports and invariants, as for [`Inspect::inspect`].

@@ -14,7 +14,7 @@ use crate::origin::Origin;
 /// The sender of link events.
 const NETWORK: &str = "network";
 
-/// A change of a connection. Nodes receive these only under `--links connections`.
+/// A connection to a peer broke or was restored. Nodes receive these events only under `--links connections`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LinkEvent {
@@ -23,7 +23,7 @@ pub enum LinkEvent {
         /// The node at the other end.
         peer: String,
     },
-    /// There is a new connection.
+    /// The connection was restored.
     Reconnected {
         /// The node at the other end.
         peer: String,
@@ -31,7 +31,8 @@ pub enum LinkEvent {
 }
 
 /// Any message that a node with a library receives. A [`Handler`](crate::Handler) uses it with
-/// `type Request = serde::de::IgnoredAny`; an [`Adapter`](super::Adapter) has a method for each variant instead.
+/// `type Request = serde::de::IgnoredAny`; an [`Adapter`](super::Adapter) has a method for each variant
+/// instead.
 #[derive(Clone, Debug)]
 pub enum Input<R> {
     /// A client's request, or a peer's message that has no `bytes` field.
@@ -40,12 +41,13 @@ pub enum Input<R> {
     Payload(Payload),
     /// An operator action.
     Action(Action),
-    /// A change of a connection.
+    /// A connection to a peer broke or was restored.
     Link(LinkEvent),
 }
 
 impl<R: DeserializeOwned> Input<R> {
-    /// Parses the message that is being handled. An unknown request type is error 10, and a malformed body error 12.
+    /// Parses the message that is being handled. An unknown request type is error 10, and a malformed body
+    /// error 12.
     pub fn parse<S>(node: &Node<S>, origin: &Origin) -> Result<Input<R>> {
         #[derive(Deserialize)]
         struct Fields {

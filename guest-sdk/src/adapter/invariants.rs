@@ -1,13 +1,16 @@
-//! The usual invariants of a replicated log, for [`Node::declare_invariants`](crate::Node::declare_invariants).
+//! The usual invariants of a replicated log, for
+//! [`Node::declare_invariants`](crate::Node::declare_invariants).
 //!
-//! Each is a name and an expression. It reads the top-level fields of the inspected state that its description lists.
-//! An empty log has index 0 and term 0.
+//! Each is a name and an expression. It reads the top-level fields of the inspected state that its
+//! description lists. An empty log has index 0 and term 0.
 //!
-//! A hunt evaluates an invariant whenever one of those fields changes, so the fields that compare all pairs of nodes change rarely.
+//! A hunt evaluates an invariant whenever one of those fields changes. Comparing all pairs of nodes is
+//! expensive, so such invariants read fields that change rarely.
 
 use serde::Serialize;
 
-/// Commits up to this index are shown at once, so that a short run need not last until a deposed leader rejoins.
+/// Commits up to this index appear in the inspected state at once, so that a short run can show a violation
+/// before a deposed leader rejoins.
 const EARLY_INDEXES: u64 = 16;
 
 /// Two nodes apply the same commands in the same order, even if one is some commands behind.
@@ -34,21 +37,23 @@ pub const LEADER_COMPLETENESS: (&str, &str) = (
      || a.state.election.last_index >= b.state.settled.index && a.state.election.last_term >= b.state.settled.term))",
 );
 
-/// Reads the indexes `applied`, `commit` and `last_index`.
+/// A node applies only committed entries, and commits only entries that it has. Reads the indexes `applied`,
+/// `commit` and `last_index`.
 pub const INDEXES_IN_ORDER: (&str, &str) = (
     "applied <= committed <= last index",
     "nodes.all(n, n.state.applied <= n.state.commit && n.state.commit <= n.state.last_index)",
 );
 
-/// The latest election and a recent commit that a node has seen, for [`LEADER_COMPLETENESS`]. Add it to the inspected
-/// state with `#[serde(flatten)]`.
+/// The latest election and a recent commit that a node has seen, for [`LEADER_COMPLETENESS`]. Add it to the
+/// inspected state with `#[serde(flatten)]`.
 ///
-/// A commit index alone does not say in which term it was reached, and a deposed leader may lack later commits. These two
-/// facts stay true after their leaders are gone. They need not be durable.
+/// A commit index alone does not say in which term it was reached, and a deposed leader may lack later
+/// commits. These two facts stay true after their leaders are gone. They need not be durable.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct RaftMilestones {
     election: Election,
-    /// Beyond [`EARLY_INDEXES`], this follows `latest` only when the node leaves a term. Only a later leader can lack it.
+    /// The commit that the invariant checks. Beyond [`EARLY_INDEXES`], it is updated from `latest` only when
+    /// the node leaves a term, because only the leader of a later term can lack it.
     settled: Commit,
     #[serde(skip)]
     latest: Commit,
@@ -70,7 +75,8 @@ struct Commit {
 }
 
 impl RaftMilestones {
-    /// Call this for each entry that enters the log. The first entry of a term shows where its leader's log ended.
+    /// Call this for each entry that enters the log. The first entry of a term shows where its leader's log
+    /// ended.
     pub fn record_append(&mut self, index: u64, term: u64, previous_term: u64) {
         if term > previous_term {
             self.election = Election { term, last_index: index.saturating_sub(1), last_term: previous_term };

@@ -1,4 +1,5 @@
-//! Group commit: one task writes the buffered disk, syncs it, and then releases the output that waited for it.
+//! Group commit: one task writes the buffered disk, syncs it, and then releases the output that waited for
+//! it.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -14,9 +15,9 @@ use crate::origin::Deferred;
 
 /// A library's disk and network. A clone is another handle to the same queue.
 ///
-/// Messages and replies leave in order, once the writes of the current event and all earlier ones are durable. Without
-/// such writes they leave at the end of the event. A message that the library allows before the sync can bypass the
-/// queue: `io.node().send(…)`.
+/// Messages and replies leave in order, once the writes of the current event and all earlier ones are
+/// durable. Without such writes they leave at the end of the event. A message that the library allows before
+/// the sync can bypass the queue: `io.node().send(…)`.
 #[derive(Clone)]
 pub struct Io(Arc<Shared>);
 
@@ -35,12 +36,14 @@ enum Output {
 }
 
 impl Io {
-    /// Creates the queue of a [`Handler`](crate::Handler) and starts its task. An [`Adapter`](super::Adapter) is given one.
+    /// Creates the queue of a [`Handler`](crate::Handler) and starts its task. An [`Adapter`](super::Adapter)
+    /// is given one.
     pub fn new<S>(node: &Node<S>) -> Io {
         Io::with_listener(node, |_| {})
     }
 
-    /// Calls `listener` with each mark that is released, and with `None` after each sync.
+    /// Creates the queue and starts its task. `listener` gets the number of each [`Io::mark`] whose writes
+    /// are durable, and `None` after each sync.
     pub(super) fn with_listener<S>(node: &Node<S>, listener: impl Fn(Option<u64>) + Send + 'static) -> Io {
         let work = Notify::default();
         let io = Io(Arc::new(Shared {

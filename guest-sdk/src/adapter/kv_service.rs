@@ -12,14 +12,14 @@ use crate::origin::{Deferred, Origin};
 /// Clients give up after this time, so their requests can be forgotten.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A [`KvStore`] and the requests in flight at this node. Replies go through [`Io`], so they wait for the disk. A
-/// request whose command the library drops gets no reply, and its client times out.
+/// A [`KvStore`] and the requests in flight at this node. Replies go through [`Io`], so they wait for the
+/// disk. A request whose command the library drops gets no reply, and its client times out.
 pub struct KvService {
     /// The state machine. Serialize it to take a snapshot, and assign to it to restore one.
     pub store: KvStore,
     io: Io,
     window: usize,
-    /// Oldest first.
+    /// The requests that have no reply yet, oldest first.
     pending: VecDeque<PendingRequest>,
 }
 
@@ -40,7 +40,8 @@ impl KvService {
         }
     }
 
-    /// Remembers this many command IDs, or [`KvStore::WINDOW`] for `None`. All nodes must use the same number.
+    /// Remembers this many command IDs, or [`KvStore::WINDOW`] for `None`. All nodes must use the same
+    /// number.
     #[must_use]
     pub fn with_window(self, window: Option<NonZeroUsize>) -> KvService {
         KvService { window: window.map_or(KvStore::WINDOW, NonZeroUsize::get), ..self }
@@ -70,7 +71,8 @@ impl KvService {
         }
     }
 
-    /// Replies to a pending request with an error. Use a definite error only if the command can never be committed.
+    /// Replies to a pending request with an error. Use a definite error only if the command can never be
+    /// committed.
     pub fn fail(&mut self, id: u64, error: Error) {
         self.finish(id, Err(error));
     }

@@ -63,7 +63,8 @@ pub enum KvResponse {
 pub struct KvCommand {
     /// Identifies the command and all its duplicates.
     pub id: u64,
-    /// How many commands the proposer had applied. This command can only come after them.
+    /// How many commands the proposer had applied when it created this one. The store uses it to skip a
+    /// command that is older than its deduplication window.
     after: u64,
     /// The client's request.
     pub request: KvRequest,
@@ -97,9 +98,10 @@ impl fmt::Display for KvCommand {
 
 /// A deterministic key-value state machine. Its serialized form (`serde_json` only) is a complete snapshot.
 ///
-/// A forwarded proposal can enter a log twice, so the store applies each command at most once. It remembers the last
-/// [`WINDOW`](Self::WINDOW) IDs and skips any command that was created before them, which bounds its size without
-/// client sessions. A node that lags by more than the window therefore cannot submit commands until it catches up.
+/// A forwarded proposal can enter a log twice, so the store applies each command at most once. It remembers
+/// the last [`WINDOW`](Self::WINDOW) IDs and skips any command that was created before them, which bounds its
+/// size without client sessions. A node that lags by more than the window therefore cannot submit commands
+/// until it catches up.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KvStore {
     #[serde(with = "crate::json_map")]
@@ -113,13 +115,14 @@ impl KvStore {
     /// How many command IDs the store remembers.
     pub const WINDOW: usize = 1000;
 
-    /// Creates a command. The ID must be unique in the cluster, as [`Node::random_id`](crate::Node::random_id) is.
+    /// Creates a command. The ID must be unique in the cluster, as
+    /// [`Node::random_id`](crate::Node::random_id) is.
     pub fn command(&self, id: u64, request: KvRequest) -> KvCommand {
         KvCommand { id, after: self.applied, request }
     }
 
-    /// Applies a committed command and returns its result. Returns `None` for a duplicate, or for a command that is so
-    /// old that it could be one.
+    /// Applies a committed command and returns its result. Returns `None` for a duplicate, or for a command
+    /// that is so old that it could be one.
     pub fn apply(&mut self, command: &KvCommand) -> Option<Result<KvResponse>> {
         self.apply_within(command, Self::WINDOW)
     }
@@ -150,18 +153,18 @@ impl KvStore {
         self.applied
     }
 
-    /// A hash of the applied commands, in order. Replicas with the same [`applied`](Self::applied) and different digests
-    /// have diverged.
+    /// A hash of the applied commands, in order. Replicas with the same [`applied`](Self::applied) and
+    /// different digests have diverged.
     pub fn digest(&self) -> u32 {
         self.digest
     }
 
-    /// The digests at recent checkpoints, for [`SAME_COMMANDS`](super::invariants::SAME_COMMANDS). Inspect them as the field
-    /// `commands`.
+    /// The digests at recent checkpoints, for [`SAME_COMMANDS`](super::invariants::SAME_COMMANDS). Inspect
+    /// them as the field `commands`.
     ///
-    /// `digests` maps a number of applied commands to their digest; `count` and `digest` repeat its last entry. Each of the
-    /// first 16 commands is a checkpoint, and then every eighth. A divergence changes all later digests, so none is missed
-    /// unless the run ends first.
+    /// `digests` maps a number of applied commands to their digest; `count` and `digest` repeat its last
+    /// entry. Each of the first 16 commands is a checkpoint, and then every eighth. A divergence changes all
+    /// later digests, so none is missed unless the run ends first.
     pub fn digests(&self) -> impl Serialize {
         #[derive(Serialize)]
         struct Digests {

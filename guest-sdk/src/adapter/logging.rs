@@ -19,10 +19,11 @@ pub(crate) fn enter(runtime: &Arc<Runtime>) {
     CURRENT.set(Arc::downgrade(runtime));
 }
 
-/// Writes the records of the `log` and `tracing` crates, each with its feature, to the node's log. Spans are ignored.
+/// Writes the records of the `log` and `tracing` crates, each with its feature, to the node's log. Spans are
+/// ignored.
 ///
-/// The setting `log` is the lowest level to write: `trace`, `debug`, `info`, `warn` (the default), `error` or `off`. Any
-/// other value is an error. A global logger that is already installed stays in place.
+/// The setting `log` is the lowest level to write: `trace`, `debug`, `info`, `warn` (the default), `error` or
+/// `off`. Any other value is an error. A global logger that is already installed stays in place.
 pub fn capture_logs<S>(node: &Node<S>) -> Result<()> {
     let level = match node.settings().get_or("log", "warn".to_owned())?.to_ascii_lowercase().as_str() {
         "trace" => Level::Trace,

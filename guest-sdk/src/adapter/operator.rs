@@ -1,4 +1,5 @@
-//! Messages to and from the simulated operator: a plugin declares its actions and settings, and receives actions.
+//! Messages to and from the simulated operator: a plugin declares its actions and settings, and receives
+//! actions.
 
 use std::collections::BTreeMap;
 
@@ -7,12 +8,12 @@ use serde::{Deserialize, Serialize};
 use crate::declarations::OPERATOR;
 use crate::node::Node;
 
-/// An operator action. Every running node receives it and decides whether it is concerned: usually the leader proposes
-/// a membership change, and the named node compacts.
+/// An operator action. Every running node receives it and decides whether it is concerned: usually the leader
+/// proposes a membership change, and the named node compacts.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[non_exhaustive]
 pub struct Action {
-    /// What to do.
+    /// The requested action.
     #[serde(rename = "action")]
     pub kind: ActionKind,
     /// The node that the action is about.
@@ -48,8 +49,9 @@ impl From<String> for ActionKind {
     }
 }
 
-/// Declares the actions that a hunt should generate, and the values that it should try for each setting. Call it while
-/// the node starts: in [`Adapter::open`](super::Adapter::open) or [`Handler::start`](crate::Handler::start).
+/// Declares the actions that a hunt should generate, and the values that it should try for each setting. Call
+/// it while the node starts: in [`Adapter::open`](super::Adapter::open) or
+/// [`Handler::start`](crate::Handler::start).
 pub fn declare<S>(node: &Node<S>, actions: &[&str], settings: &[(&str, &[&str])]) {
     #[derive(Serialize)]
     #[serde(rename_all = "snake_case")]

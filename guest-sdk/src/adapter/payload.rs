@@ -11,7 +11,8 @@ use serde_json::value::{RawValue, to_raw_value};
 /// use guest_sdk::adapter::Payload;
 ///
 /// let payload = Payload::new("MsgAppend", vec![8, 3]).with_decoded(&serde_json::json!({"term": 3}));
-/// assert_eq!(serde_json::to_string(&payload)?, r#"{"type":"MsgAppend","decoded":{"term":3},"bytes":"CAM="}"#);
+/// let body = serde_json::to_string(&payload)?;
+/// assert_eq!(body, r#"{"type":"MsgAppend","decoded":{"term":3},"bytes":"CAM="}"#);
 /// # Ok::<(), serde_json::Error>(())
 /// ```
 #[derive(Clone, Debug, Serialize, Deserialize)]

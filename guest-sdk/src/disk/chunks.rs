@@ -1,5 +1,6 @@
-//! Values larger than the host allows for one key. Such a key holds `#` and the number of chunks, which is not JSON,
-//! and the chunks are under `KEY#0`, `KEY#1` and so on. A value that fits one chunk is stored as usual.
+//! Values larger than the host allows for one key. Such a key holds `#` and the number of chunks, which is
+//! not JSON, and the chunks are under `KEY#0`, `KEY#1` and so on. A value that fits one chunk is stored as
+//! usual.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -27,8 +28,8 @@ impl Disk {
 }
 
 impl Batch {
-    /// Sets a key to a value that may exceed `--max-value`, using further keys that start with `KEY#`. Read it with
-    /// [`Disk::read_chunked`].
+    /// Sets a key to a value that may exceed `--max-value`, using further keys that start with `KEY#`. Read
+    /// it with [`Disk::read_chunked`].
     ///
     /// # Panics
     /// If the value cannot be written as JSON.

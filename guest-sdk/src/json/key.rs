@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::{Json, Repr};
 
-/// A [`Json`] with a total order that agrees with its equality: 64-bit integers first, by value, then all other values.
+/// A [`Json`] with a total order that agrees with its equality: 64-bit integers first, by value, then all
+/// other values.
 ///
 /// To serialize a map with such keys, give the field `#[serde(with = "guest_sdk::json_map")]`.
 #[derive(Clone, Debug, Deserialize)]

@@ -1,7 +1,7 @@
 //! JSON values that pass through a plugin unchanged.
 //!
-//! `serde_json::Value` rounds integers beyond 64 bits and rejects `1e400` and lone surrogates. The types here keep the
-//! text instead, so they suit any value that a plugin stores for a client without interpreting it.
+//! `serde_json::Value` rounds integers beyond 64 bits and rejects `1e400` and lone surrogates. The types here
+//! keep the text instead, so they suit any value that a plugin stores for a client without interpreting it.
 
 mod key;
 pub(crate) mod nesting;
@@ -24,8 +24,8 @@ pub use key::JsonKey;
 
 /// Any JSON value, exactly as it was written except for whitespace between tokens. Clones share the text.
 ///
-/// Equality is structural and exact: member order, string escapes and the spelling of a float do not matter, but `1`
-/// differs from `1.0`, and `0.0` from `-0.0`. Use [`JsonKey`] in sets and as a map key.
+/// Equality is structural and exact: member order, string escapes and the spelling of a float do not matter,
+/// but `1` differs from `1.0`, and `0.0` from `-0.0`. Use [`JsonKey`] in sets and as a map key.
 ///
 /// ```
 /// use guest_sdk::Json;
@@ -36,21 +36,21 @@ pub use key::JsonKey;
 /// # Ok::<(), serde_json::Error>(())
 /// ```
 ///
-/// Like `RawValue`, it cannot be deserialized inside `#[serde(flatten)]`, `#[serde(untagged)]` or `#[serde(tag)]`, and
-/// `Option<Json>` reads `null` as `None`.
+/// Like `RawValue`, it cannot be deserialized inside `#[serde(flatten)]`, `#[serde(untagged)]` or
+/// `#[serde(tag)]`, and `Option<Json>` reads `null` as `None`.
 #[derive(Clone)]
 pub struct Json(Repr);
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Repr {
-    /// The common case needs no allocation.
+    /// An integer. This common case needs no allocation.
     Integer(i64),
     Text(Arc<str>),
 }
 
 impl Json {
-    /// The deepest nesting accepted. It is counted from the value itself, so a value that was accepted once can be read
-    /// back from inside any message or record.
+    /// The deepest nesting accepted. It is counted from the value itself, so a value that was accepted once
+    /// can be read back from inside any message or record.
     pub const MAX_DEPTH: usize = 128;
 
     /// The value `null`.
@@ -71,7 +71,8 @@ impl Json {
         }
     }
 
-    /// The text with strings and floats spelled as serde_json spells them, but never rounded. Members keep their order.
+    /// The text with strings and floats spelled as serde_json spells them, but never rounded. Members keep
+    /// their order.
     pub fn normalized(&self) -> String {
         normal_form(&self.text(), MemberOrder::Original)
     }

@@ -1,11 +1,13 @@
-//! Nesting limits. A client's request is parsed with serde_json's limit of 128 levels. Records and peer messages wrap
-//! such values in further levels, so they get a higher limit: an accepted value must be readable again.
+//! Nesting limits. A client's request is parsed with serde_json's limit of 128 levels. Records and peer
+//! messages wrap such values in further levels, so they get a higher limit: an accepted value must be
+//! readable again.
 
 use serde::de::DeserializeOwned;
 
 use super::tokens::tokens;
 
-/// Allows 32 levels of wrapping, and still fits a guest's 128 KiB stack.
+/// The nesting limit for stored records and peer messages. It allows 32 levels around a client's value, and
+/// still fits a guest's 128 KiB stack.
 const MAX_WRAPPED_DEPTH: usize = 160;
 
 /// Whether arrays and objects are nested more than `limit` deep.

@@ -9,7 +9,7 @@ pub(super) enum MemberOrder {
     Sorted,
 }
 
-/// Respells valid JSON.
+/// Rewrites valid JSON with a canonical spelling of each string and number.
 pub(super) fn normal_form(text: &str, order: MemberOrder) -> String {
     let mut out = String::with_capacity(text.len());
     // For each open object, the offsets in `out` at which its members start; `None` for an array.

@@ -2,11 +2,11 @@
 
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 
-/// The name under which serde_json's `RawValue` asks for the text of a value, and hands it over. Should it change, a
-/// `RawValue` is read as serde_json reads it, and a test fails that writes one as a body.
+/// The private struct name by which serde_json recognizes a `RawValue`. If serde_json changes it, reading
+/// falls back to the slow path, and the test that writes a `RawValue` as a body fails.
 pub(crate) const RAW_VALUE: &str = "$serde_json::private::RawValue";
 
-/// A `RawValue`, for which serde_json has to be asked by this name.
+/// Makes serde_json write a string as raw JSON, without the validation that creating a `RawValue` costs.
 pub(crate) struct Raw<'t, T: ?Sized>(pub &'t T);
 
 impl<T: Serialize + ?Sized> Serialize for Raw<'_, T> {

@@ -49,7 +49,7 @@ pub(crate) fn message_type(text: &str) -> Option<Cow<'_, str>> {
         }
     }
     let mut found = None;
-    // The visitor stops at the type; that the rest is left unread is an error to serde_json, but not to us.
+    // The visitor stops once it has the type. Ignore serde_json's error about the unread members.
     let _ = serde_json::Deserializer::from_str(text).deserialize_map(FindType(&mut found));
     found
 }
@@ -101,7 +101,8 @@ impl<'de> Deserialize<'de> for Text<'de> {
     }
 }
 
-/// A whole body. Enums are read by type; everything else as the plain object that it is.
+/// Deserializes a whole body. For an enum, `type` selects the variant; any other target reads the plain
+/// object.
 struct Body<'a, 'de> {
     text: &'de str,
     json: &'a mut Json<'de>,
@@ -143,7 +144,7 @@ impl<'de> Deserializer<'de> for Body<'_, 'de> {
     }
 }
 
-/// A body whose type chooses the variant.
+/// Presents a body to serde as an enum, with its `type` as the variant's name.
 struct Variant<'a, 'de> {
     kind: Cow<'de, str>,
     json: &'a mut Json<'de>,
@@ -225,7 +226,7 @@ impl<'de> Deserializer<'de> for Fields<'_, 'de> {
     }
 }
 
-/// An object, or a visitor of one, without the reserved fields that `fields` does not ask for.
+/// Wraps a visitor or a `MapAccess`, and hides each reserved field that is not listed in `fields`.
 struct WithoutReserved<T> {
     of: T,
     fields: &'static [&'static str],

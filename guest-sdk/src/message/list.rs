@@ -1,4 +1,4 @@
-//! Long lists that are sent again and again.
+//! Caches the JSON text of a long list that is sent repeatedly.
 
 use std::sync::Arc;
 
@@ -6,7 +6,8 @@ use serde::{Serialize, Serializer};
 
 use crate::json::raw::Raw;
 
-/// A JSON array that grows at its end. It is kept as text, so an element is written once, however often the list is sent.
+/// A JSON array that grows at its end. It is kept as text, so an element is written once, however often the
+/// list is sent.
 ///
 /// ```
 /// let mut list = guest_sdk::JsonList::default();

@@ -1,10 +1,10 @@
-//! Converts message bodies between Rust and JSON. Each variant of an enum is a message: its name is the body's `type`,
-//! and its fields are the body's other fields. This needs no attribute, because the adapters here read and write plain
-//! serde enums that way.
+//! Converts message bodies between Rust and JSON. Each variant of an enum is a message: its name is the
+//! body's `type`, and its fields are the body's other fields. This needs no attribute, because the adapters
+//! here read and write plain serde enums that way.
 //!
-//! serde's own `#[serde(tag = "type")]` does the same but buffers the whole body first, which costs time and loses
-//! [`RawValue`](serde_json::value::RawValue), the only type that carries any JSON unchanged. Types with that attribute
-//! work here too.
+//! serde's own `#[serde(tag = "type")]` does the same but buffers the whole body first, which costs time and
+//! loses [`RawValue`](serde_json::value::RawValue), the only type that carries any JSON unchanged. Types with
+//! that attribute work here too.
 
 mod de;
 mod list;
@@ -31,13 +31,13 @@ pub(crate) fn from_peer_body<T: DeserializeOwned>(json: &str) -> Result<T> {
     from_body(json).or_else(|_| de::from_body(json, nesting::fits_stack(json)))
 }
 
-/// Writes a body to `out`, an object. `None` and `()` write nothing and return false.
+/// Serializes a body to `out` as a JSON object. For `None` and `()`, it writes nothing and returns `false`.
 pub(crate) fn to_body<T: Serialize + ?Sized>(body: &T, out: &mut Vec<u8>) -> Result<bool> {
     let written = body.serialize(ser::Body::new(out));
     written.map_err(|error| Error::new(ErrorCode::Crash, format!("cannot write the body: {error}")))
 }
 
-/// Reads a plain JSON value: one from a key-value store, a timestamp.
+/// Parses a JSON value that is not a body, such as the result of a key-value read or a timestamp.
 pub(crate) fn from_value<T: DeserializeOwned>(json: &str) -> Result<T> {
     nesting::from_stored(json)
         .map_err(|error| Error::new(ErrorCode::Crash, format!("unexpected value: {error}")))
@@ -184,7 +184,7 @@ mod tests {
         }
     }
 
-    /// The fast reader looks at sixteen bytes at a time, at the end of a text at its last sixteen.
+    /// The fast path scans 16-byte blocks and treats the last one specially, so this tries every alignment.
     #[test]
     fn texts_of_any_length_are_read_fast_and_right() {
         for length in 0..100 {

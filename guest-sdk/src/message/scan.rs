@@ -1,5 +1,5 @@
-//! Finds the members of a JSON object in its text, sixteen bytes at a time. It assumes that the text is valid JSON, and
-//! makes only the checks that its own correctness needs.
+//! Finds the members of a JSON object in its text, sixteen bytes at a time. It assumes that the text is valid
+//! JSON, and makes only the checks that its own correctness needs.
 
 use std::fmt;
 
@@ -15,7 +15,7 @@ impl fmt::Display for NeedsSlowPath {
 
 impl std::error::Error for NeedsSlowPath {}
 
-/// The members of an object.
+/// A cursor over the members of a JSON object.
 #[derive(Clone)]
 pub(super) struct Members<'de> {
     text: &'de str,
@@ -52,7 +52,7 @@ impl<'de> Members<'de> {
             _ => return Err(NeedsSlowPath),
         }
         let key = Span { start: at, end: quote_or_escape(bytes, at)? };
-        // A key with an escape has no quote here.
+        // If the search stopped at a backslash, the key has an escape, which only the slow path decodes.
         if bytes.get(key.end) != Some(&b'"') {
             return Err(NeedsSlowPath);
         }
@@ -131,7 +131,8 @@ fn after_brackets(bytes: &[u8], start: usize) -> Result<usize, NeedsSlowPath> {
                     return Ok(at + last + 1);
                 }
                 depth = depth + opening.count_ones() - closing.count_ones();
-                // A string that goes on beyond the block begins at its last quote.
+                // An odd number of quotes means that the last one opens a string that continues past this
+                // block.
                 if quotes.count_ones().is_multiple_of(2) {
                     at += BLOCK;
                 } else {
@@ -156,13 +157,15 @@ fn after_brackets(bytes: &[u8], start: usize) -> Result<usize, NeedsSlowPath> {
     }
 }
 
-/// A bit for each byte of a block from an opening quote to before the closing one, if no string has begun before it.
+/// Turns a mask of quotes into a mask of the bytes inside strings, by a prefix XOR. The block must start
+/// outside a string.
 #[inline]
 fn within_strings(quotes: u32) -> u32 {
     [1, 2, 4, 8].into_iter().fold(quotes, |within, step| within ^ within << step)
 }
 
-/// The bracket that closes the first of `depth` that were open before the block, or of those that open in it.
+/// Returns the position in the block of the bracket that brings the nesting to zero. `depth` is the nesting
+/// before the block.
 #[inline]
 fn last_closing(opening: u32, closing: u32, depth: u32) -> Option<usize> {
     let mut rest = closing;
@@ -177,7 +180,7 @@ fn last_closing(opening: u32, closing: u32, depth: u32) -> Option<usize> {
     None
 }
 
-/// A bit for each byte of a block that matters between brackets.
+/// Bit masks of the quotes, backslashes and brackets in one block.
 struct Marks {
     quotes: u32,
     escapes: u32,
@@ -185,7 +188,7 @@ struct Marks {
     closing: u32,
 }
 
-/// Skips to the first byte that cannot belong to a number or a word.
+/// Returns the offset after the number or literal (`true`, `false` or `null`) at `start`.
 #[inline]
 fn after_word(bytes: &[u8], start: usize) -> Result<usize, NeedsSlowPath> {
     let ends = hits(bytes, start, word_ends)?;
@@ -200,7 +203,8 @@ fn ends_word(byte: u8) -> bool {
     matches!(byte, b',' | b'}' | b']' | ..=b' ')
 }
 
-/// Where the next quote or backslash is. Most keys and names end within 16 bytes.
+/// Returns the offset of the next quote or backslash. Only the first block's search is inlined, because most
+/// keys and names end within it.
 #[inline]
 fn quote_or_escape(bytes: &[u8], from: usize) -> Result<usize, NeedsSlowPath> {
     match hits(bytes, from, quotes_and_escapes)? {
@@ -224,7 +228,8 @@ fn farther_quote_or_escape(bytes: &[u8], from: usize) -> Result<usize, NeedsSlow
 
 const BLOCK: usize = 16;
 
-/// A bit for each of the next 16 bytes in which `find` finds something. At the end of the text it looks at the last 16.
+/// Returns the bit mask that `find` computes for the 16 bytes at `from`. Near the end of the text, it scans
+/// the last 16 bytes and shifts the mask.
 #[inline(always)]
 fn hits(bytes: &[u8], from: usize, find: impl Fn(&[u8; BLOCK]) -> u32) -> Result<u32, NeedsSlowPath> {
     let rest = bytes.get(from..).ok_or(NeedsSlowPath)?;
@@ -249,18 +254,18 @@ use simd::{marks, quotes_and_escapes, word_ends};
 mod simd {
     use std::arch::wasm32::{u8x16_bitmask, u8x16_eq, u8x16_le, u8x16_splat, u64x2, v128, v128_or};
 
-    /// A bit for each quote and backslash.
+    /// Returns a bit mask of the block's quotes and backslashes.
     #[inline]
     pub(super) fn quotes_and_escapes(block: &[u8; 16]) -> u32 {
         let bytes = vector(block);
         bits(v128_or(u8x16_eq(bytes, u8x16_splat(b'"')), u8x16_eq(bytes, u8x16_splat(b'\\'))))
     }
 
-    /// A bit for each byte that cannot belong to a number or a word.
+    /// Returns a bit mask of the bytes that end a number or a literal.
     #[inline]
     pub(super) fn word_ends(block: &[u8; 16]) -> u32 {
         let bytes = vector(block);
-        // A bracket and a brace differ in one bit.
+        // Setting bit 0x20 turns `]` into `}`, so one comparison finds both.
         let brackets = u8x16_eq(v128_or(bytes, u8x16_splat(0x20)), u8x16_splat(b'}'));
         let commas = u8x16_eq(bytes, u8x16_splat(b','));
         bits(v128_or(v128_or(brackets, commas), u8x16_le(bytes, u8x16_splat(b' '))))
@@ -270,7 +275,7 @@ mod simd {
     pub(super) fn marks(block: &[u8; 16]) -> super::Marks {
         let bytes = vector(block);
         let equal = |bytes, byte| bits(u8x16_eq(bytes, u8x16_splat(byte)));
-        // A bracket and a brace differ in one bit.
+        // Setting bit 0x20 turns square brackets into braces, so one comparison finds both.
         let braces = v128_or(bytes, u8x16_splat(0x20));
         super::Marks {
             quotes: equal(bytes, b'"'),
@@ -300,13 +305,13 @@ fn marks(block: &[u8; 16]) -> Marks {
     Marks { quotes: all(b"\""), escapes: all(b"\\"), opening: all(b"{["), closing: all(b"}]") }
 }
 
-/// A bit for each quote and backslash.
+/// Returns a bit mask of the block's quotes and backslashes.
 #[cfg(not(all(target_arch = "wasm32", target_feature = "simd128")))]
 fn quotes_and_escapes(block: &[u8; 16]) -> u32 {
     block.iter().rev().fold(0, |hits, &byte| hits << 1 | u32::from(byte == b'"' || byte == b'\\'))
 }
 
-/// A bit for each byte that cannot belong to a number or a word.
+/// Returns a bit mask of the bytes that end a number or a literal.
 #[cfg(not(all(target_arch = "wasm32", target_feature = "simd128")))]
 fn word_ends(block: &[u8; 16]) -> u32 {
     block.iter().rev().fold(0, |hits, &byte| hits << 1 | u32::from(ends_word(byte)))
@@ -316,7 +321,7 @@ fn word_ends(block: &[u8; 16]) -> u32 {
 mod tests {
     use super::*;
 
-    /// A value with brackets in it, in strings and around them, as a number says.
+    /// Appends a random value of nested arrays, whose strings also contain brackets.
     fn nested(random: &mut u64, depth: u32, out: &mut String) {
         *random = random.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
         let (choice, count) = (*random >> 60, *random >> 40 & 7);

@@ -7,8 +7,8 @@ use serde_json::Error;
 
 use crate::json::raw::{RAW_VALUE, Raw};
 
-/// A body to be written: the content of the variant `kind`, or something that is an object by itself. Tells whether it
-/// has written one.
+/// Serializes a body, and returns whether it wrote one. `kind` is the name of the enclosing enum variant, if
+/// any, and becomes the `type` field.
 pub(super) struct Body<'a> {
     out: &'a mut Vec<u8>,
     kind: Option<&'static str>,
@@ -49,12 +49,12 @@ pub(super) struct Fields<'a> {
 enum Written {
     Nothing,
     Fields,
-    /// The object is a `RawValue`.
+    /// The whole object was written from a `RawValue`, including its braces.
     All,
 }
 
-/// Whether a name needs no escapes in JSON. Names of fields and variants are known when a plugin is compiled, and so is this
-/// if it is inlined, which saves an `echo` 770 of 11,060 instructions.
+/// Whether a name needs no escapes in JSON. Field and variant names are constants, so inlining evaluates this
+/// at compile time. That saves an `echo` 770 of 11,060 instructions.
 #[inline(always)]
 fn is_plain(name: &'static str) -> bool {
     name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
@@ -89,7 +89,7 @@ impl Fields<'_> {
         Ok(())
     }
 
-    /// What comes before a field.
+    /// Returns the byte that precedes the next field: `{` for the first, and `,` for the others.
     fn delimiter(&mut self) -> u8 {
         if std::mem::replace(&mut self.written, Written::Fields) == Written::Nothing { b'{' } else { b',' }
     }
@@ -223,8 +223,8 @@ impl SerializeMap for Fields<'_> {
     type Ok = bool;
     type Error = Error;
 
-    /// Only serde_json knows what can be a key, and it writes keys only within a map: so it writes a map with this key, from
-    /// which all but the key is cut off.
+    /// serde_json serializes a key only as part of a map. So this writes `{key:null}`, and then removes the
+    /// value and the braces.
     fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), Error> {
         let start = self.out.len();
         serde_json::Serializer::new(&mut *self.out).collect_map([(key, ())])?;

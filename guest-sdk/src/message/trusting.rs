@@ -1,7 +1,7 @@
-//! The fast path: reads a body as an enum variant in one pass, and assumes valid JSON because the host has checked it.
-//! Anything unusual (an error, an escape in a key, a type that is not a struct) returns [`NeedsSlowPath`]. Then `de`,
-//! which handles every case and reports what is wrong and where, reads the body again. The assumption risks nothing
-//! else, since the host also validates every reply.
+//! The fast path: reads a body as an enum variant in one pass, and assumes valid JSON because the host has
+//! checked it. Anything unusual (an error, an escape in a key, a type that is not a struct) returns
+//! [`NeedsSlowPath`]. Then `de`, which handles every case and gives detailed errors, reads the body again.
+//! Invalid JSON could not leave the node in any case, because the host also validates every reply.
 
 use std::fmt::Display;
 
@@ -31,7 +31,7 @@ pub(super) fn from_body<'de, T: Deserialize<'de>>(text: &'de str) -> Result<T, N
     T::deserialize(Body(text))
 }
 
-/// A whole body: an enum that is read by type, or else a case for the slow path.
+/// Deserializes a whole body as an enum, whose variant `type` selects. Any other target needs the slow path.
 struct Body<'de>(&'de str);
 
 impl<'de> Deserializer<'de> for Body<'de> {
@@ -67,7 +67,7 @@ impl<'de> Deserializer<'de> for Body<'de> {
     }
 }
 
-/// The value of the first `type` that comes.
+/// Advances to the next `type` member, and returns the position of its value.
 fn find_type(members: &mut Members<'_>) -> Result<Span, NeedsSlowPath> {
     while let Some((key, value)) = members.next()? {
         if members.is(key, "type") {
@@ -77,7 +77,7 @@ fn find_type(members: &mut Members<'_>) -> Result<Span, NeedsSlowPath> {
     Err(NeedsSlowPath)
 }
 
-/// A body whose type chooses the variant.
+/// Presents a body to serde as an enum, with its `type` as the variant's name.
 struct Variant<'de> {
     kind: &'de str,
     members: Members<'de>,
@@ -96,7 +96,7 @@ impl<'de> EnumAccess<'de> for Variant<'de> {
     }
 }
 
-/// The fields of a body, seen as the content of a variant. A `type` in the first place is not among them.
+/// Presents a body's members as the fields of a variant. A leading `type` has already been consumed.
 struct Fields<'de>(Members<'de>);
 
 impl<'de> VariantAccess<'de> for Fields<'de> {
@@ -148,7 +148,7 @@ impl<'de> Deserializer<'de> for Fields<'de> {
     }
 }
 
-/// The members without the reserved ones that `fields` does not ask for.
+/// Iterates over a body's members, and skips each reserved field that is not listed in `fields`.
 struct Unreserved<'de> {
     members: Members<'de>,
     fields: &'static [&'static str],
@@ -176,7 +176,7 @@ impl<'de> MapAccess<'de> for Unreserved<'de> {
     }
 }
 
-/// The value of a field. serde_json reads it, unless its text is all that is asked for.
+/// Deserializes one field's value. A `RawValue` gets the text directly, and serde_json parses other types.
 struct Value<'de>(&'de str);
 
 macro_rules! left_to_serde_json {
@@ -222,7 +222,7 @@ impl<'de> Deserializer<'de> for Value<'de> {
     }
 }
 
-/// A text as `RawValue` takes it: a map with one entry.
+/// Passes JSON text to `RawValue`'s deserializer, which expects a map with one entry.
 struct Raw<'de>(Option<&'de str>);
 
 impl<'de> MapAccess<'de> for Raw<'de> {

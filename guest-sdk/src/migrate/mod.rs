@@ -7,7 +7,7 @@
 //! #[derive(Serialize, Deserialize)]
 //! struct Counter {
 //!     sum: u64,
-//!     /// New in version 2. A new field needs no new version; this one, for the example's sake, does.
+//!     /// Added in version 2 to demonstrate `convert`. A new field does not normally need a new version.
 //!     additions: u64,
 //! }
 //!
@@ -59,20 +59,21 @@
 //!
 //! # Tasks
 //!
-//! A swap keeps the state, and ends every handler and task. The new version runs [`Handler::init`], loads the state, and runs
-//! [`Migrate::resume`], which calls [`Handler::start`] by default. It skips [`Handler::open`], because the state is newer
-//! than the disk.
+//! A swap keeps the state, and ends every handler and task. The new version runs [`Handler::init`], loads the
+//! state, and runs [`Migrate::resume`], which calls [`Handler::start`] by default. It skips
+//! [`Handler::open`], because the state is newer than the disk.
 //!
-//! The host waits for handlers that have not replied, and for tasks whose work the state and the start hook would not bring
-//! back. So keep anything that must survive a swap in the state, not in a task. If both a handler and the start hook spawn
-//! a task, write it as one `async fn`, by whose name the host recognizes it. Requests whose replies were
-//! [deferred](crate::Origin::defer) stay open, because a [`Deferred`](crate::Deferred) in the state is saved with it.
+//! The host waits for handlers that have not replied, and for tasks whose work the state and the start hook
+//! would not bring back. So keep anything that must survive a swap in the state, not in a task. If both a
+//! handler and the start hook spawn a task, write it as one `async fn`, by whose name the host recognizes it.
+//! Requests whose replies were [deferred](crate::Origin::defer) stay open, because a
+//! [`Deferred`](crate::Deferred) in the state is saved with it.
 //!
 //! # New fields
 //!
-//! If the [version](Migrate::VERSION) is unchanged, a field that the saved state lacks gets the value that `init` gives it,
-//! with or without `#[serde(default)]`, and also in a nested struct. These fields get their serde default instead, and the
-//! swap is refused if they have none:
+//! If the [version](Migrate::VERSION) is unchanged, a field that the saved state lacks gets the value that
+//! `init` gives it, with or without `#[serde(default)]`, and also in a nested struct. These fields get their
+//! serde default instead, and the swap is refused if they have none:
 //!
 //! | field | reason |
 //! |---|---|
@@ -82,10 +83,12 @@
 //! | is in a list, a renamed struct, or a map entry that `init` does not create | `init` has no value at that path. |
 //! | has `#[serde(skip)]` | serde cannot reach it, so every swap resets it. Set it in [`Handler::start`]. |
 //!
-//! Change the version when you remove a `skip_serializing_if`, because an omitted value would then look like a new field.
+//! Change the version when you remove a `skip_serializing_if`, because an omitted value would then look like
+//! a new field.
 //!
-//! A swap is refused if the state has a value that JSON would turn into `null`: NaN, an infinity, or a `Some(None)`.
-//! It is also refused while a map has a key such as a tuple or a list. The refusal gives the path of each such field.
+//! A swap is refused if the state has a value that JSON would turn into `null`: NaN, an infinity, or a
+//! `Some(None)`. It is also refused while a map has a key such as a tuple or a list. The refusal gives the
+//! path of each such field.
 
 mod new_fields;
 mod outline;
@@ -105,15 +108,16 @@ use crate::origin::Loading;
 use crate::runtime::Runtime;
 use crate::size::json_bytes;
 
-/// A handler whose state can be handed to a successor and taken over from a predecessor. A state is saved as the JSON that
-/// serde writes for `Self`. See the [module](self) for when that happens.
+/// A handler whose state can be handed to a successor and taken over from a predecessor. A state is saved as
+/// the JSON that serde writes for `Self`. See the [module](self) for when that happens.
 pub trait Migrate: Handler + Serialize + DeserializeOwned {
-    /// The version of the saved state's format. Increase it when the state that older versions saved can no longer be
-    /// deserialized as it is.
+    /// The version of the saved state's format. Increase it when the state that older versions saved can no
+    /// longer be deserialized as it is.
     const VERSION: u32;
 
-    /// Converts a state that has another format version, saved by an older version of this plugin or by another
-    /// algorithm that it replaces. An error leaves the old plugin running. The default rejects every other version.
+    /// Converts a state that has another format version, saved by an older version of this plugin or by
+    /// another algorithm that it replaces. An error leaves the old plugin running. The default rejects every
+    /// other version.
     fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
         let _ = (context, saved);
         Err(unknown_version::<Self>(version))
@@ -125,7 +129,7 @@ pub trait Migrate: Handler + Serialize + DeserializeOwned {
     }
 }
 
-/// Reads what a predecessor saved.
+/// Deserializes the JSON state that a predecessor saved, for use in [`Migrate::convert`].
 pub fn from_saved<T: DeserializeOwned>(saved: &str) -> Result<T> {
     nesting::from_stored(saved).map_err(|error| {
         Error::new(ErrorCode::MalformedRequest, format!("its state cannot be read: {error}"))
@@ -151,14 +155,16 @@ pub struct Saved {
 }
 
 pub(crate) fn save<S: Migrate>(runtime: &Arc<Runtime>, state: &S) -> Result<Saved> {
-    // A buffer that grows by doubling can take three times the size of the state.
+    // Allocate the exact size, because a buffer that grows by doubling can take three times the size of the
+    // state.
     let mut bytes = Vec::with_capacity(json_bytes(state));
     serde_json::to_writer(&mut bytes, state).map_err(|error| {
         let problems = unsavable::describe(state).unwrap_or_else(|| error.to_string());
         Error::new(ErrorCode::Crash, format!("the state cannot be saved: {problems}"))
     })?;
     let saved = Saved { version: S::VERSION, bytes };
-    // A custom `Deserialize` may restore such values, so reading the state back decides.
+    // Values such as NaN are written as `null`. A custom `Deserialize` may restore them, so refuse only if
+    // they are missing after a round trip.
     let nulls = unsavable::count_nulls(state);
     if nulls > 0 && !load::<S>(runtime, &saved, None).is_ok_and(|copy| unsavable::count_nulls(&copy) >= nulls)
     {

@@ -1,8 +1,8 @@
 //! Adds the new fields of a state, with their initial values, to the JSON that a predecessor saved.
 //!
-//! A key that only the initial state has need not be a new field. It can be a deleted map entry, another variant of an enum,
-//! or a value that `skip_serializing_if` left out. The state's own serde code decides: a key is a new field only if the state
-//! cannot be read without it, or has it again after a round trip.
+//! A key that only the initial state has need not be a new field. It can be a deleted map entry, another
+//! variant of an enum, or a value that `skip_serializing_if` left out. The state's own serde code decides: a
+//! key is a new field only if the state cannot be read without it, or has it again after a round trip.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -11,20 +11,22 @@ use serde_json::value::RawValue;
 
 use super::outline::{Outline, contents};
 
-/// Deserializes a state and serializes it again. It is not generic, so this module is compiled once for all plugins.
+/// Deserializes a state and serializes it again. It is not generic, so this module is compiled once for all
+/// plugins.
 pub(super) type RoundTrip<'f> = &'f dyn Fn(&str) -> serde_json::Result<String>;
 
 /// A member that the initial state has and the saved state lacks.
 struct Gap<'t> {
-    /// The path of the object.
+    /// The path of the object that lacks the member.
     parent: Vec<&'t str>,
-    /// That object in the saved state.
+    /// The saved state's object at `parent`.
     object: &'t Outline<'t>,
     key: &'t str,
     initial: &'t str,
 }
 
-/// Returns `saved` with the new fields of `initial`. Any other mismatch is left for the deserializer to report.
+/// Returns `saved` with the new fields of `initial`. Any other mismatch is left for the deserializer to
+/// report.
 pub(super) fn complete<'s>(
     saved: &'s str,
     initial: &str,
@@ -69,7 +71,8 @@ pub(super) fn complete<'s>(
     Ok(completion.text_with(&optional))
 }
 
-/// Collects the gaps of each object. It does not enter arrays, because a position does not identify an element.
+/// Collects the gaps of each object. It does not enter arrays, because a position does not identify an
+/// element.
 fn find_gaps<'t>(
     initial: &Outline<'t>,
     saved: &'t Outline<'t>,
@@ -91,7 +94,8 @@ fn find_gaps<'t>(
     }
 }
 
-/// Tries one object's gaps on the initial state, which spares a large state the round trip if none of them is a field.
+/// Whether any of one object's gaps may be a struct field. It tests this on the small initial state, to avoid
+/// a round trip of a large saved state.
 fn may_be_fields(initial: &Outline<'_>, gaps: &[Gap<'_>], round_trip: RoundTrip<'_>) -> bool {
     let Gap { parent, object: saved, .. } = &gaps[0];
     let Some(object) = initial.get(parent) else { return true };
@@ -101,7 +105,7 @@ fn may_be_fields(initial: &Outline<'_>, gaps: &[Gap<'_>], round_trip: RoundTrip<
     match round_trip(&format!("{before}{{{}}}{after}", shared.join(","))) {
         Ok(text) => Outline::of(&text, Some(initial))
             .is_none_or(|state| state.get(parent).is_none_or(|object| object.members.len() > shared.len())),
-        // An enum without its variant is a syntax error.
+        // A syntax error means that the removed key was an enum's variant, which is not a field.
         Err(error) => !error.is_syntax(),
     }
 }
@@ -114,7 +118,8 @@ struct Completion<'s, 't> {
 }
 
 impl<'s, 't> Completion<'s, 't> {
-    /// Adds the fields that have no serde default. Returns the state after a round trip, if it is then readable.
+    /// Adds the fields that have no serde default. Returns the state after a round trip, if it is then
+    /// readable.
     fn add_required(&mut self, gaps: &[&'t Gap<'t>]) -> Option<String> {
         let mut ambiguous = Vec::new();
         let mut reloaded = loop {
@@ -143,8 +148,8 @@ impl<'s, 't> Completion<'s, 't> {
         Some(reloaded)
     }
 
-    /// Whether a gap is a field whose serde default should give way to its initial value. `reloaded` is its object after a
-    /// round trip. Fails if a field without a default may have been renamed.
+    /// Whether a gap is a field whose serde default should give way to its initial value. `reloaded` is its
+    /// object after a round trip. Fails if a field without a default may have been renamed.
     fn replaces_default(
         &self,
         gap: &Gap<'_>,
@@ -162,7 +167,8 @@ impl<'s, 't> Completion<'s, 't> {
         if !is_required && !removed.is_empty() && !self.accepts(&[gap]) {
             return Ok(false);
         }
-        // The host refuses to lose any other value, but it lets an empty one go.
+        // A removed member may be this field's old name. Only empty values need this check, because the host
+        // refuses a swap that loses any other.
         let mut empty =
             removed.iter().filter(|(_, old)| is_empty(old.get()) && kind(old.get()) == kind(value));
         if let Some((old, _)) = empty.find(|(key, old)| self.is_ignored(gap, key, old.get())) {
@@ -188,10 +194,11 @@ impl<'s, 't> Completion<'s, 't> {
         Ok(!is_required)
     }
 
-    /// Whether the author chose a default: `derive(Default)` gives only empty values and the variants of enums.
+    /// Whether the author chose a default: `derive(Default)` gives only empty values and the variants of
+    /// enums.
     fn is_explicit(&self, gap: &Gap<'_>, default: &str) -> bool {
         match kind(default) {
-            // Unlike a string, an enum rejects the empty name.
+            // Distinguish a string from an enum's variant: only a string field accepts "".
             b'"' => {
                 !is_empty(default) && self.accepts(&[&Gap { initial: "\"\"", parent: Vec::new(), ..*gap }])
             }
@@ -200,7 +207,8 @@ impl<'s, 't> Completion<'s, 't> {
         }
     }
 
-    /// Whether no field reads a saved member of the gap's object. Only such a member can occur twice.
+    /// Whether the new state ignores a saved member. This adds the member a second time, which serde rejects
+    /// if a field reads it.
     fn is_ignored(&self, gap: &Gap<'_>, key: &str, value: &str) -> bool {
         self.accepts(&[&Gap { parent: Vec::new(), object: gap.object, key, initial: value }])
     }
@@ -213,7 +221,7 @@ impl<'s, 't> Completion<'s, 't> {
         (self.round_trip)(&self.text_with(optional)).is_ok()
     }
 
-    /// The saved state with the required fields and these.
+    /// Returns the saved JSON with the required fields and the `optional` ones inserted.
     fn text_with(&self, optional: &[&Gap<'_>]) -> Cow<'s, str> {
         let mut gaps = [&self.required, optional].concat();
         if gaps.is_empty() {

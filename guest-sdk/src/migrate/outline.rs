@@ -14,8 +14,8 @@ pub(super) struct Outline<'t> {
 }
 
 impl<'t> Outline<'t> {
-    /// Outlines a document. With a `filter`, only the members that the filter also has are listed. This does not validate
-    /// the document, but may return `None` if it is malformed.
+    /// Outlines a document. With a `filter`, only the members that the filter also has are listed. This does
+    /// not validate the document, but may return `None` if it is malformed.
     pub(super) fn of(document: &'t str, filter: Option<&Outline<'_>>) -> Option<Self> {
         Scanner { document, at: 0 }.value(filter)
     }

@@ -1,5 +1,6 @@
-//! Finds the parts of a state that JSON cannot hold. serde_json rejects some of them, such as a map with lists as keys. It writes
-//! others as `null`: NaN, the infinities, and a `Some` whose content is itself written as `null`.
+//! Finds the parts of a state that JSON cannot hold. serde_json rejects some of them, such as a map with
+//! lists as keys. It writes others as `null`: NaN, the infinities, and a `Some` whose content is itself
+//! written as `null`.
 
 use std::io;
 
@@ -8,13 +9,13 @@ use serde_json::Error;
 
 use crate::json::raw::RAW_VALUE;
 
-/// The number of fields that one refusal names.
+/// The maximum number of fields that one refusal names.
 const MAX_PROBLEMS: usize = 32;
 
-/// The number of values that are written as `null` although they are something else.
+/// Counts the values that JSON would turn into `null`, such as NaN and `Some(None)`.
 pub(super) fn count_nulls(state: &impl Serialize) -> usize {
     let mut search = Search::default();
-    // A failing `Serialize` is reported where the state is really written.
+    // Ignore serialization errors, because `save` reports them when it writes the state.
     let _ = state.serialize(&mut search);
     search.count
 }
@@ -49,7 +50,7 @@ enum Step {
 
 struct Problem {
     text: String,
-    /// The text without the indices of elements, so that a collection is reported once.
+    /// The deduplication key: `text` without element indices, so that a collection is reported once.
     key: String,
 }
 
@@ -207,7 +208,7 @@ impl<'s> Serializer for &'s mut Search {
     }
 }
 
-/// The inside of an array or an object.
+/// Visits the elements of an array, or the members of an object.
 struct Members<'s> {
     search: &'s mut Search,
     index: usize,

@@ -1,4 +1,4 @@
-//! The disk of a test node, which outlives it.
+//! The in-memory disk of a test node, which survives the node's crashes.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -20,7 +20,8 @@ pub(super) struct Disk {
     /// The durable entries.
     lasting: Entries,
     unsynced: Vec<Write>,
-    /// The syncs in flight, each with the number of writes that it covers, counted from the start of `unsynced`.
+    /// The syncs in flight, each with the number of writes that it covers, counted from the start of
+    /// `unsynced`.
     syncs: Vec<(CallId, usize)>,
 }
 

@@ -11,7 +11,7 @@ use crate::instance::Instance;
 use crate::migrate::Migrate;
 
 impl<S: Handler> Cluster<S> {
-    /// How long messages take between nodes, or to services, from now on.
+    /// Sets the latency of later messages between nodes, and to services.
     pub fn set_latency(&mut self, latency: Duration) {
         self.network.latency = latency;
     }
@@ -21,7 +21,8 @@ impl<S: Handler> Cluster<S> {
         self.network.jitter = jitter;
     }
 
-    /// Simulates a busy machine: a node handles each peer message and each timer after a random delay of up to `most`.
+    /// Simulates a busy machine: a node handles each peer message and each timer after a random delay of up
+    /// to `most`.
     pub fn set_scheduling_delay(&mut self, most: Duration) {
         self.network.scheduling_delay = most;
     }
@@ -58,13 +59,13 @@ impl<S: Handler> Cluster<S> {
         self.network.cut.clear();
     }
 
-    /// How long a disk takes to sync from now on.
+    /// Sets the duration of later disk syncs.
     pub fn set_sync_latency(&mut self, latency: Duration) {
         self.sync_latency = latency;
     }
 
-    /// Kills a node: its memory, its timers and its outstanding calls are gone, and some of what it wrote to its disk since the
-    /// last sync. What it has sent still arrives.
+    /// Kills a node. It loses its memory, timers and open calls, and a random part of its unsynced writes.
+    /// Messages that it has already sent still arrive.
     pub fn kill(&mut self, name: &str) {
         let member = self.members.get_mut(name).unwrap_or_else(|| panic!("there is no node {name}"));
         if member.instance.take().is_some() {
@@ -72,11 +73,11 @@ impl<S: Handler> Cluster<S> {
         }
     }
 
-    /// Replaces a node's plugin with a new instance that takes over its state. Error 11 if the node is dead, or if a handler or a
-    /// task that a handler has spawned is unfinished.
+    /// Replaces a node's plugin with a new instance that takes over its state. Error 11 if the node is dead,
+    /// or if a handler or a task that a handler has spawned is unfinished.
     ///
-    /// This only saves and loads. The host also repeats `init`, verifies the state, and ends tasks that the start hook restarts.
-    /// To test that, use `host::Simulation` or `host test --nemesis swap=PLUGIN`.
+    /// This only saves and loads. The host also repeats `init`, verifies the state, and ends tasks that the
+    /// start hook restarts. To test that, use `host::Simulation` or `host test --nemesis swap=PLUGIN`.
     pub fn swap(&mut self, name: &str) -> Result<()>
     where
         S: Migrate,
@@ -95,13 +96,13 @@ impl<S: Handler> Cluster<S> {
         Ok(())
     }
 
-    /// Empties the disk of a node, which is killed.
+    /// Kills a node, and erases its disk.
     pub fn wipe(&mut self, name: &str) {
         self.kill(name);
         *lock(&self.disks[name]) = Disk::default();
     }
 
-    /// Starts a node again, with an empty memory. One that is alive is killed first.
+    /// Restarts a node with its disk, but without its memory. A running node is killed first.
     ///
     /// # Panics
     /// If it does not start.

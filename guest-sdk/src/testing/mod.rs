@@ -1,15 +1,15 @@
 //! A cluster in memory, in virtual time, for a plugin's unit tests.
 //!
-//! It runs the same handlers as the component does. Messages between nodes take as long as the test says and can be
-//! lost, duplicated and cut off; nodes can be killed and restarted. Nothing happens except in [`Cluster::advance`]
-//! and [`Cluster::request`].
+//! It runs the same handlers as the component does. Messages between nodes take as long as the test says and
+//! can be lost, duplicated and cut off; nodes can be killed and restarted. Nothing happens except in
+//! [`Cluster::advance`] and [`Cluster::request`].
 //!
-//! The seed controls the network and [`Node::random`](crate::Node::random) only. Handlers run natively, so a run is not
-//! repeatable if they or their libraries use other randomness, `HashMap` order or the system clock. [`Simulation`] runs
-//! the compiled plugin in the host's sandbox, where those are deterministic too.
+//! The seed controls the network and [`Node::random`](crate::Node::random) only. Handlers run natively, so a
+//! run is not repeatable if they or their libraries use other randomness, `HashMap` order or the system
+//! clock. [`Simulation`] runs the compiled plugin in the host's sandbox, where those are deterministic too.
 //!
-//! [`Cluster`] has no generators and no checkers, and all three key-value services are linearizable, which is the
-//! simplest behaviour that each of them allows.
+//! [`Cluster`] has no generators and no checkers, and all three key-value services are linearizable, which is
+//! the simplest behaviour that each of them allows.
 
 mod disk;
 mod faults;
@@ -50,14 +50,14 @@ pub const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long Maelstrom lets a cluster settle before the final reads.
 pub const QUIESCENCE: Duration = Duration::from_secs(10);
 
-/// The virtual time after which a client's request expires, the same as the default of `host`. A later reply is
-/// dropped.
+/// The virtual time after which a client's request expires, the same as the default of `host`. A later reply
+/// is dropped.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(4900);
 
 /// The name under which the test itself sends requests.
 const CLIENT: &str = "c1";
 
-/// What a cluster starts with.
+/// The initial configuration of a test cluster.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// How many nodes there are. They are called `n1`, `n2`, …
@@ -77,7 +77,8 @@ impl Default for Config {
     }
 }
 
-/// Nodes that run a handler, the network between them, the services, and a client: the test.
+/// An in-memory cluster: nodes that run the handler `S`, their network and the services. The test acts as the
+/// client.
 pub struct Cluster<S: Handler> {
     config: Config,
     names: Vec<String>,
@@ -94,10 +95,10 @@ pub struct Cluster<S: Handler> {
     agenda: BTreeMap<(u64, u64), Event>,
     next_event: u64,
     bustle: Bustle,
-    /// Requests without an answer yet, by number.
+    /// The sender of each open request, by the request's ID.
     askers: BTreeMap<u64, Asker>,
     next_request: u64,
-    /// Answers to the client's requests.
+    /// The replies that the test has not yet taken, by request ID.
     answers: BTreeMap<u64, Outcome>,
     messages_sent: u64,
     /// The `sometimes!` and `reachable!` assertions that have been satisfied.
@@ -111,7 +112,7 @@ struct Member<S: Handler> {
     incarnation: u64,
 }
 
-/// Who waits for an answer.
+/// The sender of an open request: the test, or one incarnation of a node.
 #[derive(Clone)]
 enum Asker {
     Client,
@@ -170,7 +171,7 @@ impl<S: Handler> Cluster<S> {
         Ok(cluster)
     }
 
-    /// Lets virtual time pass, with everything that happens in it.
+    /// Advances virtual time by `duration`, and runs all events that become due.
     ///
     /// # Panics
     /// If the nodes generate so many events that virtual time cannot advance.
@@ -181,7 +182,8 @@ impl<S: Handler> Cluster<S> {
         self.now.store(nanos(until), Ordering::Relaxed);
     }
 
-    /// Sends a request from a client and lets time pass until it is answered, or error 0 after [`CLIENT_TIMEOUT`].
+    /// Sends a client request, and advances time until its reply arrives. Returns error 0 after
+    /// [`CLIENT_TIMEOUT`].
     #[track_caller]
     pub fn request(&mut self, dest: &str, body: Value) -> Result<Value> {
         let answer = self.request_raw(dest, &body.to_string())?;
@@ -211,12 +213,12 @@ impl<S: Handler> Cluster<S> {
         Ticket(request)
     }
 
-    /// Takes the answer to a request, if it is there.
+    /// Takes the reply to a submitted request, if it has arrived.
     pub fn answer(&mut self, ticket: Ticket) -> Option<Outcome> {
         self.answers.remove(&ticket.0)
     }
 
-    /// Sends a message from a client that wants no answer.
+    /// Sends a client message that expects no reply.
     pub fn send(&mut self, dest: &str, body: Value) {
         let (src, dest) = (CLIENT.into(), dest.into());
         self.schedule(Duration::ZERO, Event::Message { src, dest, request: None, body: body.to_string() });
@@ -254,7 +256,7 @@ impl<S: Handler> Cluster<S> {
         request
     }
 
-    /// Makes the next event happen, if it is due by `until`.
+    /// Runs the next event. Returns `false` if none is due by `until`.
     #[track_caller]
     fn step(&mut self, until: Duration) -> bool {
         let Some(next) = self.agenda.first_entry().filter(|next| next.key().0 <= nanos(until)) else {
@@ -301,8 +303,8 @@ impl<S: Handler> Cluster<S> {
         true
     }
 
-    /// Delivers an event to a node that is alive, and in the given incarnation if there is one. Then applies its
-    /// effects.
+    /// Delivers an event to a node that is alive, and in the given incarnation if there is one. Then applies
+    /// its effects.
     fn tell(&mut self, name: &str, incarnation: Option<u64>, event: impl FnOnce(&Instance<S>)) {
         let Some(member) = self.members.get(name) else { return };
         if incarnation.is_some_and(|incarnation| incarnation != member.incarnation) {
@@ -314,7 +316,7 @@ impl<S: Handler> Cluster<S> {
         }
     }
 
-    /// Hands an outcome to whoever asked. Only the first one counts.
+    /// Delivers a request's outcome to its sender. Later outcomes of the same request are dropped.
     fn settle(&mut self, request: u64, outcome: Outcome) {
         match self.askers.remove(&request) {
             Some(Asker::Client) => drop(self.answers.insert(request, outcome)),
@@ -394,7 +396,7 @@ fn nanos(time: Duration) -> u64 {
     u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
 }
 
-/// A body with its message number, as the host would send it.
+/// Adds `msg_id` to a body, as the host would.
 fn with_msg_id(body: &str, msg_id: u64) -> String {
     let fields = body.trim_end().strip_suffix('}').expect("a body is an object").trim_end();
     let comma = if fields.ends_with('{') { "" } else { "," };

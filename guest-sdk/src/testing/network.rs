@@ -13,7 +13,7 @@ pub(super) struct Network {
     pub(super) scheduling_delay: Duration,
     pub(super) loss: f64,
     pub(super) duplication: f64,
-    /// Links that are cut: from, to.
+    /// The links that are cut, as pairs of sender and receiver.
     pub(super) cut: BTreeSet<(String, String)>,
     random: Random,
 }
@@ -50,7 +50,8 @@ impl Network {
         self.latency + self.jitter.mul_f64(self.random.fraction())
     }
 
-    /// The latency of each delivery of a message between nodes: none if it is lost, and two if it is duplicated.
+    /// The latency of each delivery of a message between nodes: none if it is lost, and two if it is
+    /// duplicated.
     pub(super) fn deliveries(&mut self, src: &str, dest: &str) -> Vec<Duration> {
         if self.is_cut(src, dest) || self.random.fraction() < self.loss {
             return Vec::new();
@@ -60,7 +61,7 @@ impl Network {
     }
 }
 
-/// A seed for one incarnation of one node (FNV-1a, stirred).
+/// Derives the seed of one incarnation of a node, with FNV-1a and one round of SplitMix64.
 pub(super) fn hash(name: &str, incarnation: u64) -> u64 {
     let bytes = name.bytes().chain(incarnation.to_le_bytes());
     let hash = bytes.fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {

@@ -1,4 +1,4 @@
-//! What a test can see of its cluster.
+//! Read-only access to a test cluster's nodes, logs, services and counters.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::instance::Instance;
 use crate::node::Node;
 
 impl<S: Handler> Cluster<S> {
-    /// A node that is alive, to look at its state.
+    /// Returns the handle to a running node, so that a test can read its state.
     ///
     /// # Panics
     /// If there is no such node, or it is dead.
@@ -21,7 +21,7 @@ impl<S: Handler> Cluster<S> {
         self.living(name).node()
     }
 
-    /// What a node that is alive shows of its state.
+    /// Returns the inspected state of a running node.
     ///
     /// # Panics
     /// If there is no such node, or it is dead.
@@ -55,7 +55,8 @@ impl<S: Handler> Cluster<S> {
         self.services.get(store, &key)
     }
 
-    /// How many messages nodes have sent to nodes and services, and services to nodes: Maelstrom's `servers` (spec §12.4).
+    /// How many messages nodes have sent to nodes and services, and services to nodes: Maelstrom's `servers`
+    /// (spec §12.4).
     pub fn messages_sent(&self) -> u64 {
         self.messages_sent
     }

@@ -15,8 +15,8 @@ impl<S: Handler> Cluster<S> {
         }
     }
 
-    /// Reports to both nodes that their connection broke or was restored. The link itself does not change: use
-    /// [`cut`](Self::cut) and [`heal`](Self::heal) for that.
+    /// Reports to both nodes that their connection broke or was restored. The link itself does not change:
+    /// use [`cut`](Self::cut) and [`heal`](Self::heal) for that.
     pub fn notify_link(&mut self, a: &str, b: &str, is_connected: bool) {
         let kind = if is_connected { "reconnected" } else { "disconnected" };
         self.inject("network", a, json!({"type": kind, "peer": b}));

@@ -9,8 +9,8 @@ use crate::json::Json;
 /// The content of all services.
 #[derive(Default)]
 pub(super) struct Services {
-    /// In the order in which keys were created. A test has few keys, and a list makes it plain that they are compared by
-    /// structure.
+    /// The entries of all stores, in the order of their creation. A linear search is enough, because a test
+    /// has few keys.
     entries: Vec<Entry>,
     next_timestamp: u64,
 }
@@ -23,7 +23,7 @@ struct Entry {
     parsed: Option<Value>,
 }
 
-/// The name of the service that an operation goes to. Requests go to nodes.
+/// Returns the name of the service that handles an operation, which must not be an `Operation::Request`.
 pub(super) fn name(operation: &Operation) -> &'static str {
     match operation {
         Operation::Read { store, .. } | Operation::Write { store, .. } | Operation::Cas { store, .. } => {
@@ -47,7 +47,7 @@ impl Services {
         self.entries.iter().find(|entry| entry.store == store && entry.key == *key)
     }
 
-    /// Makes an operation happen.
+    /// Applies an operation to its service, and returns the outcome.
     pub(super) fn apply(&mut self, operation: &Operation) -> Outcome {
         match operation {
             Operation::Read { store, key } => {

@@ -83,7 +83,7 @@ impl Host for Arc<SimHost> {
         id
     }
 
-    /// Nothing to do: when a cancelled timer fires, nobody waits for it any more.
+    /// Does nothing. The timer still fires, but the SDK ignores a timer that no task awaits.
     fn cancel_timer(&self, _: TimerId) {}
 
     fn disk_read(&self, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {

@@ -1,5 +1,5 @@
-//! Runs the full simulator from a `#[test]` by invoking an installed `host`, so that a plugin project does not
-//! compile wasmtime. The result comes from the exit status; the output is passed on and never parsed.
+//! Runs the full simulator from a `#[test]` by invoking an installed `host`, so that a plugin project does
+//! not compile wasmtime. The result comes from the exit status; the output is passed on and never parsed.
 
 use std::ffi::OsString;
 use std::ops::RangeInclusive;
@@ -49,7 +49,8 @@ impl Simulation {
         Simulation { host: executable.into(), ..self }
     }
 
-    /// Compiles the plugin in `directory` with `host build`. `cargo test` alone does not update the component.
+    /// Compiles the plugin in `directory` with `host build`. `cargo test` alone does not update the
+    /// component.
     pub fn build(self, directory: impl Into<PathBuf>) -> Result<Simulation, SimulationError> {
         match self.execute(self.command("build")?.arg(directory.into()))? {
             (Some(0), _) => Ok(self),
@@ -57,7 +58,8 @@ impl Simulation {
         }
     }
 
-    /// Adds flags of `host test`, split at whitespace. Use [`arg`](Self::arg) for a value that contains spaces.
+    /// Adds flags of `host test`, split at whitespace. Use [`arg`](Self::arg) for a value that contains
+    /// spaces.
     pub fn flags(self, flags: &str) -> Simulation {
         flags.split_whitespace().fold(self, Simulation::arg)
     }
@@ -103,7 +105,7 @@ impl Simulation {
         command.arg("--plugin").arg(&self.plugin).arg("--store").arg(&self.store);
         match self.execute(command.args(arguments).args(&self.flags))? {
             (Some(0), output) => {
-                // It may contain warnings. The test harness shows it with `--nocapture`.
+                // The output of a pass may contain warnings. The test harness shows it with `--nocapture`.
                 println!("{output}");
                 Ok(())
             }
@@ -114,8 +116,8 @@ impl Simulation {
     }
 
     fn command(&self, subcommand: &str) -> Result<Command, SimulationError> {
-        // Many systems have a DNS tool named `host`. It rejects `--version`, and its exit status 1 must not be
-        // mistaken for a verdict.
+        // Many systems have a DNS tool named `host`. It rejects `--version`, and its exit status 1 must not
+        // be mistaken for a verdict.
         if self.execute(Command::new(&self.host).arg("--version"))?.0 != Some(0) {
             return Err(SimulationError::Spawn(
                 self.host.clone(),
@@ -143,8 +145,8 @@ fn default_host() -> &'static str {
     if env::split_paths(&path).any(|directory| directory.join(&file).is_file()) { "glomers" } else { "host" }
 }
 
-/// Why a [`Simulation`] did not pass, with the host's output. `Debug` prints the same text as `Display`, so that
-/// a `#[test]` that returns or unwraps the error shows a readable counterexample.
+/// Why a [`Simulation`] did not pass, with the host's output. `Debug` prints the same text as `Display`, so
+/// that a `#[test]` that returns or unwraps the error shows a readable counterexample.
 #[non_exhaustive]
 pub enum SimulationError {
     /// A run was invalid, or a scenario did not have its expected result.

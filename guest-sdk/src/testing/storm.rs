@@ -5,8 +5,8 @@ use std::sync::atomic::Ordering;
 use super::{CLIENT, Cluster, Event};
 use crate::handler::Handler;
 
-/// The limit on events at one instant, or scheduled at once, is this base plus an allowance for each link between
-/// nodes. An all-to-all broadcast needs four per link.
+/// The limit on events at one instant, or scheduled at once, is this base plus an allowance for each link
+/// between nodes. An all-to-all broadcast needs four per link.
 const EVENTS: u64 = 100_000;
 const EVENTS_A_LINK: u64 = 100;
 
@@ -14,24 +14,24 @@ const EVENTS_A_LINK: u64 = 100;
 const EVENTS_A_MESSAGE: u64 = 100;
 const EVENTS_A_MESSAGE_AND_LINK: u64 = 10;
 
-/// Characters of a message that are shown.
+/// How many characters of a message body the panic quotes.
 const SHOWN: usize = 100;
 
 /// The counters for detecting a storm.
 #[derive(Default)]
 pub(super) struct Bustle {
-    /// Messages of the test.
+    /// How many messages the test has sent.
     asked: u64,
-    /// Events at this moment.
+    /// How many events have run at the current instant of virtual time.
     events: u64,
     moment: u64,
 }
 
 impl<S: Handler> Cluster<S> {
-    /// Notes that this event happens now.
+    /// Counts an event towards the limit.
     ///
     /// # Panics
-    /// If there is no end to them.
+    /// If too many events have run at this instant, or are scheduled.
     #[track_caller]
     pub(super) fn note(&mut self, event: &Event) {
         let (now, links) = (self.now.load(Ordering::Relaxed), (self.names.len() as u64).pow(2));

@@ -43,7 +43,7 @@ fn with<W: 'static, R>(act: impl FnOnce(&mut W) -> R) -> R {
     })
 }
 
-/// An enum is written as `"name"` or as `{"name":value}`, which gives the history's `f` and value.
+/// Converts an operation to a history's `f` and value. serde writes an enum as `"name"` or `{"name":value}`.
 fn operation(operation: &impl Serialize) -> types::Operation {
     let text = written(operation);
     match text

@@ -16,31 +16,35 @@ pub struct Description {
 /// A checker for a history.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Check {
-    /// There must be an order of the operations that the [`Model`](super::Model) allows, and that agrees with real time.
+    /// There must be an order of the operations that the [`Model`](super::Model) allows, and that agrees with
+    /// real time.
     Linearizable,
     /// Like `Linearizable`, but a read may return a state from up to this long before it began.
     StaleReads(Duration),
-    /// Like `Linearizable`, but a read may return any past state that is no older than what its process has already
-    /// observed.
+    /// Like `Linearizable`, but a read may return any past state that is no older than what its process has
+    /// already observed.
     SessionReads,
     /// The workload's own checker, which implements [`Judge`](super::Judge).
     Judge,
-    /// Every element that was added must be read in the end: `add` (or the name given here) of an element, and `read` of a list.
+    /// Every element that was added must be read in the end: `add` (or the name given here) of an element,
+    /// and `read` of a list.
     SetFull(String),
-    /// A sum: `add` of an integer, and `read`.
+    /// Checks a counter, whose operations are `add` of an integer, and `read`.
     Counter,
     /// `generate` must never return the same value twice.
     UniqueIds,
-    /// Transactions, `txn` of `["append", key, element]` and `["r", key, null]`, with the consistency models they must satisfy.
+    /// Transactions, `txn` of `["append", key, element]` and `["r", key, null]`, with the consistency models
+    /// they must satisfy.
     ListAppend(Vec<String>),
-    /// Transactions, `txn` of `["w", key, value]` and `["r", key, null]`, with the consistency models they must satisfy.
+    /// Transactions, `txn` of `["w", key, value]` and `["r", key, null]`, with the consistency models they
+    /// must satisfy.
     RwRegister(Vec<String>),
-    /// Logs with offsets: `send`, `poll`, `assign`, `crash`.
+    /// Checks Kafka-style logs, whose operations are `send`, `poll`, `assign` and `crash`.
     Kafka,
     /// This fraction of all operations must succeed.
     Availability(f64),
-    /// Registers by key that must be linearizable: `read` of `[key, null]`, `write` of `[key, value]`, and `cas` of
-    /// `[key, [from, to]]`.
+    /// Registers by key that must be linearizable: `read` of `[key, null]`, `write` of `[key, value]`, and
+    /// `cas` of `[key, [from, to]]`.
     Registers,
 }
 
@@ -86,19 +90,21 @@ impl Description {
         self
     }
 
-    /// The workload is a [`Monitor`](super::Monitor) of every message.
+    /// Passes every message to the workload's [`Monitor`](super::Monitor).
     pub fn watch_messages(mut self) -> Description {
         self.watches_messages = true;
         self
     }
 
-    /// The workload is a [`Monitor`](super::Monitor) of node states. The nodes' plugin must export `inspect`.
+    /// Passes each change of a node's state to the workload's [`Monitor`](super::Monitor). The nodes' plugin
+    /// must export `inspect`.
     pub fn watch_states(mut self) -> Description {
         self.watches_states = true;
         self
     }
 
-    /// Enables final operations, which run after the faults have healed and the cluster has had time to settle.
+    /// Enables final operations, which run after the faults have healed and the cluster has had time to
+    /// settle.
     pub fn final_phase(mut self) -> Description {
         self.has_final_phase = true;
         self

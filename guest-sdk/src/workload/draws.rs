@@ -1,9 +1,9 @@
-//! Random numbers of a run.
+//! The seeded random numbers from which a workload generates operations.
 
 use std::convert::Infallible;
 
-/// The random source for generating operations, determined by the run's seed. It works with the whole API of the
-/// [`rand`] crate:
+/// The random source for generating operations, determined by the run's seed. It works with the whole API of
+/// the [`rand`] crate:
 ///
 /// ```
 /// # use guest_sdk::workload::Draws;
@@ -15,13 +15,13 @@ use std::convert::Infallible;
 pub struct Draws(#[cfg(not(target_arch = "wasm32"))] crate::random::Random);
 
 impl Draws {
-    /// The numbers of the run, which only the host knows.
+    /// Creates a source that draws from the host's generator for this run.
     #[cfg(target_arch = "wasm32")]
     pub(super) fn of_run() -> Draws {
         Draws()
     }
 
-    /// Numbers for a test.
+    /// Creates a seeded source for a native unit test.
     #[cfg(not(target_arch = "wasm32"))]
     pub fn new(seed: u64) -> Draws {
         Draws(crate::random::Random::new(seed))
@@ -38,7 +38,8 @@ impl Draws {
     }
 }
 
-/// A `u64` is two `u32` draws, low half first, so that a component draws the same numbers as a built-in workload.
+/// A `u64` is two `u32` draws, low half first, so that a component draws the same numbers as a built-in
+/// workload.
 impl rand::TryRng for Draws {
     type Error = Infallible;
 

@@ -1,4 +1,4 @@
-//! Histories, as a checker sees them.
+//! The inputs and results of a workload's checks: history entries, cluster events and findings.
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ pub enum Kind {
 pub struct Entry {
     /// Its index in the history, from 0.
     pub index: u64,
-    /// Since the load began.
+    /// The time since the load began.
     pub time: Duration,
     /// The entry's type.
     pub kind: Kind,
@@ -46,7 +46,7 @@ impl Entry {
     }
 }
 
-/// Something that happened in the cluster, and that no client saw.
+/// A message or a state change in the cluster, as a [`Monitor`](super::Monitor) sees it.
 #[derive(Clone, Debug)]
 pub enum Event {
     /// A message was sent.
@@ -65,15 +65,15 @@ pub enum Event {
 /// A message on the network.
 #[derive(Clone, Debug)]
 pub struct Message {
-    /// Who sent it.
+    /// The sender's name.
     pub src: String,
-    /// Its destination.
+    /// The receiver's name.
     pub dest: String,
-    /// Its body.
+    /// The message's body.
     pub body: Value,
 }
 
-/// Something that is wrong with a run.
+/// A violation that a check has found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
     /// The name of the violated rule: a few words that are the same for every violation.
@@ -90,8 +90,8 @@ impl Finding {
         Finding { rule: rule.to_owned(), text: text.into(), involved: Vec::new() }
     }
 
-    /// Adds a relevant entry, with its role in a few words. The last entry is the one where the violation becomes
-    /// visible.
+    /// Adds a relevant entry, with its role in a few words. The last entry is the one where the violation
+    /// becomes visible.
     pub fn with(mut self, entry: &Entry, part: &str) -> Finding {
         self.involved.push((entry.index, part.to_owned()));
         self

@@ -1,9 +1,9 @@
-//! Write a workload: the operations that clients send to the nodes under test, and the checks on their results.
-//! `host test -w lock --plugin …` runs it.
+//! Write a workload: the operations that clients send to the nodes under test, and the checks on their
+//! results. `host test -w lock --plugin …` runs it.
 //!
-//! The workload below is a lock with a *sequential model*, which specifies how the lock behaves when only one client
-//! uses it at a time. Clients run concurrently and under faults, and the checker searches for an order of their
-//! operations that the model allows.
+//! The workload below is a lock with a *sequential model*, which specifies how the lock behaves when only one
+//! client uses it at a time. Clients run concurrently and under faults, and the checker searches for an order
+//! of their operations that the model allows.
 //!
 //! ```
 //! use std::time::Duration;
@@ -16,7 +16,7 @@
 //!     has_lock: Vec<bool>,
 //! }
 //!
-//! // What stands in the history: a variant's name and what it holds.
+//! // The history records a variant's name as `f`, and its content as the value.
 //! #[derive(Serialize, Deserialize)]
 //! #[serde(rename_all = "snake_case")]
 //! enum Operation {
@@ -55,14 +55,19 @@
 //! }
 //!
 //! impl Model for Lock {
-//!     /// Who has it.
+//!     /// The worker that holds the lock, if any.
 //!     type State = Option<usize>;
 //!
 //!     fn initial(&self, _: &Value) -> Option<usize> {
 //!         None
 //!     }
 //!
-//!     fn step(&self, owner: Self::State, operation: &Operation, _: Option<&Value>) -> Vec<(Self::State, Value)> {
+//!     fn step(
+//!         &self,
+//!         owner: Self::State,
+//!         operation: &Operation,
+//!         _: Option<&Value>,
+//!     ) -> Vec<(Self::State, Value)> {
 //!         match *operation {
 //!             Operation::Acquire(who) if owner.is_none() => vec![(Some(who), Value::Null)],
 //!             Operation::Release(who) if owner == Some(who) => vec![(None, Value::Null)],
@@ -74,8 +79,8 @@
 //! guest_sdk::export_workload!(Lock, model);
 //! ```
 //!
-//! This module needs the crate's `workload` feature. A workload keeps its state only in memory and takes all randomness
-//! from [`Draws`], so that the simulator can replay, shrink and search its runs.
+//! This module needs the crate's `workload` feature. A workload keeps its state only in memory and takes all
+//! randomness from [`Draws`], so that the simulator can replay, shrink and search its runs.
 
 #[cfg(target_arch = "wasm32")]
 pub mod component;
@@ -111,8 +116,8 @@ pub struct Context {
 }
 
 impl Context {
-    /// The value of an option that [`Workload::describe`] names. Returns an error message if it does not parse as a
-    /// `T`.
+    /// The value of an option that [`Workload::describe`] names. Returns an error message if it does not
+    /// parse as a `T`.
     pub fn option<T: std::str::FromStr>(&self, name: &str) -> Result<T, String> {
         let value = self.options.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str());
         let value = value.ok_or_else(|| format!("`describe` names no option {name}"))?;
@@ -122,7 +127,8 @@ impl Context {
 
 /// A workload. Workers are numbered from 0; each has at most one operation in flight.
 pub trait Workload: Sized + 'static {
-    /// What clients do: an enum. In a history a variant's name is `f`, and what the variant holds is the value.
+    /// An enum of the clients' operations. In a history, the variant's name is `f` and its content is the
+    /// value.
     type Operation: Serialize + DeserializeOwned;
 
     /// Describes the workload's operations, options and checks.
@@ -131,42 +137,46 @@ pub trait Workload: Sized + 'static {
     /// Starts a run. An error explains in one line why the workload cannot run with this configuration.
     fn start(context: &Context) -> Result<Self, String>;
 
-    /// How clients behave.
+    /// Configures the clients' timeout, their reuse and their handling of errors.
     fn clients(&self) -> Clients {
         Clients::default()
     }
 
-    /// A request that each node must answer before the load begins, if there is one.
+    /// Builds the setup request for `node`, such as `topology`, or returns `None` if it needs none. The node
+    /// must reply before the load begins, and [`set_up`](Self::set_up) then checks that reply.
     fn setup(&self, node: &str) -> Option<Value> {
         let _ = node;
         None
     }
 
-    /// Checks a node's reply to the setup request. An error explains why the reply is invalid.
+    /// Checks that `node` is now set up, given its reply to the request from [`setup`](Self::setup). An error
+    /// explains why the reply is invalid. The default accepts any successful reply.
     fn set_up(&self, node: &str, reply: &Reply) -> Result<(), String> {
         let _ = (node, reply);
         Ok(())
     }
 
-    /// The next operation for a free worker, or none if there is nothing for it now. Time counts from the beginning of the load.
+    /// Generates the next operation for an idle worker, or `None` if it has nothing to do now. `elapsed` is
+    /// the time since the load began.
     fn next(&mut self, worker: usize, elapsed: Duration, draws: &mut Draws) -> Option<Self::Operation>;
 
-    /// The next operation for a worker in the final phase, and after how long; or none if it is done. Called only if
-    /// [`Description::final_phase`] is set.
+    /// Generates a worker's next operation in the final phase, with the delay before it, or `None` if the
+    /// worker is done. Called only if [`Description::final_phase`] is set.
     fn next_final(&mut self, worker: usize, elapsed: Duration) -> Option<(Self::Operation, Duration)> {
         let _ = (worker, elapsed);
         None
     }
 
-    /// Starts an operation, which comes from `next`, `next_final` or a recorded run. In a shrunk run, an operation may
-    /// refer to a result that never arrived, such as a token from an earlier operation. A real client would not send
-    /// such a request, so return [`Step::Fail`].
+    /// Starts an operation, which comes from `next`, `next_final` or a recorded run. In a shrunk run, an
+    /// operation may refer to a result that never arrived, such as a token from an earlier operation. A real
+    /// client would not send such a request, so return [`Step::Fail`].
     fn begin(&mut self, worker: usize, operation: &Self::Operation) -> Step;
 
     /// Handles a successful reply to a worker's request. An error explains why the reply is invalid.
     fn reply(&mut self, worker: usize, operation: &Self::Operation, reply: &Reply) -> Result<Step, String>;
 
-    /// Handles an error reply to a worker's request. Return `None` to end the operation according to the error code.
+    /// Handles an error reply to a worker's request. Return `None` to end the operation according to the
+    /// error code.
     fn refuse(&mut self, worker: usize, operation: &Self::Operation, error: &Error) -> Option<Step> {
         let _ = (worker, operation, error);
         None
@@ -185,25 +195,26 @@ pub trait Workload: Sized + 'static {
     }
 }
 
-/// A workload with a sequential model, which specifies how its operations behave when they run one at a time. See
-/// [`Check::Linearizable`].
+/// A workload with a sequential model, which specifies how its operations behave when they run one at a time.
+/// See [`Check::Linearizable`].
 pub trait Model: Workload {
     /// The model's state. Equal states must serialize identically, so it must not contain a `HashMap`.
     type State: Serialize + DeserializeOwned;
 
-    /// The independent part of the system that an operation affects, such as a key. The operation's effect and result
-    /// must depend on no other part. Each part has its own model state, which makes the search much faster.
+    /// The independent part of the system that an operation affects, such as a key. The operation's effect
+    /// and result must depend on no other part. Each part has its own model state, which makes the search
+    /// much faster.
     fn part(&self, operation: &Self::Operation) -> Value {
         let _ = operation;
         Value::Null
     }
 
-    /// The state of a part before anything has happened.
+    /// Returns the initial model state of a [part](Self::part).
     fn initial(&self, part: &Value) -> Self::State;
 
-    /// Every possible outcome of an operation in a state, as the next state and the client's result. Empty if the
-    /// operation is impossible. `seen` is the result that the client received, if any; use it when the state does not
-    /// determine the result.
+    /// Every possible outcome of an operation in a state, as the next state and the client's result. Empty if
+    /// the operation is impossible. `seen` is the result that the client received, if any; use it when the
+    /// state does not determine the result.
     fn step(
         &self,
         state: Self::State,
@@ -224,15 +235,16 @@ pub trait Projection: Workload {
     fn project(&self, check: &str, entry: &Entry) -> Option<(String, Value)>;
 }
 
-/// A workload that watches what no client sees: see [`Description::watch_messages`] and [`Description::watch_states`].
+/// A workload that checks the cluster's messages or node states. See [`Description::watch_messages`] and
+/// [`Description::watch_states`].
 pub trait Monitor: Workload {
-    /// Handles the next event. `time_ns` counts from the start of the load, and is negative before it. Returns any
-    /// violations; only the first one of each rule counts.
+    /// Handles the next event. `time_ns` counts from the start of the load, and is negative before it.
+    /// Returns any violations; only the first one of each rule counts.
     fn watch(&mut self, time_ns: i64, event: &Event) -> Vec<Finding>;
 }
 
-/// Exports a [`Workload`] from this component, with its optional parts: `model`, `judge`, `projection`, `monitor`. Use
-/// it once per component. A native build only checks the type.
+/// Exports a [`Workload`] from this component, with its optional parts: `model`, `judge`, `projection`,
+/// `monitor`. Use it once per component. A native build only checks the type.
 #[macro_export]
 macro_rules! export_workload {
     ($workload:ty $(, $part:ident)* $(,)?) => {

@@ -1,4 +1,4 @@
-//! What clients do, and what they get.
+//! A workload's clients: their configuration, the steps of an operation, and the replies that they receive.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -7,14 +7,15 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
-/// How clients behave.
+/// The configuration of a workload's clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Clients {
-    /// How long they wait for each reply.
+    /// How long a client waits for each reply.
     pub timeout: Duration,
     /// Whether a client keeps its name after an operation whose outcome is unknown.
     pub are_reusable: bool,
-    /// Whether a definite error marks an operation as failed. If false, every error leaves the outcome unknown.
+    /// Whether a definite error marks an operation as failed. If false, every error leaves the outcome
+    /// unknown.
     pub map_errors: bool,
 }
 
@@ -30,9 +31,9 @@ impl Default for Clients {
 pub enum Step {
     /// Sends this body, a JSON object with a `type`, to the worker's node, and waits for the reply.
     Request(String),
-    /// The operation has happened. This is its result, as JSON.
+    /// The operation took effect, with this JSON result.
     Ok(String),
-    /// It has not happened, for this reason.
+    /// The operation definitely had no effect, for this reason.
     Fail(String),
     /// The outcome is unknown, for this reason.
     Info(String),
@@ -41,12 +42,12 @@ pub enum Step {
 }
 
 impl Step {
-    /// A request.
+    /// Creates a step that sends `body` to the worker's node.
     pub fn request(body: &impl Serialize) -> Step {
         Step::Request(written(body))
     }
 
-    /// A result.
+    /// Creates a step that completes the operation with `result`.
     pub fn ok(result: &impl Serialize) -> Step {
         Step::Ok(written(result))
     }
@@ -77,7 +78,7 @@ impl Reply {
         self.fields(kind).map(drop)
     }
 
-    /// A field of a reply of this type.
+    /// Checks that the reply has the type `kind`, and deserializes one of its fields.
     pub fn field<T: DeserializeOwned>(&self, kind: &str, field: &str) -> Result<T, String> {
         let value = self.raw(kind, field)?;
         serde_json::from_str(value.get()).map_err(|error| format!("`{field}`: {error}, got {value}"))
@@ -88,7 +89,7 @@ impl Reply {
         self.fields(kind)?.remove(field).ok_or_else(|| format!("`{field}` is missing"))
     }
 
-    /// All fields of a reply of this type, each as it is written.
+    /// Checks that the reply has the type `kind`, and returns its fields as raw JSON.
     fn fields(&self, kind: &str) -> Result<HashMap<String, &RawValue>, String> {
         let fields: HashMap<String, &RawValue> =
             serde_json::from_str(&self.0).map_err(|error| format!("{error}: {}", self.0))?;

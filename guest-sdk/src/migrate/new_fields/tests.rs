@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 use super::*;
 use crate::migrate::round_trip;
 
-/// The restored state and the warnings. Padding the saved text selects the shortcut for large states, which must agree.
+/// Returns the restored state and the warnings. It also restores a padded copy, to check that the shortcut
+/// for large states gives the same result.
 fn restore<S: Serialize + DeserializeOwned>(
     initial: &Value,
     saved: Value,
