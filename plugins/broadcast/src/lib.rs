@@ -79,7 +79,7 @@ impl Handler for Broadcast {
             }
             Request::Broadcast { message } => {
                 node.state().replication.check_capacity(&message)?;
-                hub::join(&node, message).await;
+                hub::merge(&node, message).await;
                 Some(Response::BroadcastOk)
             }
             Request::Read => {

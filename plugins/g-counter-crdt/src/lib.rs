@@ -96,7 +96,7 @@ impl Handler for GCounter {
         Ok(match request {
             Request::Add { delta } => {
                 let own = node.state().add(delta)?;
-                hub::join(&node, own).await;
+                hub::merge(&node, own).await;
                 Some(Response::AddOk)
             }
             Request::Read => {

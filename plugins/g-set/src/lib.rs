@@ -62,7 +62,7 @@ impl Handler for GSet {
         Ok(match request {
             Request::Add { element } => {
                 node.state().replication.check_capacity(&element)?;
-                hub::join(&node, element).await;
+                hub::merge(&node, element).await;
                 Some(Response::AddOk)
             }
             Request::Read => {

@@ -94,7 +94,7 @@ impl Handler for OrSet {
         Ok(match request {
             Request::Add { element } => {
                 node.state().replication.check_count(ADDITION_BYTES)?;
-                hub::join(&node, Addition { id: node.random_id(), element, is_removed: false }).await;
+                hub::merge(&node, Addition { id: node.random_id(), element, is_removed: false }).await;
                 Some(Response::AddOk)
             }
             Request::Remove { element } => {
@@ -105,7 +105,7 @@ impl Handler for OrSet {
                     .cloned()
                     .collect();
                 for addition in seen {
-                    hub::join(&node, Addition { is_removed: true, ..addition }).await;
+                    hub::merge(&node, Addition { is_removed: true, ..addition }).await;
                 }
                 Some(Response::RemoveOk)
             }

@@ -111,7 +111,7 @@ impl Handler for PnCounter {
             Request::Add { delta } => {
                 let own = node.state().own.with(delta)?;
                 node.state().own = own.clone();
-                hub::join(&node, own).await;
+                hub::merge(&node, own).await;
                 Some(Response::AddOk)
             }
             Request::Read => {

@@ -84,7 +84,7 @@ pub struct Replication<P: Part> {
     capacity: Capacity,
     /// The total size of the local writes that are waiting for a sync before they are merged.
     #[serde(skip)]
-    joining_bytes: usize,
+    merging_bytes: usize,
 }
 
 /// The serialized elements up to log position `upto`, cached for reads. This is valid only for immutable
@@ -119,7 +119,7 @@ impl<P: Part> Replication<P> {
             storage: Storage::default(),
             element_cache: ElementCache::default(),
             capacity: Capacity::read(&context.settings, CAPACITY_MIB)?,
-            joining_bytes: 0,
+            merging_bytes: 0,
         })
     }
 
@@ -156,7 +156,7 @@ impl<P: Part> Replication<P> {
     /// Fails if the node has no capacity for another part of up to `max_part_bytes` of JSON.
     pub fn check_count(&self, max_part_bytes: usize) -> Result<()> {
         let part_bytes = max_part_bytes + PART_BYTES;
-        self.capacity.check(self.replica.len() * part_bytes + self.joining_bytes, part_bytes)
+        self.capacity.check(self.replica.len() * part_bytes + self.merging_bytes, part_bytes)
     }
 
     /// All parts of the state, with the most recently changed last.
@@ -183,7 +183,7 @@ impl<P: Element> Replication<P> {
             return Ok(());
         }
         let stored = size::json_bytes(&self.elements()) + self.replica.len() * PART_BYTES;
-        self.capacity.check(stored + self.joining_bytes, size::json_bytes(element) + PART_BYTES)
+        self.capacity.check(stored + self.merging_bytes, size::json_bytes(element) + PART_BYTES)
     }
 
     /// All elements of a grow-only set. Each is serialized only once, however often the set is read.
@@ -223,14 +223,14 @@ pub fn start<S: Replicated>(node: &Node<S>) {
 ///
 /// The part overwrites its key on disk. It must therefore include all earlier values of that key, and no
 /// other node may have a newer one.
-pub async fn join<S: Replicated>(node: &Node<S>, part: S::Part) {
+pub async fn merge<S: Replicated>(node: &Node<S>, part: S::Part) {
     let bytes = size::json_bytes(&part) + PART_BYTES;
-    node.state().replication().joining_bytes += bytes;
+    node.state().replication().merging_bytes += bytes;
     node.state().replication().save(&part);
     storage::settle(node, storage_of).await;
     let reading_ms = reading_ms(node);
     node.state().replication().change(reading_ms, |replica, now| replica.add(part, now));
-    node.state().replication().joining_bytes -= bytes;
+    node.state().replication().merging_bytes -= bytes;
 }
 
 fn save<P: Part>(storage: &mut Storage, part: &P, limits: &Limits) {
