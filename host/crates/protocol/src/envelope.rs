@@ -197,7 +197,7 @@ fn malformed(line: &str, error: SyntaxError) -> Malformed {
     if line.contains('\0') {
         return Malformed::Utf16;
     }
-    if error.reason != json::MORE {
+    if error.reason != json::TRAILING_CHARACTERS {
         return Malformed::Json(error);
     }
     let (first, rest) = line.split_at(error.at);
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_wrote_may_lack_a_body_but_has_no_other_keys() {
+    fn node_output_may_lack_a_body_but_has_no_unknown_keys() {
         let read = |line| {
             let (envelope, stray) = Envelope::parse_output(line).unwrap();
             (envelope.src.into_owned(), envelope.body.to_owned(), stray)

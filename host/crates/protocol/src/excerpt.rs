@@ -7,7 +7,7 @@ use std::fmt::Write;
 /// Escapes everything that a terminal would act on, except newlines and tabs. The escapes are JSON's, so a
 /// JSON document keeps its meaning.
 pub fn printable(text: &str) -> Cow<'_, str> {
-    let is_escaped = |letter: char| is_acted_on(letter) && !matches!(letter, '\n' | '\t');
+    let is_escaped = |letter: char| is_terminal_control(letter) && !matches!(letter, '\n' | '\t');
     if !text.contains(is_escaped) {
         return Cow::Borrowed(text);
     }
@@ -29,7 +29,7 @@ pub fn excerpt(text: &str, most: usize) -> String {
             shown.push('…');
             break;
         }
-        if is_acted_on(letter) { shown.extend(letter.escape_default()) } else { shown.push(letter) }
+        if is_terminal_control(letter) { shown.extend(letter.escape_default()) } else { shown.push(letter) }
     }
     shown
 }
@@ -41,7 +41,7 @@ pub fn quote(text: &str) -> String {
 
 /// Whether `letter` is a control character, a Unicode line separator, a bidirectional mark or a byte-order
 /// mark.
-fn is_acted_on(letter: char) -> bool {
+fn is_terminal_control(letter: char) -> bool {
     let is_mark = matches!(
         letter,
         '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}'
@@ -86,17 +86,20 @@ mod tests {
     }
 
     #[test]
-    fn what_is_shown_is_short_and_changes_no_terminal() {
+    fn an_excerpt_is_truncated_and_escaped() {
         assert_eq!(excerpt("café\n\u{1b}[2J\u{202e}", 99), r"café\n\u{1b}[2J\u{202e}");
         assert_eq!(excerpt("ééé", 2), "éé…");
         assert_eq!(excerpt("éé", 2), "éé");
     }
 
     #[test]
-    fn no_secret_of_a_url_is_told() {
+    fn credentials_are_removed_from_a_url() {
         for url in ["me:secret@h:4222", "nats://me:s@cret@h:4222", "tls://secret@h:4222", "h:4222"] {
-            let told = without_secrets(url);
-            assert!(told.ends_with("h:4222") && !told.contains('@') && !told.contains("cret"), "{told}");
+            let redacted = without_secrets(url);
+            assert!(
+                redacted.ends_with("h:4222") && !redacted.contains('@') && !redacted.contains("cret"),
+                "{redacted}"
+            );
         }
         assert_eq!(without_secrets("nats://me:secret@h"), "nats://h");
     }

@@ -16,7 +16,7 @@ use super::specials::{Specials, is_special};
 pub(super) const NOT_AN_OBJECT: &str = "not an object";
 
 /// The reason when something follows the value.
-pub(super) const MORE: &str = "trailing characters";
+pub(super) const TRAILING_CHARACTERS: &str = "trailing characters";
 
 /// The position and cause of a JSON syntax error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -246,7 +246,7 @@ impl<'a> Scanner<'a> {
 
     fn expect_end(&mut self) -> Result<(), SyntaxError> {
         self.skip_space();
-        if self.at == self.bytes.len() { Ok(()) } else { self.fail(MORE) }
+        if self.at == self.bytes.len() { Ok(()) } else { self.fail(TRAILING_CHARACTERS) }
     }
 
     #[inline]

@@ -11,14 +11,14 @@ use super::Body;
 /// object.
 pub fn kind(body: &str) -> Option<Cow<'_, str>> {
     let bytes = body.as_bytes();
-    let (mut kind, mut at) = (None, token(bytes, 0));
+    let (mut kind, mut at) = (None, skip_space(bytes, 0));
     while let Some(b'{' | b',') = bytes.get(at) {
-        let key = token(bytes, at + 1);
+        let key = skip_space(bytes, at + 1);
         if bytes.get(key) != Some(&b'"') {
             break; // An empty object.
         }
         let end = end_of_string(bytes, key)?;
-        let value = token(bytes, token(bytes, end) + 1);
+        let value = skip_space(bytes, skip_space(bytes, end) + 1);
         let after = end_of_value(bytes, value)?;
         match &bytes[key + 1..end - 1] {
             // A key with escapes could decode to `type`, so fall back to the full scanner.
@@ -26,7 +26,7 @@ pub fn kind(body: &str) -> Option<Cow<'_, str>> {
             b"type" => kind = body.get(value..after),
             _ => {}
         }
-        at = token(bytes, after);
+        at = skip_space(bytes, after);
     }
     match kind?.strip_prefix('"')?.strip_suffix('"')? {
         escaped if escaped.contains('\\') => Body::scan(body).ok()?.kind?.decode(),
@@ -35,7 +35,7 @@ pub fn kind(body: &str) -> Option<Cow<'_, str>> {
 }
 
 /// Returns the offset of the first byte at or after `at` that is not white space.
-fn token(bytes: &[u8], at: usize) -> usize {
+fn skip_space(bytes: &[u8], at: usize) -> usize {
     let rest = bytes.get(at..).unwrap_or_default();
     at + rest.iter().take_while(|byte| byte.is_ascii_whitespace()).count()
 }
@@ -108,7 +108,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_what_a_scan_finds(text in r#"\{("(type|a|\\u0074ype)": ?("[a-c\\\\]{0,2}"|1|\[("[\]\[]"|[{}]){0,2}\]|\{\}),?){0,4}\}"#, any in ".{0,20}") {
+        fn the_type_matches_that_of_a_full_scan(text in r#"\{("(type|a|\\u0074ype)": ?("[a-c\\\\]{0,2}"|1|\[("[\]\[]"|[{}]){0,2}\]|\{\}),?){0,4}\}"#, any in ".{0,20}") {
             if Body::scan(&text).is_ok() {
                 prop_assert_eq!(kind(&text), scanned(&text));
             }

@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_name_stays_in_its_folder_and_is_nobody_else_s() {
+    fn a_file_name_is_unique_and_stays_in_its_directory() {
         assert_eq!(file_name("n1"), "n1");
         assert_eq!(file_name("../ä b"), "%2E%2E%2Fä%20b");
         let names = ["a_b", "a/b", "a b", "a%2Fb"].map(file_name);

@@ -32,13 +32,13 @@ pub fn shape(body: &str) -> u64 {
 }
 
 /// Hashes a string without its digits, so that `n1` and `n2` have the same shape.
-fn name(text: &[u8]) -> u64 {
+fn hash_without_digits(text: &[u8]) -> u64 {
     let mut hasher = FxHasher::default();
     text.iter().filter(|byte| !byte.is_ascii_digit()).for_each(|byte| hasher.write_u8(*byte));
     hasher.finish()
 }
 
-fn of(parts: impl Hash) -> u64 {
+fn hash_of(parts: impl Hash) -> u64 {
     let mut hasher = FxHasher::default();
     parts.hash(&mut hasher);
     hasher.finish()
@@ -72,15 +72,18 @@ fn member(
     shape: &mut u64,
 ) -> Result<(), SyntaxError> {
     let key = string(key);
-    let value =
-        if key == name(PAYLOAD_KEY) { scanner.value().map(|_| DATA)? } else { value(scanner, depth)? };
-    *shape = shape.wrapping_add(of((key, value)));
+    let value = if key == hash_without_digits(PAYLOAD_KEY) {
+        scanner.value().map(|_| DATA)?
+    } else {
+        value(scanner, depth)?
+    };
+    *shape = shape.wrapping_add(hash_of((key, value)));
     Ok(())
 }
 
 fn string(text: RawStr<'_>) -> u64 {
     let text = text.bytes();
-    if text.len() > MAX_NAME { DATA } else { name(&text) }
+    if text.len() > MAX_NAME { DATA } else { hash_without_digits(&text) }
 }
 
 #[cfg(test)]
@@ -108,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_list_it_matters_whether_it_is_empty() {
+    fn only_the_emptiness_of_a_list_affects_its_shape() {
         assert_eq!(shape(r#"{"entries":[1]}"#), shape(r#"{"entries":[{"a":2},3]}"#));
         assert_ne!(shape(r#"{"entries":[1]}"#), shape(r#"{"entries":[]}"#));
         assert_eq!(shape("no JSON"), 0);

@@ -71,16 +71,16 @@ fn lanes(lanes: &[[u8; LANE]]) -> u64 {
 fn specials_at_end(text: &[u8], start: usize) -> u64 {
     let rest = text.get(start..).unwrap_or_default();
     let (whole, last) = rest.as_chunks();
-    let of_last = match text.last_chunk() {
+    let tail_mask = match text.last_chunk() {
         // Load the text's last 16 bytes, and shift out the overlap. Copying the remainder to a padded buffer
         // and loading that would stall the CPU.
         Some(lane) => specials_of(lane) >> (LANE - last.len()),
-        None => one_by_one(last),
+        None => specials_scalar(last),
     };
-    lanes(whole) | of_last << (LANE * whole.len()) | u64::MAX << rest.len()
+    lanes(whole) | tail_mask << (LANE * whole.len()) | u64::MAX << rest.len()
 }
 
-fn one_by_one(bytes: &[u8]) -> u64 {
+fn specials_scalar(bytes: &[u8]) -> u64 {
     bytes.iter().rev().fold(0, |found, &byte| found << 1 | u64::from(is_special(byte)))
 }
 
@@ -112,7 +112,7 @@ fn specials_sse2(lane: &[u8; LANE]) -> u64 {
 /// Returns a mask in which bit `i` is set if byte `i` is a quote, a backslash or a control character.
 #[cfg(not(target_arch = "x86_64"))]
 fn specials_of(lane: &[u8; LANE]) -> u64 {
-    one_by_one(lane)
+    specials_scalar(lane)
 }
 
 #[cfg(test)]

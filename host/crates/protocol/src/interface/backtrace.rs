@@ -3,15 +3,15 @@
 
 use std::fmt::Write;
 
-use super::machinery;
+use super::runtime_frames;
 use crate::excerpt;
 
 /// How many of the innermost frames a long backtrace shows.
-const MAX_FRAMES: usize = 6;
+const MAX_INNER_FRAMES: usize = 6;
 
 /// How many of the outermost frames a long backtrace shows. They identify the handler when the crash is deep
 /// inside a library.
-const MAX_OUTER: usize = 2;
+const MAX_OUTER_FRAMES: usize = 2;
 
 /// The maximum length of a displayed function name, in characters.
 const MAX_NAME: usize = 160;
@@ -19,14 +19,15 @@ const MAX_NAME: usize = 160;
 /// The author's own functions of a backtrace, innermost first, each once. `None` stands for a function
 /// without a name.
 pub fn own<'n>(names: impl IntoIterator<Item = Option<&'n str>>) -> Vec<String> {
-    let names: Vec<&str> = names.into_iter().flatten().filter(|name| !machinery::is_adapter(name)).collect();
+    let names: Vec<&str> =
+        names.into_iter().flatten().filter(|name| !runtime_frames::is_adapter(name)).collect();
     let language = Language::of(&names);
-    counted(names.into_iter().filter_map(|name| language.own(name)))
+    condense(names.into_iter().filter_map(|name| language.own(name)))
 }
 
 /// Merges repeated frames into one with a count, so that a recursion stays short, and omits the middle of a
 /// long backtrace. Frames keep the order of their first appearance.
-pub(super) fn counted(frames: impl IntoIterator<Item = String>) -> Vec<String> {
+pub(super) fn condense(frames: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut distinct: Vec<(String, usize)> = Vec::new();
     for frame in frames {
         match distinct.iter_mut().find(|(known, _)| *known == frame) {
@@ -34,7 +35,7 @@ pub(super) fn counted(frames: impl IntoIterator<Item = String>) -> Vec<String> {
             None => distinct.push((frame, 1)),
         }
     }
-    let more = distinct.len().saturating_sub(MAX_FRAMES + MAX_OUTER);
+    let more = distinct.len().saturating_sub(MAX_INNER_FRAMES + MAX_OUTER_FRAMES);
     let frame = |(mut frame, count): (String, usize)| {
         if count > 1 {
             write!(frame, ", {count} times").expect("a string takes everything");
@@ -43,7 +44,7 @@ pub(super) fn counted(frames: impl IntoIterator<Item = String>) -> Vec<String> {
     };
     let mut frames: Vec<String> = distinct.into_iter().map(frame).collect();
     if more > 0 {
-        frames.splice(MAX_FRAMES..MAX_FRAMES + more, [format!("… and {more} more")]);
+        frames.splice(MAX_INNER_FRAMES..MAX_INNER_FRAMES + more, [format!("… and {more} more")]);
     }
     frames
 }
@@ -62,8 +63,8 @@ enum Language {
 
 impl Language {
     fn of(names: &[&str]) -> Language {
-        let has = |words: &str| names.iter().any(|name| machinery::begins(name, words));
-        if has(machinery::INTERPRETERS) {
+        let has = |words: &str| names.iter().any(|name| runtime_frames::has_any_prefix(name, words));
+        if has(runtime_frames::INTERPRETERS) {
             Language::Interpreter
         } else if has("runtime. _rt0_wasm wasm_export_") {
             Language::Go
@@ -79,27 +80,27 @@ impl Language {
     /// Returns the function's name as it appears in the source, or `None` if it is a runtime or library
     /// function.
     fn own(self, name: &str) -> Option<String> {
-        if machinery::is_export(name) {
+        if runtime_frames::is_export(name) {
             return None;
         }
-        self.plain(name).map(|plain| excerpt(&plain, MAX_NAME))
+        self.source_name(name).map(|plain| excerpt(&plain, MAX_NAME))
     }
 
-    fn plain(self, name: &str) -> Option<String> {
+    fn source_name(self, name: &str) -> Option<String> {
         match self {
             Language::Interpreter => None,
             Language::Rust => {
                 let name = format!("{:#}", rustc_demangle::demangle(name));
-                (!machinery::is_of_rust(&name)).then_some(name)
+                (!runtime_frames::is_rust_runtime(&name)).then_some(name)
             }
             Language::Zig => {
                 let name = without_anonymous(name);
-                (!machinery::is_of_zig(&name)).then_some(name)
+                (!runtime_frames::is_zig_runtime(&name)).then_some(name)
             }
-            Language::Go => (!machinery::is_of_go(name)).then(|| name.to_owned()),
+            Language::Go => (!runtime_frames::is_go_runtime(name)).then(|| name.to_owned()),
             Language::C => {
-                let name = cpp(name);
-                (!machinery::is_of_c(&name)).then_some(name)
+                let name = short_cpp_name(name);
+                (!runtime_frames::is_c_runtime(&name)).then_some(name)
             }
         }
     }
@@ -107,7 +108,8 @@ impl Language {
 
 /// Whether `name` is a mangled Rust symbol, or one of the unmangled symbols of Rust's runtime.
 fn is_rust(name: &str) -> bool {
-    rustc_demangle::try_demangle(name).is_ok() || machinery::begins(name, "rust_panic __rust_ __rustc")
+    rustc_demangle::try_demangle(name).is_ok()
+        || runtime_frames::has_any_prefix(name, "rust_panic __rust_ __rustc")
 }
 
 /// Removes the suffixes that the Zig compiler generates: `on.value__anon_1234` becomes `on.value`.
@@ -123,7 +125,7 @@ fn without_anonymous(name: &str) -> String {
 
 /// Removes the parameters, return type and template arguments from a C++ name, which the linker has already
 /// demangled.
-fn cpp(name: &str) -> String {
+fn short_cpp_name(name: &str) -> String {
     const NAMELESS: &str = "(anonymous namespace)";
     let mut plain = String::new();
     let mut depth = 0usize;
@@ -159,12 +161,12 @@ fn cpp(name: &str) -> String {
 mod tests {
     use super::*;
 
-    fn own_of(names: &[&str]) -> Vec<String> {
+    fn user_frames(names: &[&str]) -> Vec<String> {
         own(names.iter().copied().map(Some))
     }
 
     #[test]
-    fn of_a_panic_in_rust_the_author_s_functions_are_left() {
+    fn a_rust_panic_keeps_only_the_author_s_functions() {
         let names = [
             "_ZN3std3sys3pal4wasi7helpers14abort_internal17h0123456789abcdefE",
             "abort",
@@ -179,23 +181,26 @@ mod tests {
             "glomers:node/node@0.1.0#on-message",
         ];
         assert_eq!(
-            own_of(&names),
+            user_frames(&names),
             ["parrot::lookup", "<parrot::State as guest_sdk::handler::Handler>::handle::{{closure}}"]
         );
     }
 
     #[test]
-    fn a_recursion_is_told_once_with_its_depth() {
+    fn a_recursion_is_shown_once_with_its_depth() {
         let mut names = Vec::new();
         for _ in 0..100 {
             names.extend(["_ZN6parrot4even17h0123456789abcdefE", "_ZN6parrot3odd17h0123456789abcdefE"]);
         }
         names.push("_ZN6parrot5begin17h0123456789abcdefE");
-        assert_eq!(own_of(&names), ["parrot::even, 100 times", "parrot::odd, 100 times", "parrot::begin"]);
+        assert_eq!(
+            user_frames(&names),
+            ["parrot::even, 100 times", "parrot::odd, 100 times", "parrot::begin"]
+        );
     }
 
     #[test]
-    fn of_c_and_cpp_neither_library_nor_sdk_is_shown() {
+    fn c_and_cpp_backtraces_omit_library_and_sdk_frames() {
         let names = [
             "abort",
             "__assert_fail",
@@ -204,7 +209,7 @@ mod tests {
             "glomers_dispatch",
             "glomers:node/node@0.1.0#on-message",
         ];
-        assert_eq!(own_of(&names), ["lookup", "on_echo"]);
+        assert_eq!(user_frames(&names), ["lookup", "on_echo"]);
         let names = [
             "std::__1::__libcpp_verbose_abort(char const*, ...)",
             "void nlohmann::json_abi_v3_12_0::detail::from_json<nlohmann::basic_json<std::__1::map> >(int, bool&)",
@@ -213,7 +218,7 @@ mod tests {
             "glomers::(anonymous namespace)::settle(unsigned long long, glomers::Outcome const&)",
             "contract_on_message",
         ];
-        assert_eq!(own_of(&names), ["table::lookup"]);
+        assert_eq!(user_frames(&names), ["table::lookup"]);
         for (name, plain) in [
             ("lookup", "lookup"),
             ("(anonymous namespace)::pick(int)", "(anonymous namespace)::pick"),
@@ -222,12 +227,12 @@ mod tests {
             ("key::operator()(int) const", "key::operator()"),
             ("operator<(key const&, key const&)", "operator<"),
         ] {
-            assert_eq!(cpp(name), plain, "{name}");
+            assert_eq!(short_cpp_name(name), plain, "{name}");
         }
     }
 
     #[test]
-    fn of_zig_and_go_neither_library_nor_sdk_is_shown() {
+    fn zig_and_go_backtraces_omit_library_and_sdk_frames() {
         let exit = [
             "_RNvNtNtNtNtCs14sKlJVk3jl_22wasi_snapshot_preview18bindings4wasi3cli4exit4exit",
             "proc_exit",
@@ -235,7 +240,7 @@ mod tests {
             "start.handle__func_105",
             "start.glomers:node/node@0.1.0#on-message",
         ];
-        assert_eq!(own_of(&exit), [""; 0]);
+        assert_eq!(user_frames(&exit), [""; 0]);
         let names = [
             "start.panic__struct_7.tell",
             "debug.FullPanic((function 'tell')).outOfBounds",
@@ -243,19 +248,19 @@ mod tests {
             "plugin.on.index",
             "start.handle__anon_99",
         ];
-        assert_eq!(own_of(&names), ["plugin.lookup", "plugin.on.index"]);
+        assert_eq!(user_frames(&names), ["plugin.lookup", "plugin.on.index"]);
         let names = ["runtime.gopanic", "main.lookup", "main.main.func1", "glomers.work", "runtime.goexit"];
-        assert_eq!(own_of(&names), ["main.lookup", "main.main.func1"]);
+        assert_eq!(user_frames(&names), ["main.lookup", "main.main.func1"]);
     }
 
     #[test]
-    fn an_interpreter_s_functions_and_those_without_a_name_say_nothing() {
-        assert_eq!(own_of(&["lookdict", "_PyEval_EvalFrameDefault", "PyObject_Call"]), [""; 0]);
+    fn interpreter_frames_and_unnamed_frames_are_omitted() {
+        assert_eq!(user_frames(&["lookdict", "_PyEval_EvalFrameDefault", "PyObject_Call"]), [""; 0]);
         assert_eq!(own([None, None]), [""; 0]);
     }
 
     #[test]
-    fn there_are_never_too_many() {
+    fn the_middle_of_a_long_backtrace_is_omitted() {
         let names: Vec<String> = (0..100).map(|number| format!("f{number}")).collect();
         let frames = own(names.iter().map(|name| Some(name.as_str())));
         assert_eq!(frames.len(), 9);

@@ -120,7 +120,7 @@ impl Contents {
 
     /// Applies all of the changes, or none if they would exceed a limit.
     pub fn write(&mut self, changes: &[Change]) -> Result<(), DiskError> {
-        let DiskLimits { bytes: room, value_bytes } = self.limits;
+        let DiskLimits { bytes: capacity, value_bytes } = self.limits;
         let length = |value: &Option<Vec<u8>>| value.as_ref().map_or(0, Vec::len);
         if changes.iter().any(|change| change.key.len().max(length(&change.value)) > value_bytes) {
             return Err(DiskError::TooLarge);
@@ -136,7 +136,7 @@ impl Contents {
             None => 0,
         };
         let added: usize = changes.iter().map(new).sum();
-        if added > 0 && self.bytes + added > room && self.bytes + added - freed() > room {
+        if added > 0 && self.bytes + added > capacity && self.bytes + added - freed() > capacity {
             return Err(DiskError::Full);
         }
         for change in changes {
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_spoilt_value_is_told_and_can_be_written_again() {
+    fn a_corrupt_value_is_reported_and_can_be_overwritten() {
         let mut disk = disk(100, 100);
         disk.write(&[change("a", Some("1")), change("b", Some("2"))]).unwrap();
         disk.spoil(b"a");

@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use super::{backtrace, machinery};
+use super::{backtrace, runtime_frames};
 use crate::excerpt;
 
 /// How many lines of one event's output are kept. This must fit Go's goroutine dump, the longest crash
@@ -44,7 +44,7 @@ impl LastWords {
         let cut = |line: &str| line[..line.floor_char_boundary(MAX_LINE)].to_owned();
         let record: Vec<String> = record.lines().take(MAX_LINES).map(cut).collect();
         self.lines += record.len();
-        self.is_said_again |= !self.records.is_empty() && is_of_engine(&record);
+        self.is_said_again |= !self.records.is_empty() && is_engine_panic(&record);
         self.records.push_back(record);
         while self.lines > MAX_LINES
             && let Some(oldest) = self.records.pop_front()
@@ -85,28 +85,32 @@ impl LastWords {
 
     /// Extracts the crash reason and stack frames from the output so far.
     pub fn tell(&self) -> Told {
-        let count = self.records.iter().position(|record| is_of_engine(record)).filter(|&count| count > 0);
+        let count = self.records.iter().position(|record| is_engine_panic(record)).filter(|&count| count > 0);
         let count = count.unwrap_or(self.records.len());
         let records = self.records.range(..count);
         let lines: Vec<&str> = records.clone().flatten().map(String::as_str).collect();
-        let told =
-            go(&lines).or_else(|| python(&lines)).or_else(|| rust(&lines)).or_else(|| spider_monkey(&lines));
-        let mut told = told.or_else(|| stack(&self.records, count)).unwrap_or_else(|| last(records));
-        told.reason = told.reason.map(|reason| tidy(&reason)).filter(|reason| !reason.is_empty());
-        told.frames = backtrace::counted(told.frames.iter().map(|frame| tidy(frame)));
-        told
+        let crash = parse_go(&lines)
+            .or_else(|| parse_python(&lines))
+            .or_else(|| parse_rust(&lines))
+            .or_else(|| parse_starling_monkey(&lines));
+        let mut crash = crash
+            .or_else(|| parse_stack_trace(&self.records, count))
+            .unwrap_or_else(|| last_non_empty(records));
+        crash.reason = crash.reason.map(|reason| tidy(&reason)).filter(|reason| !reason.is_empty());
+        crash.frames = backtrace::condense(crash.frames.iter().map(|frame| tidy(frame)));
+        crash
     }
 }
 
 /// Whether `record` is the panic with which QuickJS's binding aborts after an uncaught JavaScript exception.
-fn is_of_engine(record: &[String]) -> bool {
-    record.iter().any(|line| machinery::is_line_of_quickjs(line))
+fn is_engine_panic(record: &[String]) -> bool {
+    record.iter().any(|line| runtime_frames::is_quickjs_panic(line))
 }
 
 /// Parses a reason followed by `at FUNCTION (FILE:LINE)` lines, the format of JavaScript engines, the SDKs
 /// and the host. The trace can be one record, or one record per line. Only the first `count` records are
 /// searched.
-fn stack(records: &VecDeque<Vec<String>>, count: usize) -> Option<Told> {
+fn parse_stack_trace(records: &VecDeque<Vec<String>>, count: usize) -> Option<Told> {
     let has_frames = |record: &Vec<String>| record.iter().any(|line| is_frame(line));
     let last = records.range(..count).rposition(has_frames)?;
     let is_only_frames = |record: &Vec<String>| record.iter().all(|line| is_frame(line));
@@ -132,9 +136,9 @@ fn names_error(record: &[String]) -> bool {
 }
 
 /// Uses the last non-empty record as the reason, for output in no known format.
-fn last<'r>(records: impl DoubleEndedIterator<Item = &'r Vec<String>>) -> Told {
-    let says = |record: &&Vec<String>| record.iter().any(|line| !line.trim().is_empty());
-    let reason = records.rev().find(says).map(|record| record.join(" "));
+fn last_non_empty<'r>(records: impl DoubleEndedIterator<Item = &'r Vec<String>>) -> Told {
+    let has_text = |record: &&Vec<String>| record.iter().any(|line| !line.trim().is_empty());
+    let reason = records.rev().find(has_text).map(|record| record.join(" "));
     Told { reason, frames: Vec::new() }
 }
 
@@ -144,7 +148,7 @@ fn is_frame(line: &str) -> bool {
 
 /// Parses a Go crash: `panic: TEXT` or `fatal error: TEXT`, and then a goroutine's stack. Each frame has one
 /// line for the function and one for its location.
-fn go(lines: &[&str]) -> Option<Told> {
+fn parse_go(lines: &[&str]) -> Option<Told> {
     let goroutine = lines.iter().position(|line| line.starts_with("goroutine ") && line.ends_with(':'))?;
     let is_reason = |line: &&&str| line.starts_with("panic: ") || line.starts_with("fatal error: ");
     let reason = lines[..goroutine].iter().find(is_reason)?;
@@ -156,7 +160,7 @@ fn go(lines: &[&str]) -> Option<Told> {
         }
         let Some(place) = place.strip_prefix('\t') else { continue };
         // A `created by` line names the function that started the goroutine, which is not on its stack.
-        if function.starts_with("created by ") || machinery::is_of_go(function) {
+        if function.starts_with("created by ") || runtime_frames::is_go_runtime(function) {
             continue;
         }
         let name = function.rsplit_once('(').map_or(*function, |(name, _arguments)| name);
@@ -172,7 +176,7 @@ fn short_go_name(name: &str) -> &str {
 }
 
 /// Parses a Python traceback, which lists the frames outermost first and ends with the reason.
-fn python(lines: &[&str]) -> Option<Told> {
+fn parse_python(lines: &[&str]) -> Option<Told> {
     let begin =
         lines.iter().rposition(|line| line.trim_start().starts_with("Traceback (most recent call last)"))?;
     let mut frames = Vec::new();
@@ -193,13 +197,13 @@ fn python(lines: &[&str]) -> Option<Told> {
 fn python_frame(frame: &str) -> Option<String> {
     let (file, rest) = frame.split_once("\", line ")?;
     let (line, function) = rest.split_once(", in ").unwrap_or((rest, "<module>"));
-    (!machinery::is_file_of_python(file))
+    (!runtime_frames::is_python_runtime_file(file))
         .then(|| format!("{function} ({}:{line})", file.rsplit("/0/").next().unwrap_or(file)))
 }
 
 /// Parses a StarlingMonkey crash: the message, the line `Stack:`, frames as `function@file:line:column`, and
 /// then the engine's abort.
-fn spider_monkey(lines: &[&str]) -> Option<Told> {
+fn parse_starling_monkey(lines: &[&str]) -> Option<Told> {
     let lines = &lines[..lines.iter().rposition(|line| line.contains("mozalloc_abort"))?];
     let stack = lines.iter().rposition(|line| line.trim_end() == "Stack:").unwrap_or(lines.len());
     let message = lines[..stack].iter().rfind(|line| !line.trim().is_empty())?;
@@ -214,7 +218,7 @@ fn spider_monkey(lines: &[&str]) -> Option<Told> {
 
 /// Parses the output of Rust's default panic hook, which programs without the SDK use: a line with the
 /// location, then the message, and then an optional note.
-fn rust(lines: &[&str]) -> Option<Told> {
+fn parse_rust(lines: &[&str]) -> Option<Told> {
     let is_begin = |line: &&str| line.starts_with("thread '") && line.contains(" panicked at ");
     let begin = lines.iter().rposition(is_begin)?;
     let place = lines[begin].split_once(" panicked at ")?.1;
@@ -233,8 +237,8 @@ fn tidy(text: &str) -> String {
 
 /// Removes the machine-specific prefix `/rustc/<hash>/` or `…/registry/src/<index>/` from a path.
 fn short_path(path: &str) -> &str {
-    for home in ["/rustc/", "/registry/src/"] {
-        if let Some((before, rest)) = path.split_once(home)
+    for prefix in ["/rustc/", "/registry/src/"] {
+        if let Some((before, rest)) = path.split_once(prefix)
             && !before.contains(' ')
             && let Some((_, rest)) = rest.split_once('/')
         {
@@ -248,14 +252,14 @@ fn short_path(path: &str) -> &str {
 mod tests {
     use super::*;
 
-    fn told(records: &[&str]) -> Told {
+    fn parse(records: &[&str]) -> Told {
         let mut words = LastWords::default();
         records.iter().for_each(|record| words.add(record));
         words.tell()
     }
 
     fn reason(records: &[&str]) -> String {
-        told(records).reason.unwrap_or_default()
+        parse(records).reason.unwrap_or_default()
     }
 
     #[test]
@@ -271,13 +275,13 @@ mod tests {
             reason(&["Assertion failed: n < 3 (plugin.c: on_echo: 17)", ""]),
             "Assertion failed: n < 3 (plugin.c: on_echo: 17)"
         );
-        assert_eq!(told(&[]), Told::default());
-        assert_eq!(told(&["", " "]), Told::default());
+        assert_eq!(parse(&[]), Told::default());
+        assert_eq!(parse(&["", " "]), Told::default());
     }
 
     #[test]
     fn starling_monkey_s_exception_is_the_reason_and_not_its_abort() {
-        let told = told(&[
+        let crash = parse(&[
             "earlier output",
             "no such table",
             "Stack:",
@@ -285,8 +289,8 @@ mod tests {
             "  export_node_0_1_1$onMessage@/tmp/333d082aca74/sources/initializer.js:199:15",
             "Redirecting call to abort() to mozalloc_abort",
         ]);
-        assert_eq!(told.reason.unwrap(), "uncaught exception: no such table");
-        assert_eq!(told.frames, ["onMessage (counter.js:3:115)"]);
+        assert_eq!(crash.reason.unwrap(), "uncaught exception: no such table");
+        assert_eq!(crash.frames, ["onMessage (counter.js:3:115)"]);
     }
 
     #[test]
@@ -301,14 +305,14 @@ mod tests {
     }
 
     #[test]
-    fn go_tells_its_goroutine() {
+    fn a_go_panic_has_the_frames_of_its_goroutine() {
         let lines = "panic: no such key: 7\n\ngoroutine 35 [running]:\nmain.lookup(...)\n\tparrot/plugin.go:12\n\
             main.main.func1({0x1, 0x2})\n\tparrot/plugin.go:21 +0x5\nglomers.(*Node).handle(0x1)\n\tglomers/node.go:1 +0x3\n\
             runtime.goexit({})\n\truntime/asm_wasm.s:434 +0x7\ncreated by glomers.spawn in goroutine 1\n\tglomers/spawn.go:21 +0x8";
-        let told = told(&lines.lines().collect::<Vec<_>>());
-        assert_eq!(told.reason.unwrap(), "panic: no such key: 7");
+        let crash = parse(&lines.lines().collect::<Vec<_>>());
+        assert_eq!(crash.reason.unwrap(), "panic: no such key: 7");
         assert_eq!(
-            told.frames,
+            crash.frames,
             ["main.lookup (parrot/plugin.go:12)", "main.main.func1 (parrot/plugin.go:21)"]
         );
     }
@@ -322,31 +326,31 @@ mod tests {
     }
 
     #[test]
-    fn a_traceback_is_told_from_its_end() {
+    fn a_python_traceback_is_reversed() {
         let record = "a handler failed\nTraceback (most recent call last):\n  File \"/0/glomers/node.py\", line 9, in handle\n    await x\n\
             \x20 File \"/0/plugin.py\", line 12, in echo\n    return look(up)\n           ~~~~\n  File \"/0/deep/table.py\", line 3, in look\n    nxt\n\
             NameError: name 'nxt' is not defined";
-        let told = told(&[record]);
-        assert_eq!(told.reason.unwrap(), "NameError: name 'nxt' is not defined");
-        assert_eq!(told.frames, ["look (deep/table.py:3)", "echo (plugin.py:12)"]);
+        let crash = parse(&[record]);
+        assert_eq!(crash.reason.unwrap(), "NameError: name 'nxt' is not defined");
+        assert_eq!(crash.frames, ["look (deep/table.py:3)", "echo (plugin.py:12)"]);
     }
 
     #[test]
-    fn a_stack_is_told_from_its_beginning() {
-        let told = told(&[
+    fn a_javascript_stack_keeps_its_order() {
+        let crash = parse(&[
             "log",
             "ReferenceError: nxt is not defined\n    at look (plugin.js:3:9)\n    at plugin.js:12\n",
         ]);
-        assert_eq!(told.reason.unwrap(), "ReferenceError: nxt is not defined");
-        assert_eq!(told.frames, ["look (plugin.js:3:9)", "plugin.js:12"]);
+        assert_eq!(crash.reason.unwrap(), "ReferenceError: nxt is not defined");
+        assert_eq!(crash.frames, ["look (plugin.js:3:9)", "plugin.js:12"]);
         let lines = ["TypeError: no", "    at look (a.js:3:9)", "    at a.js:12", "", "Node.js v26.0.0"];
-        let by_line = self::told(&lines);
+        let by_line = self::parse(&lines);
         assert_eq!(by_line.reason.unwrap(), "TypeError: no");
         assert_eq!(by_line.frames, ["look (a.js:3:9)", "a.js:12"]);
     }
 
     #[test]
-    fn an_error_of_several_lines_is_told_from_the_one_that_names_it() {
+    fn a_multiline_error_starts_at_the_line_with_its_type() {
         let circle = [
             "/a.js:14",
             "TypeError: Converting circular structure to JSON",
@@ -367,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_engine_says_after_its_program_is_left_out() {
+    fn an_engine_panic_after_the_program_s_report_is_ignored() {
         let engine = [
             "thread '<unnamed>' (1) panicked at crates/runtime/src/interpreter.rs:51:31:",
             "Failed to call 'onMessage'",
@@ -382,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn an_engine_that_speaks_first_says_nothing_again() {
+    fn an_engine_panic_without_earlier_output_is_not_a_repeat() {
         let engine = "thread '<unnamed>' (1) panicked at crates/runtime/src/interpreter.rs:51:31:";
         let mut words = LastWords::default();
         words.add(engine);
@@ -395,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_shown_harms_no_terminal_and_has_no_hashes() {
+    fn a_reason_is_escaped_and_shortened() {
         assert_eq!(reason(&["red \u{1b}[31m \u{202e}x"]), r"red \u{1b}[31m \u{202e}x");
         assert_eq!(
             reason(&["panicked at /rustc/0123456789abcdef/library/std/src/thread/mod.rs:1:2: no threads"]),
@@ -405,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn of_much_the_end_is_kept() {
+    fn only_the_tail_of_long_output_is_kept() {
         let mut words = LastWords::default();
         (0..100_000).for_each(|number| words.add(&format!("line {number}")));
         assert!(words.lines <= MAX_LINES && words.records.len() <= MAX_LINES);

@@ -8,8 +8,8 @@ pub mod disk;
 mod dropped;
 mod last_words;
 mod log;
-mod machinery;
 mod operator;
+mod runtime_frames;
 mod trap;
 
 pub use assertion::{Assertion, Claim};

@@ -17,7 +17,7 @@ fn depth_costs_no_stack() {
 }
 
 #[test]
-fn an_object_is_told_from_other_json_and_from_no_json() {
+fn other_json_values_and_invalid_json_have_different_errors() {
     let reason = |text| scan_object(text, |_| {}).unwrap_err().to_string();
     assert_eq!(reason("[1]"), "not an object at byte 0");
     assert_eq!(reason("hello"), "expected a value at byte 0");

@@ -197,11 +197,11 @@ pub(super) mod tests {
     use rand_chacha::ChaCha8Rng;
 
     /// A test client that owns a service and the random source for its choices.
-    pub struct Talk<S>(pub S, pub ChaCha8Rng);
+    pub struct TestClient<S>(pub S, pub ChaCha8Rng);
 
-    impl<S: Service> Talk<S> {
-        pub fn to(service: S) -> Talk<S> {
-            Talk(service, ChaCha8Rng::seed_from_u64(1))
+    impl<S: Service> TestClient<S> {
+        pub fn new(service: S) -> TestClient<S> {
+            TestClient(service, ChaCha8Rng::seed_from_u64(1))
         }
 
         /// Sends a request with these members, and returns the reply's members without `in_reply_to`.
@@ -274,7 +274,7 @@ pub(super) mod tests {
 
     #[test]
     fn what_a_request_leaves_out_counts_as_null() {
-        let mut kv = Talk::to(super::super::LinKv::default());
+        let mut kv = TestClient::new(super::super::LinKv::default());
         assert_eq!(kv.ask("n1", r#""type":"write","key":1"#), r#""type":"write_ok""#);
         assert_eq!(kv.read("n1", "1").as_deref(), Some("null"));
         assert_eq!(kv.ask("n1", r#""type":"cas","key":1,"to":4"#), r#""type":"cas_ok""#);

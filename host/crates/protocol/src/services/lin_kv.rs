@@ -35,12 +35,12 @@ mod tests {
 
     use proptest::prelude::*;
 
-    use super::super::kv::tests::Talk;
+    use super::super::kv::tests::TestClient;
     use super::*;
 
     #[test]
     fn keys_are_compared_by_structure() {
-        let mut kv = Talk::to(LinKv::default());
+        let mut kv = TestClient::new(LinKv::default());
         for (number, key) in ["1", "1.0", r#""1""#, "[1]", r#"{"a":1,"b":2}"#, "null"].iter().enumerate() {
             assert_eq!(kv.read("n1", key), None);
             kv.write("n1", key, number);
@@ -56,7 +56,7 @@ mod tests {
         fn it_is_a_map(
             operations in prop::collection::vec((0..3, 0..3u8, 0..3u8, 0..3u8, any::<bool>()), 0..50)
         ) {
-            let mut kv = Talk::to(LinKv::default());
+            let mut kv = TestClient::new(LinKv::default());
             let mut model = BTreeMap::new();
             for (kind, key, from, to, create) in operations {
                 let (src, name) = (format!("n{from}"), key.to_string());

@@ -109,7 +109,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::super::LWW_REPLICAS;
-    use super::super::kv::tests::Talk;
+    use super::super::kv::tests::TestClient;
     use super::*;
 
     fn write(kv: &mut LwwKv, replica: usize, key: i64, value: i64) {
@@ -152,7 +152,7 @@ mod tests {
 
     #[test]
     fn a_written_value_may_be_lost_and_an_old_one_read() {
-        let mut kv = Talk::to(LwwKv::new(LWW_REPLICAS, true));
+        let mut kv = TestClient::new(LwwKv::new(LWW_REPLICAS, true));
         kv.write("n1", "1", 0);
         let stale = (1..500).filter(|&value| {
             kv.write("n1", "1", value);
@@ -163,7 +163,7 @@ mod tests {
 
     #[test]
     fn replicas_that_do_not_merge_never_agree() {
-        let mut kv = Talk::to(LwwKv::new(LWW_REPLICAS, false));
+        let mut kv = TestClient::new(LwwKv::new(LWW_REPLICAS, false));
         kv.write("n1", "1", 7);
         let missed = (0..10_000).filter(|_| kv.read("n1", "1").is_none()).count();
         assert!((4_000..6_000).contains(&missed), "{missed} of 10,000 reads miss the one value ever written");
@@ -172,7 +172,7 @@ mod tests {
     #[test]
     fn replicas_that_merge_agree_once_writing_stops() {
         for replicas in 1..6 {
-            let mut kv = Talk::to(LwwKv::new(NonZeroUsize::new(replicas).unwrap(), true));
+            let mut kv = TestClient::new(LwwKv::new(NonZeroUsize::new(replicas).unwrap(), true));
             (0..50).for_each(|value| kv.write("n1", "1", value));
             (0..200).for_each(|_| drop(kv.read("n1", "1")));
             let values: BTreeSet<_> = (0..50).map(|_| kv.read("n1", "1")).collect();
@@ -182,13 +182,13 @@ mod tests {
 
     #[test]
     fn a_cas_never_creates_a_key() {
-        let mut kv = Talk::to(LwwKv::new(LWW_REPLICAS, true));
+        let mut kv = TestClient::new(LwwKv::new(LWW_REPLICAS, true));
         assert_eq!(kv.cas("n1", "1", "null", "2", true), 20);
     }
 
     #[test]
     fn one_replica_is_a_plain_map() {
-        let mut kv = Talk::to(LwwKv::new(NonZeroUsize::MIN, false));
+        let mut kv = TestClient::new(LwwKv::new(NonZeroUsize::MIN, false));
         for value in 0..50 {
             kv.write("n1", "1", value);
             assert_eq!(kv.cas("n2", "1", &value.to_string(), "-1", false), 0);

@@ -153,16 +153,16 @@ mod tests {
     use rand_chacha::ChaCha8Rng;
 
     /// A test client that owns the services and the random source for their choices.
-    struct Talk(Services, ChaCha8Rng);
+    struct TestClient(Services, ChaCha8Rng);
 
-    impl Talk {
+    impl TestClient {
         fn handle(&mut self, service: &str, src: &str, body: &str) -> Option<Result<String, Unanswered>> {
             self.0.handle(service, src, body, &mut self.1)
         }
     }
 
-    fn services() -> Talk {
-        Talk(Services::new(LWW_REPLICAS, false), ChaCha8Rng::seed_from_u64(1))
+    fn services() -> TestClient {
+        TestClient(Services::new(LWW_REPLICAS, false), ChaCha8Rng::seed_from_u64(1))
     }
 
     #[test]

@@ -41,12 +41,12 @@ impl SeqKv {
         let past = self.value_at(version, &request.key);
         let speculative = request.operation.apply(past);
         if !speculative.changes(past) {
-            self.see(src, version);
+            self.record_seen(src, version);
             return speculative.reply;
         }
         let outcome = request.operation.apply(self.newest.get(&request.key));
         self.append(request.key, outcome.written);
-        self.see(src, self.newest_version);
+        self.record_seen(src, self.newest_version);
         outcome.reply
     }
 
@@ -77,7 +77,7 @@ impl SeqKv {
         self.newest_version += 1;
     }
 
-    fn see(&mut self, src: &str, version: u64) {
+    fn record_seen(&mut self, src: &str, version: u64) {
         match self.seen.get_mut(src) {
             Some(seen) => *seen = version,
             None => {
@@ -99,11 +99,11 @@ mod tests {
 
     use proptest::prelude::*;
 
-    use super::super::kv::tests::Talk;
+    use super::super::kv::tests::TestClient;
     use super::*;
 
-    fn seq_kv() -> Talk<SeqKv> {
-        Talk::to(SeqKv::default())
+    fn seq_kv() -> TestClient<SeqKv> {
+        TestClient::new(SeqKv::default())
     }
 
     fn number(value: Option<String>) -> i64 {

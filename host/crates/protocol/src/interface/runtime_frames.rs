@@ -2,7 +2,7 @@
 //! backtraces can omit them. Each list of names is one string, separated by white space.
 
 /// Whether `name` starts with one of the space-separated `words`.
-pub(super) fn begins(name: &str, words: &str) -> bool {
+pub(super) fn has_any_prefix(name: &str, words: &str) -> bool {
     words.split_whitespace().any(|word| name.starts_with(word))
 }
 
@@ -13,7 +13,8 @@ fn is_one_of(name: &str, words: &str) -> bool {
 /// Whether `name` is an export of the WIT interface or the canonical ABI. These are the same in every
 /// language.
 pub(super) fn is_export(name: &str) -> bool {
-    name.contains('#') || begins(name, "glomers: glomers_node_ cabi_ wasi: wit-component: _initialize _start")
+    name.contains('#')
+        || has_any_prefix(name, "glomers: glomers_node_ cabi_ wasi: wit-component: _initialize _start")
 }
 
 /// Whether `name` belongs to the adapter from WASI preview 1 to 0.2, which a component in any language can
@@ -40,15 +41,15 @@ const RUST: &str =
 
 /// Whether a function in a Rust plugin belongs to the standard library, the SDK, the bindings or the C
 /// library.
-pub(super) fn is_of_rust(name: &str) -> bool {
+pub(super) fn is_rust_runtime(name: &str) -> bool {
     // A trait method is library code only if both the type and the trait are. For example, the author wrote
     // `<alloc::vec::Vec<T> as mine::Trait>::f`.
     let is_library = match name.strip_prefix('<').and_then(split_implementation) {
-        Some((of, Some(interface))) => begins(of, RUST) && begins(interface, RUST),
-        Some((of, None)) => begins(of, RUST),
-        None => begins(name, RUST) || is_binding(name),
+        Some((of, Some(interface))) => has_any_prefix(of, RUST) && has_any_prefix(interface, RUST),
+        Some((of, None)) => has_any_prefix(of, RUST),
+        None => has_any_prefix(name, RUST) || is_binding(name),
     };
-    is_library || is_of_c(name)
+    is_library || is_c_runtime(name)
 }
 
 /// Whether `export!` or wit-bindgen generated this function in the author's crate.
@@ -86,8 +87,8 @@ const ZIG: &str = "std. debug. builtin. start. glomers. json. mem. fmt. heap. ha
     unicode. process. posix. os. Io. log. meta. Random. ascii. static_string_map. memory. waiting. migrate. contract.
     this_node. compiler_rt. zig_ panic root.panic memcpy memmove memset __";
 
-pub(super) fn is_of_zig(name: &str) -> bool {
-    begins(name, ZIG)
+pub(super) fn is_zig_runtime(name: &str) -> bool {
+    has_any_prefix(name, ZIG)
 }
 
 // Go
@@ -97,9 +98,9 @@ const GO: &str = "runtime. runtime/ internal/ reflect. sync. sync/ syscall. sysc
     bytes. sort. slices. maps. math. math/ time. context. errors. io. bufio. unicode/ container/ iter. unique. regexp.
     regexp/ unsafe. glomers. panic( _rt0_ wasm_ go: gogo memeqbody cmpbody";
 
-pub(super) fn is_of_go(name: &str) -> bool {
+pub(super) fn is_go_runtime(name: &str) -> bool {
     let function = name.split('(').next().unwrap_or_default();
-    begins(name, GO) || name == "panic" || function.contains("/glomers.")
+    has_any_prefix(name, GO) || name == "panic" || function.contains("/glomers.")
 }
 
 // C and C++
@@ -116,13 +117,13 @@ const C_PREFIXES: &str =
 
 /// Whether a C or C++ function belongs to a library or an SDK. Names with dots are checked as Zig names,
 /// because part of the toolchain's C library is written in Zig.
-pub(super) fn is_of_c(name: &str) -> bool {
+pub(super) fn is_c_runtime(name: &str) -> bool {
     // The author defines handlers as lambdas inside `glomers::plugin()`, so they have the SDK's prefix.
     let is_plugin = name.starts_with("glomers::plugin()::");
     is_one_of(name, C)
-        || begins(name, C_PREFIXES) && !is_plugin
+        || has_any_prefix(name, C_PREFIXES) && !is_plugin
         || ["operator new", "operator delete"].iter().any(|operator| name.starts_with(operator))
-        || name.contains('.') && is_of_zig(name)
+        || name.contains('.') && is_zig_runtime(name)
 }
 
 // Python
@@ -134,13 +135,13 @@ const PYTHON: &str = "wit_world componentize_py /python3. /lib/python /site-pack
 const PYTHON_PACKAGES: &str = "glomers/ _simulator/";
 
 /// Whether a Python file belongs to the SDK, the standard library or an installed package.
-pub(super) fn is_file_of_python(path: &str) -> bool {
+pub(super) fn is_python_runtime_file(path: &str) -> bool {
     // componentize-py mounts the standard library at `/python`, and the directories of its search path at
     // `/0`, `/1` and so on.
     match path.strip_prefix('/').and_then(|path| path.split_once('/')) {
         Some(("program", _)) => false,
         Some(("python", _)) => true,
-        Some((mount, inner)) if mount.parse::<u8>().is_ok() && begins(inner, PYTHON_PACKAGES) => true,
+        Some((mount, inner)) if mount.parse::<u8>().is_ok() && has_any_prefix(inner, PYTHON_PACKAGES) => true,
         _ => PYTHON.split_whitespace().any(|part| path.contains(part)),
     }
 }
@@ -148,7 +149,7 @@ pub(super) fn is_file_of_python(path: &str) -> bool {
 // JavaScript
 
 /// Whether `line` begins the Rust panic with which QuickJS's binding reports an uncaught exception.
-pub(super) fn is_line_of_quickjs(line: &str) -> bool {
+pub(super) fn is_quickjs_panic(line: &str) -> bool {
     line.starts_with("thread '") && line.contains(" panicked at crates/runtime/src/interpreter.rs:")
 }
 
@@ -164,24 +165,24 @@ mod tests {
             "/1/glomers/node.py",
             "/usr/lib/python3.12/a.py",
         ] {
-            assert!(is_file_of_python(path), "{path}");
+            assert!(is_python_runtime_file(path), "{path}");
         }
         for path in ["/program/lib/python/a.py", "/home/me/glomers/python/main.py", "/0/plugin.py", "main.py"]
         {
-            assert!(!is_file_of_python(path), "{path}");
+            assert!(!is_python_runtime_file(path), "{path}");
         }
     }
 
     #[test]
     fn an_implementation_is_the_library_s_if_both_its_sides_are() {
-        for machinery in [
+        for name in [
             "<core::pin::Pin<alloc::boxed::Box<dyn F>> as core::future::future::Future>::poll",
             "<alloc::vec::Vec<T>>::push",
             "core::ops::function::FnOnce::call_once{{vtable.shim}}",
             "<guest_sdk::wasm::Component<parrot::State> as guest_sdk::bindings::plugin::exports::glomers::node::node::Guest>::init",
             "parrot::_::on_message",
         ] {
-            assert!(is_of_rust(machinery), "{machinery}");
+            assert!(is_rust_runtime(name), "{name}");
         }
         for own in [
             "<alloc::vec::Vec<u8> as parrot::Sum>::sum",
@@ -190,7 +191,7 @@ mod tests {
             "<fn(u8) -> u8 as parrot::Call>::call",
             "parrot::core::tick",
         ] {
-            assert!(!is_of_rust(own), "{own}");
+            assert!(!is_rust_runtime(own), "{own}");
         }
     }
 }
