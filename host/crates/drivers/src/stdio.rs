@@ -208,7 +208,7 @@ fn receive_gathered(node: &mut Node<Process>, lines: Range<u64>) -> Result<(), F
 /// that thread.
 fn waits_for_input_only(node: &mut Node<Process>, reload: &Reload) -> bool {
     // A disk can finish a sync, or fail, at any time.
-    node.environment().stored().is_none()
+    node.environment().file_disk().is_none()
         && !reload.is_ready()
         && node.next_alarm_ns().is_none()
         && !node.id().is_empty()
@@ -229,7 +229,7 @@ fn wait(node: &mut Node<Process>, stop: &Stop, reload: &Reload) -> io::Result<Wo
         let wait_ns = alarm_ns.saturating_sub(node.environment().now_ns());
         Timespec { tv_sec: (wait_ns / 1_000_000_000) as i64, tv_nsec: (wait_ns % 1_000_000_000) as i64 }
     });
-    let disk = node.environment().stored().map(|disk| disk.ready());
+    let disk = node.environment().file_disk().map(|disk| disk.ready());
     let mut fds = [
         PollFd::from_borrowed_fd(rustix::stdio::stdin(), PollFlags::IN),
         PollFd::from_borrowed_fd(stop.signals(), PollFlags::IN),

@@ -24,7 +24,7 @@ const MAX_DELAY: Duration = Duration::from_secs(1);
 
 /// The capacity of the client library's queue for each subscription. The library drops the excess without
 /// counting it, so the queue must not fill up before [`super::inbox`] drains it.
-const MAX_UNTAKEN: usize = 1 << 20;
+const SUBSCRIPTION_CAPACITY: usize = 1 << 20;
 
 /// The capacity of the queue of connection events.
 const MAX_EVENTS: usize = 64;
@@ -91,7 +91,11 @@ impl Access {
         connected.map_err(|error| {
             let is_silent = error.kind() == ConnectErrorKind::TimedOut;
             let hint = if is_silent { " (a server with handshake_first needs --tlsfirst)" } else { "" };
-            anyhow::anyhow!("cannot reach {}: {}{hint}", self.told(), by_flags(&error.to_string()))
+            anyhow::anyhow!(
+                "cannot reach {}: {}{hint}",
+                self.redacted_urls(),
+                with_flag_names(&error.to_string())
+            )
         })
     }
 
@@ -102,19 +106,19 @@ impl Access {
     }
 
     pub(super) async fn stay_connected_with(&self, options: ConnectOptions) -> Result<(Client, Events)> {
-        let (tell, events) = mpsc::channel(MAX_EVENTS);
+        let (sender, events) = mpsc::channel(MAX_EVENTS);
         let options = options.retry_on_initial_connect().event_callback(move |event| {
-            let tell = tell.clone();
+            let sender = sender.clone();
             async move {
                 // Drop the event if the queue is full, so that a slow reader cannot block the client.
-                let _ = tell.try_send(event);
+                let _ = sender.try_send(event);
             }
         });
         Ok((options.connect(self.addresses()?).await?, events))
     }
 
     /// Lists the server URLs without their credentials, for use in messages.
-    pub(super) fn told(&self) -> String {
+    pub(super) fn redacted_urls(&self) -> String {
         self.servers.iter().map(|url| without_secrets(url)).collect::<Vec<_>>().join(", ")
     }
 
@@ -146,14 +150,14 @@ impl Access {
         let credentials = Credentials::new(self)?;
         let authenticate = move |nonce: Vec<u8>| {
             std::future::ready(
-                credentials.answer(&nonce).map_err(|error| AuthError::new(format!("{error:#}"))),
+                credentials.authenticate(&nonce).map_err(|error| AuthError::new(format!("{error:#}"))),
             )
         };
         let mut options = ConnectOptions::with_auth_callback(authenticate)
             .ping_interval(PING_INTERVAL)
             .connection_timeout(CONNECT_TIMEOUT)
             .retain_servers_order()
-            .subscription_capacity(MAX_UNTAKEN)
+            .subscription_capacity(SUBSCRIPTION_CAPACITY)
             .reconnect_delay_callback(|attempts| match attempts {
                 0 | 1 => Duration::ZERO,
                 _ => MAX_DELAY.min(Duration::from_millis(50 * attempts as u64)),
@@ -173,7 +177,7 @@ impl Access {
 
 /// Rewrites an error of the client library so that it names the host's flags instead of the library's
 /// functions.
-fn by_flags(error: &str) -> String {
+fn with_flag_names(error: &str) -> String {
     const FLAGS: [(&str, &str); 4] = [
         ("require_tls(true)", "--tls"),
         ("tls_client_config()", "--tlsca"),

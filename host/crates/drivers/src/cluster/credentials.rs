@@ -31,12 +31,12 @@ impl Credentials {
         fixed.token = access.token.clone().or(fixed.token);
         let [jwt, nkey] = [&access.credentials, &access.nkey].map(|path| path.as_deref().map(Source::new));
         let credentials = Credentials { fixed, jwt, nkey };
-        credentials.answer(&[])?;
+        credentials.authenticate(&[])?;
         Ok(credentials)
     }
 
     /// Builds the credentials for one connection attempt, and signs the server's `nonce` if there is a key.
-    pub fn answer(&self, nonce: &[u8]) -> Result<Auth> {
+    pub fn authenticate(&self, nonce: &[u8]) -> Result<Auth> {
         let mut auth = self.fixed.clone();
         if let Some(file) = &self.nkey {
             let key = file.read().and_then(|seed| Ok(KeyPair::from_seed(seed.trim())?));

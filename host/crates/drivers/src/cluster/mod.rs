@@ -6,6 +6,7 @@
 
 mod access;
 mod credentials;
+mod duplicates;
 pub mod fragments;
 mod health;
 mod http;
@@ -13,7 +14,6 @@ mod inbox;
 mod membership;
 mod metrics;
 pub mod names;
-mod namesake;
 mod outcomes;
 mod request_types;
 mod requests;

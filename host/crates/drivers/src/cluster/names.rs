@@ -10,7 +10,7 @@ use glomers_protocol::services;
 
 /// A client outside the cluster is named by this prefix and its reply subject. The `c` marks it as a client,
 /// and the dot prevents a collision with a member's name.
-const OUTSIDE: &str = "c.";
+const OUTSIDE_PREFIX: &str = "c.";
 
 /// An outside client ends its reply subject with this to show that it reassembles
 /// [fragments](super::fragments).
@@ -22,12 +22,12 @@ pub(super) const MAX_SUBJECT_BYTES: usize = 4096 - 16;
 
 /// Whether a participant can receive a message in fragments.
 pub(super) fn accepts_fragments(name: &str) -> bool {
-    !name.starts_with(OUTSIDE) || name.ends_with(FRAGMENTS_SUFFIX)
+    !name.starts_with(OUTSIDE_PREFIX) || name.ends_with(FRAGMENTS_SUFFIX)
 }
 
 /// Whether a participant is outside the cluster and has given a reply subject.
 pub(super) fn awaits_reply(name: &str) -> bool {
-    name.strip_prefix(OUTSIDE).is_some_and(|subject| !subject.is_empty())
+    name.strip_prefix(OUTSIDE_PREFIX).is_some_and(|subject| !subject.is_empty())
 }
 
 /// The subjects of a cluster.
@@ -61,7 +61,7 @@ impl Names {
     /// Returns the subject of a node, or of a client that [`Names::sender`] has named. Returns `None` for a
     /// client that gave no reply subject.
     pub fn subject(&self, name: &str) -> Option<String> {
-        match name.strip_prefix(OUTSIDE) {
+        match name.strip_prefix(OUTSIDE_PREFIX) {
             Some("") => None,
             Some(inbox) => Some(inbox.to_owned()),
             None => Some(format!("{}.{name}", self.cluster)),
@@ -71,12 +71,12 @@ impl Names {
     /// Derives the sender's name from a message's reply subject. Returns `None` for the name of a service:
     /// services run inside each node's process, so such a message is forged.
     pub fn sender<'r>(&self, reply: Option<&'r str>) -> Option<Cow<'r, str>> {
-        let Some(reply) = reply else { return Some(OUTSIDE.into()) };
+        let Some(reply) = reply else { return Some(OUTSIDE_PREFIX.into()) };
         let member = reply.strip_prefix(&*self.cluster).and_then(|rest| rest.strip_prefix('.'));
         match member.filter(|name| !name.contains('.')) {
             Some(name) if services::NAMES.contains(&name) => None,
             Some(name) => Some(name.into()),
-            None => Some(format!("{OUTSIDE}{reply}").into()),
+            None => Some(format!("{OUTSIDE_PREFIX}{reply}").into()),
         }
     }
 
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_goes_where_the_question_came_from() {
+    fn a_reply_goes_to_the_reply_subject_of_its_request() {
         let names = Names::new("glomers");
         for reply in ["glomers.n2", "glomers.c12", "_INBOX.aB3.7", "glomers.a.b", "inbox"] {
             let sender = names.sender(Some(reply)).unwrap();
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_speaks_for_a_service() {
+    fn a_sender_cannot_impersonate_a_service() {
         assert_eq!(Names::new("glomers").sender(Some("glomers.lin-kv")), None);
     }
 }

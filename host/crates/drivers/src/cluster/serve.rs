@@ -4,7 +4,7 @@
 //! still responds to the server's pings while the plugin handles a slow event.
 
 mod clients;
-mod telling;
+mod reporting;
 mod upgrades;
 
 use std::io::ErrorKind;
@@ -24,7 +24,7 @@ use tokio::net::UnixStream;
 use tokio::sync::mpsc;
 use tokio::time::sleep_until;
 
-use self::upgrades::OpenOrder;
+use self::upgrades::OpenUpgrade;
 use super::access::{Access, Events, server_name};
 use super::health::Health;
 use super::http::Endpoint;
@@ -33,20 +33,20 @@ use super::membership::{self, Membership};
 use super::metrics::{self, Metrics};
 use super::names::{Names, awaits_reply};
 use super::requests::Requests;
-use super::services::{self, Answer, JetStream, Services};
+use super::services::{self, JetStream, ServiceReply, Services};
 use super::status::{LastSwap, Plugin};
 use super::wire::{self, Wire};
-use super::{Deployment, Member, Options, namesake};
+use super::{Deployment, Member, Options, duplicates};
 use crate::process::{self, End, Fatal, Process, Reload, Stop, fallback, finish_syncs, fire};
 
 /// The maximum number of messages that the node handles before it checks its timers again.
-const BATCH: usize = 256;
+const MAX_BATCH: usize = 256;
 
 /// How long a node that is shutting down may take to reply to its open requests.
-const DRAIN: Duration = Duration::from_secs(5);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long to wait for the connection to accept or flush outgoing messages.
-const FLUSH: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How often a disconnected node checks why it cannot connect.
 const DIAGNOSIS_INTERVAL: Duration = Duration::from_secs(3);
@@ -63,7 +63,7 @@ pub(super) async fn serve(
     process: process::Options,
 ) -> Result<End> {
     let stop = Stop::on_signals()?;
-    let stopped = watched(stop.signals())?;
+    let stopped = async_socket(stop.signals())?;
     let data = process.data.directory.clone();
     let requests = Requests::new(process.timeouts.request_timeout);
     let Some((mut node, reload)) = process::start(plugin, process) else { return Ok(End::Trapped) };
@@ -80,13 +80,13 @@ pub(super) async fn serve(
             .await?;
     }
     tokio::select! {
-        () = rings(&stopped) => return Ok(End::Finished),
+        () = wait_readable(&stopped) => return Ok(End::Finished),
         () = first_connection(&mut node, &member.node, &connection, &mut events) => {}
     }
     let (warn, warnings) = mpsc::channel(MAX_WARNINGS);
     tokio::spawn(explain_disconnections(client.clone(), connection, warn.clone()));
     Membership::join(&client, &member, health.clone(), warn.clone()).await?;
-    namesake::refuse(&client, &names, &member.node).await?;
+    duplicates::ensure_unique(&client, &names, &member.node).await?;
     let resized = data.map(|data| membership::record(&data, &member)).transpose()?.flatten();
     for warning in resized.into_iter().chain(services::check_version(&client).err()) {
         node.log(Level::Warn, &warning);
@@ -98,14 +98,14 @@ pub(super) async fn serve(
     let messages = Inbox::of(subscribe(names.subject(&member.node).expect("a node has a subject")).await?);
     let (all_status, status) =
         (subscribe(names.all_status()).await?, subscribe(names.status(&member.node)).await?);
-    let orders = subscribe(names.upgrade(&member.node)).await?;
-    namesake::watch(&client, &names, &member.node, warn.clone()).await?;
+    let upgrade_requests = subscribe(names.upgrade(&member.node)).await?;
+    duplicates::watch(&client, &names, &member.node, warn.clone()).await?;
     let jetstream = JetStream::new(client.clone(), deployment.js_domain.clone());
-    let (services, answers) =
+    let (services, service_replies) =
         Services::new(&jetstream, &member.cluster, metrics.clone(), health.clone(), &warn);
     let wire = Wire::new(client.clone(), names.clone(), &member.node, &member.nodes, metrics.clone());
     let mut server = Server {
-        inputs: Inputs { messages, all_status, status, orders, answers, events, warnings },
+        inputs: Inputs { messages, all_status, status, upgrade_requests, service_replies, events, warnings },
         node,
         names,
         member,
@@ -120,9 +120,9 @@ pub(super) async fn serve(
         plugin: options.plugin,
         bundled: deployment.is_bundled.then(|| plugin.version().into()),
         last_swap: None,
-        order: None,
+        upgrade_request: None,
         began: Instant::now(),
-        trouble: String::new(),
+        connection_error: String::new(),
     };
     server.run(&stopped).await
 }
@@ -134,18 +134,18 @@ async fn first_connection(
     (access, options): &(Access, ConnectOptions),
     events: &mut Events,
 ) {
-    let mut told = String::new();
+    let mut logged = String::new();
     while let Some(event) = events.recv().await {
         if let Event::Connected = event {
             return;
         }
         let text = event.to_string();
-        if text != told {
+        if text != logged {
             // The event omits the cause, but a separate attempt to connect returns it.
             let reason = access.connect_once(options.clone()).await.err();
             let reason = reason.map_or_else(|| text.clone(), |error| format!("{error:#}"));
             node.log(Level::Warn, &format!("{name} is waiting for a NATS connection: {reason}"));
-            told = text;
+            logged = text;
         }
     }
 }
@@ -189,10 +189,10 @@ struct Server {
     /// For a bundled plugin, the hash of the version that each start unpacks to the plugin's file.
     bundled: Option<blake3::Hash>,
     last_swap: Option<LastSwap>,
-    order: Option<OpenOrder>,
+    upgrade_request: Option<OpenUpgrade>,
     began: Instant,
     /// The last connection error that was logged, so that repeats are suppressed.
-    trouble: String,
+    connection_error: String,
 }
 
 /// The subscriptions and channels on which the event loop waits.
@@ -201,8 +201,8 @@ struct Inputs {
     all_status: Subscriber,
     status: Subscriber,
     /// Requests for an upgrade.
-    orders: Subscriber,
-    answers: mpsc::Receiver<Answer>,
+    upgrade_requests: Subscriber,
+    service_replies: mpsc::Receiver<ServiceReply>,
     events: Events,
     /// Warnings from background tasks, for the node's log.
     warnings: mpsc::Receiver<String>,
@@ -210,11 +210,11 @@ struct Inputs {
 
 enum Woken {
     Message(Message),
-    Answer(Answer),
-    Asked(Message),
-    Order(Message),
+    ServiceReply(ServiceReply),
+    StatusRequest(Message),
+    UpgradeRequest(Message),
     Connection(Event),
-    Warned(String),
+    Warning(String),
     /// There is a new version of the plugin.
     Version,
     /// A timer or a deadline is due, or the disk has finished a sync.
@@ -224,7 +224,7 @@ enum Woken {
 
 impl Server {
     async fn run(&mut self, stopped: &UnixStream) -> Result<End> {
-        let version = watched(self.reload.ready())?;
+        let version = async_socket(self.reload.ready())?;
         let mut disk = None;
         let mut ends_at = None;
         let mut handled = self.start();
@@ -244,7 +244,7 @@ impl Server {
                 return Ok(End::Finished);
             }
             if disk.is_none() {
-                let ready = self.node.environment().stored().map(|disk| watched(disk.ready()));
+                let ready = self.node.environment().file_disk().map(|disk| async_socket(disk.ready()));
                 disk = ready.transpose()?;
             }
             self.record_idle();
@@ -253,7 +253,7 @@ impl Server {
             self.health.lock().busy_since = Some(began);
             if let Woken::Stop = woken {
                 self.node.log(Level::Info, "shutting down after replying to the requests in flight");
-                ends_at = Some(Instant::now() + DRAIN);
+                ends_at = Some(Instant::now() + DRAIN_TIMEOUT);
             }
             handled = self.handle(woken, ends_at.is_some()).await;
             self.metrics.handled(began.elapsed(), self.node.memory_bytes());
@@ -263,13 +263,13 @@ impl Server {
     /// Replies to the requests that are still open, and waits until the last messages have left.
     async fn finish(&mut self) {
         self.expire_requests(u64::MAX, "the node stopped before its plugin replied").await;
-        let _ = tokio::time::timeout(FLUSH, self.client.flush()).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.flush()).await;
     }
 
     fn record_idle(&mut self) {
         let mut health = self.health.lock();
         health.busy_since = None;
-        health.syncing_since = self.node.environment().stored().and_then(|disk| disk.syncing_since());
+        health.syncing_since = self.node.environment().file_disk().and_then(|disk| disk.syncing_since());
     }
 
     /// Sends `init` to the node. The sender's name is random, because the node uses it to distinguish this
@@ -301,18 +301,19 @@ impl Server {
         let alarm_ns = self.node.next_alarm_ns().into_iter().chain(self.requests.next_deadline_ns()).min();
         let alarm = alarm_ns.map(|alarm_ns| Duration::from_nanos(alarm_ns.saturating_sub(now_ns)));
         let alarm = alarm.map(|after| Instant::now() + after).into_iter().chain(ends_at).min();
-        let Inputs { messages, all_status, status, orders, answers, events, warnings } = &mut self.inputs;
+        let Inputs { messages, all_status, status, upgrade_requests, service_replies, events, warnings } =
+            &mut self.inputs;
         tokio::select! {
-            () = rings(stopped), if ends_at.is_none() => Woken::Stop,
-            () = rings(version) => Woken::Version,
-            () = async { rings(disk.expect("it is there")).await }, if disk.is_some() => Woken::Alarm,
-            Some(answer) = answers.recv() => Woken::Answer(answer),
+            () = wait_readable(stopped), if ends_at.is_none() => Woken::Stop,
+            () = wait_readable(version) => Woken::Version,
+            () = async { wait_readable(disk.expect("it is there")).await }, if disk.is_some() => Woken::Alarm,
+            Some(answer) = service_replies.recv() => Woken::ServiceReply(answer),
             Some(event) = events.recv() => Woken::Connection(event),
-            Some(warning) = warnings.recv() => Woken::Warned(warning),
+            Some(warning) = warnings.recv() => Woken::Warning(warning),
             Some(message) = messages.next() => Woken::Message(message),
-            Some(question) = all_status.next() => Woken::Asked(question),
-            Some(question) = status.next() => Woken::Asked(question),
-            Some(order) = orders.next() => Woken::Order(order),
+            Some(request) = all_status.next() => Woken::StatusRequest(request),
+            Some(request) = status.next() => Woken::StatusRequest(request),
+            Some(upgrade_request) = upgrade_requests.next() => Woken::UpgradeRequest(upgrade_request),
             () = async { sleep_until(alarm.expect("it is there").into()).await }, if alarm.is_some() => Woken::Alarm,
         }
     }
@@ -320,11 +321,11 @@ impl Server {
     async fn handle(&mut self, woken: Woken, is_ending: bool) -> Result<(), Fatal> {
         match woken {
             Woken::Message(message) => {
-                self.take(&message, is_ending).await?;
+                self.receive(&message, is_ending).await?;
                 // Handle the messages that are already queued in the same batch.
-                for _ in 1..BATCH {
+                for _ in 1..MAX_BATCH {
                     let Some(message) = self.inputs.messages.take() else { break };
-                    self.take(&message, is_ending).await?;
+                    self.receive(&message, is_ending).await?;
                 }
                 let lost = self.inputs.messages.take_lost();
                 self.lost(
@@ -336,21 +337,21 @@ impl Server {
                     self.lost(wire::INCOMPLETE, "a large message that could not be reassembled", incomplete);
                 }
             }
-            Woken::Answer(Answer { service, body: Ok(body) }) => {
+            Woken::ServiceReply(ServiceReply { service, body: Ok(body) }) => {
                 self.metrics.received(metrics::SERVICE);
                 let node = self.member.node.clone();
-                self.hand_over(
+                self.deliver(
                     &Envelope::new(service, &node, &body).expect("a service replies with an object"),
                 )?;
             }
-            Woken::Answer(Answer { service, body: Err(reason) }) => {
+            Woken::ServiceReply(ServiceReply { service, body: Err(reason) }) => {
                 self.node.log(Level::Warn, &format!("{service} did not reply: {reason}"));
             }
-            Woken::Asked(question) => self.tell_status(question).await?,
-            Woken::Connection(event) => self.tell_connection(&event),
-            Woken::Warned(warning) => self.node.log(Level::Warn, &warning),
-            Woken::Order(order) => self.take_order(order).await,
-            Woken::Version => self.take_version()?,
+            Woken::StatusRequest(request) => self.reply_with_status(request).await?,
+            Woken::Connection(event) => self.log_connection_event(&event),
+            Woken::Warning(warning) => self.node.log(Level::Warn, &warning),
+            Woken::UpgradeRequest(upgrade_request) => self.start_upgrade(upgrade_request).await,
+            Woken::Version => self.swap_to_new_version()?,
             Woken::Alarm | Woken::Stop => {}
         }
         finish_syncs(&mut self.node)?;
@@ -361,10 +362,10 @@ impl Server {
     }
 
     /// Validates a message from NATS, and then delivers it to the node or refuses it.
-    async fn take(&mut self, message: &Message, is_ending: bool) -> Result<(), Fatal> {
+    async fn receive(&mut self, message: &Message, is_ending: bool) -> Result<(), Fatal> {
         // The NATS server sends this status when a message from this node had no subscriber.
         if message.status == Some(StatusCode::NO_RESPONDERS) {
-            self.lost(wire::NOT_THERE, "a message to a node or client that is not listening", 1);
+            self.lost(wire::NO_SUBSCRIBER, "a message to a node or client that is not listening", 1);
             return Ok(());
         }
         let Some(src) = self.names.sender(message.reply.as_deref()) else { return Ok(()) };
@@ -391,7 +392,7 @@ impl Server {
             self.node.reply_unavailable(&message, &reason);
             return Ok(());
         }
-        self.hand_over(&message)
+        self.deliver(&message)
     }
 
     /// Parses a message. If it is malformed and comes from an outside client, replies with error 12.
@@ -413,7 +414,7 @@ impl Server {
         None
     }
 
-    fn hand_over(&mut self, message: &Envelope<'_>) -> Result<(), Fatal> {
+    fn deliver(&mut self, message: &Envelope<'_>) -> Result<(), Fatal> {
         let (now_ns, src) = (self.node.environment().now_ns(), &message.src);
         if awaits_reply(src) && message.fields.in_reply_to.is_none() {
             self.requests.open(now_ns, src, message.body);
@@ -429,7 +430,7 @@ impl Server {
         let Server { node, wire, services, metrics, health, .. } = self;
         let (outbox, mut lost) = (node.outbox(), Vec::new());
         for (dest, body) in outbox.messages() {
-            if services.ask(dest, body) {
+            if services.call(dest, body) {
                 metrics.sent(metrics::SERVICE);
             } else if let Err(reason) = wire.send(dest, body).await {
                 wire.send_error_for(dest, body, reason).await;
@@ -449,7 +450,7 @@ impl Server {
 }
 
 /// Registers a duplicate of a wake-up socket with Tokio, so that the event loop can await it.
-fn watched(pipe: BorrowedFd<'_>) -> Result<UnixStream> {
+fn async_socket(pipe: BorrowedFd<'_>) -> Result<UnixStream> {
     let pipe = Pipe::from(pipe.try_clone_to_owned()?);
     pipe.set_nonblocking(true)?;
     Ok(UnixStream::from_std(pipe)?)
@@ -457,7 +458,7 @@ fn watched(pipe: BorrowedFd<'_>) -> Result<UnixStream> {
 
 /// Waits until a wake-up socket is readable, and clears Tokio's readiness flag. It leaves the bytes for the
 /// socket's owner to read.
-async fn rings(pipe: &UnixStream) {
+async fn wait_readable(pipe: &UnixStream) {
     if pipe.readable().await.is_ok() {
         let _ = pipe.try_io(Interest::READABLE, || Err::<(), _>(ErrorKind::WouldBlock.into()));
     }

@@ -16,10 +16,10 @@ use super::membership::describe_conflict;
 use super::names::Names;
 
 /// How long to wait for the nodes' status replies.
-const PATIENCE: Duration = Duration::from_secs(2);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Once all known members have replied, how long to wait for unlisted nodes and duplicate processes.
-const STRAGGLERS: Duration = Duration::from_millis(200);
+const STRAGGLER_WAIT: Duration = Duration::from_millis(200);
 
 /// The body of a status request that also asks for the [`PluginFile`]. Earlier versions ignore it.
 pub(super) const WITH_FILE: &str = "file";
@@ -266,11 +266,11 @@ async fn collect(client: &Client, names: &Names, request: &'static str) -> Resul
     let mut answers = client.subscribe(inbox.clone()).await?;
     client.publish_with_reply(names.all_status(), inbox, request.into()).await?;
     let mut found = Vec::<Report>::new();
-    let until = tokio::time::Instant::now() + PATIENCE;
+    let until = tokio::time::Instant::now() + REPLY_TIMEOUT;
     loop {
-        let is_there = |node: &String| found.iter().any(|report| report.status.node == *node);
-        let is_complete = !found.is_empty() && members(&found).into_iter().all(is_there);
-        let until = if is_complete { until.min(tokio::time::Instant::now() + STRAGGLERS) } else { until };
+        let has_replied = |node: &String| found.iter().any(|report| report.status.node == *node);
+        let is_complete = !found.is_empty() && members(&found).into_iter().all(has_replied);
+        let until = if is_complete { until.min(tokio::time::Instant::now() + STRAGGLER_WAIT) } else { until };
         let Ok(Some(answer)) = tokio::time::timeout_at(until, answers.next()).await else { return Ok(found) };
         if let Ok(report) = Report::parse(&answer.payload) {
             found.insert(found.partition_point(|other| other.status.node <= report.status.node), report);

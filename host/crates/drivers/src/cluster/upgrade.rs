@@ -8,12 +8,12 @@ use futures_util::StreamExt;
 use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
+use super::duplicates::IDENTIFY;
 use super::names::Names;
-use super::namesake::IDENTIFY;
 use super::status::LastSwap;
 
 /// How long a node may take to compile its file and to swap.
-const PATIENCE: Duration = Duration::from_secs(300);
+const UPGRADE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// How often a node sends a heartbeat while it works on an upgrade request.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
@@ -35,7 +35,7 @@ pub enum Action {
 
 /// The payload on a node's upgrade subject.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Order {
+pub(super) struct UpgradeRequest {
     pub upgrade: Action,
 }
 
@@ -57,7 +57,7 @@ pub struct Outcome {
 
 /// Sends an upgrade request to one node, and waits for the outcome.
 pub async fn request(client: &Client, names: &Names, node: &str, action: Action) -> Result<Outcome> {
-    let (subject, order) = (names.upgrade(node), serde_json::to_vec(&Order { upgrade: action })?);
+    let (subject, order) = (names.upgrade(node), serde_json::to_vec(&UpgradeRequest { upgrade: action })?);
     // The node acknowledges the request before it swaps. Otherwise a slow swap would look like a forbidden
     // request, which the server drops without a reply.
     let inbox = client.new_inbox();
@@ -74,14 +74,19 @@ pub async fn request(client: &Client, names: &Names, node: &str, action: Action)
         Err(error) => bail!("{error}; check that this NATS user may publish to {subject}"),
     };
     let death = async {
-        if has_heartbeats { silence(heartbeats).await } else { absence(client, names.status(node)).await }
+        if has_heartbeats {
+            wait_for_missed_heartbeats(heartbeats).await
+        } else {
+            wait_for_no_responders(client, names.status(node)).await
+        }
     };
     let reply = tokio::select! {
         biased;
-        reply = timeout(PATIENCE, outcomes.next()) => reply.ok().flatten(),
+        reply = timeout(UPGRADE_TIMEOUT, outcomes.next()) => reply.ok().flatten(),
         () = death => bail!("it has stopped responding before it reported an outcome; see its log"),
     };
-    let reply = reply.with_context(|| format!("it reported no outcome within {PATIENCE:?}; see its log"))?;
+    let reply =
+        reply.with_context(|| format!("it reported no outcome within {UPGRADE_TIMEOUT:?}; see its log"))?;
     serde_json::from_slice(&reply.payload).context("cannot read its reply")
 }
 
@@ -94,12 +99,12 @@ pub(super) async fn send_heartbeats(client: Client, inbox: Subject) {
     }
 }
 
-async fn silence(mut heartbeats: Subscriber) {
+async fn wait_for_missed_heartbeats(mut heartbeats: Subscriber) {
     while let Ok(Some(_)) = timeout(MAX_SILENCE, heartbeats.next()).await {}
 }
 
 /// Waits until nothing listens on a node's status subject.
-async fn absence(client: &Client, subject: String) {
+async fn wait_for_no_responders(client: &Client, subject: String) {
     loop {
         let reply = timeout(HEARTBEAT_INTERVAL, client.request(subject.clone(), IDENTIFY.into())).await;
         if matches!(reply, Ok(Err(error)) if error.kind() == RequestErrorKind::NoResponders) {

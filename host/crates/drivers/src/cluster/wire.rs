@@ -23,13 +23,13 @@ pub(super) const DISCONNECTED: &str = LOSSES[0];
 /// The message was larger than its receiver can accept.
 pub(super) const TOO_LARGE: &str = LOSSES[1];
 /// The destination is not a member or a client, or has no valid subject.
-pub(super) const NOBODY: &str = LOSSES[2];
+pub(super) const UNKNOWN_DESTINATION: &str = LOSSES[2];
 /// An incoming message was dropped, because this node's queue was full.
 pub(super) const SLOW_NODE: &str = LOSSES[3];
 /// An incoming message was not a JSON object.
 pub(super) const NOT_JSON: &str = LOSSES[4];
 /// The destination had no subscriber, such as a node that has not started or a client that has timed out.
-pub(super) const NOT_THERE: &str = LOSSES[5];
+pub(super) const NO_SUBSCRIBER: &str = LOSSES[5];
 /// The fragments of an incoming message could not be reassembled.
 pub(super) const INCOMPLETE: &str = LOSSES[6];
 /// An incoming message came from a node with a different `--nodes`.
@@ -83,7 +83,7 @@ impl Wire {
             }
             Err(SendError::TooLarge) => Err(TOO_LARGE),
             Err(SendError::Disconnected) => Err(DISCONNECTED),
-            Err(SendError::InvalidSubject) => Err(NOBODY),
+            Err(SendError::InvalidSubject) => Err(UNKNOWN_DESTINATION),
         }
     }
 
@@ -112,11 +112,11 @@ impl Wire {
             return Ok(subject.clone());
         }
         if !is_client(dest) && !self.nodes.iter().any(|node| node == dest) {
-            return Err(NOBODY);
+            return Err(UNKNOWN_DESTINATION);
         }
         let subject = self.names.subject(dest).map(Subject::from);
         if subject.as_ref().is_some_and(|subject| subject.len() + self.own.len() > MAX_SUBJECT_BYTES) {
-            return Err(NOBODY);
+            return Err(UNKNOWN_DESTINATION);
         }
         if self.subjects.len() >= MAX_SUBJECTS {
             self.subjects.clear();

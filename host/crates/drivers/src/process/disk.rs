@@ -38,7 +38,7 @@ const MAX_QUEUED_BYTES: usize = 8 << 20;
 const OVERHEAD_BYTES: usize = 128;
 
 /// A disk that is kept in a file.
-pub(crate) struct Stored {
+pub(crate) struct FileDisk {
     contents: Contents,
     work: Sender<Work>,
     /// The size of the queued writes that are not yet known to be committed.
@@ -76,10 +76,10 @@ pub fn has_disk(data: &Path, node: &str) -> bool {
     data.join(file_name(node)).join(FILE).exists()
 }
 
-impl Stored {
+impl FileDisk {
     /// Opens a node's disk, or creates an empty one. If the file is damaged or in use by another process,
     /// returns a one-line error and leaves the file unchanged.
-    pub fn open(data: &Path, node: &str, limits: DiskLimits) -> Result<Stored, String> {
+    pub fn open(data: &Path, node: &str, limits: DiskLimits) -> Result<FileDisk, String> {
         let folder = data.join(file_name(node));
         let file = folder.join(FILE);
         let cannot = |error: &dyn std::fmt::Display| format!("cannot open {}: {error}", file.display());
@@ -101,21 +101,21 @@ cannot(&format!("another process is running this node; stop {process}, or choose
             )),
             error => cannot(&error),
         })?;
-        Stored::start(database, &file, limits).map_err(|error| cannot(&error))
+        FileDisk::start(database, &file, limits).map_err(|error| cannot(&error))
     }
 
     /// Loads the contents and starts the writer thread.
-    fn start(database: Database, file: &Path, limits: DiskLimits) -> anyhow::Result<Stored> {
+    fn start(database: Database, file: &Path, limits: DiskLimits) -> anyhow::Result<FileDisk> {
         let contents = read(&database, limits)?;
         let (ready, announce) = UnixStream::pair()?;
         ready.set_nonblocking(true)?;
         // A blocking write could deadlock with a node that waits for the writer. No wake-up is lost, because
         // a full socket is already readable.
         announce.set_nonblocking(true)?;
-        let ((work, orders), (report, done), (release, released)) = (channel(), channel(), channel());
-        let write = move || write_all(&database, &orders, Reporter { report, release, announce });
+        let ((work, queue), (report, done), (release, released)) = (channel(), channel(), channel());
+        let write = move || write_all(&database, &queue, Reporter { report, release, announce });
         thread::Builder::new().name("disk".into()).spawn(write)?;
-        Ok(Stored {
+        Ok(FileDisk {
             contents,
             work,
             queued_bytes: 0,
@@ -133,7 +133,7 @@ cannot(&format!("another process is running this node; stop {process}, or choose
         self.outstanding.front().copied()
     }
 
-    /// Whether [`Stored::take_done`] has returned an error.
+    /// Whether [`FileDisk::take_done`] has returned an error.
     pub fn has_failed(&self) -> bool {
         self.has_failed
     }
@@ -162,7 +162,7 @@ cannot(&format!("another process is running this node; stop {process}, or choose
         Some(done.map_err(|error| format!("cannot write {}: {error}", self.file.display())))
     }
 
-    fn order(&mut self, work: Work) {
+    fn enqueue(&mut self, work: Work) {
         self.queued_bytes += work.bytes();
         self.queued_bytes -= self.released.try_iter().sum::<usize>();
         // Sending fails only if the writer has stopped, which `take_done` reports.
@@ -170,7 +170,7 @@ cannot(&format!("another process is running this node; stop {process}, or choose
     }
 }
 
-impl Disk for Stored {
+impl Disk for FileDisk {
     fn contents(&mut self) -> &mut Contents {
         &mut self.contents
     }
@@ -183,12 +183,12 @@ impl Disk for Stored {
         {
             self.queued_bytes -= bytes;
         }
-        self.order(Work::Write(changes));
+        self.enqueue(Work::Write(changes));
     }
 
     fn sync(&mut self, call: u64) -> bool {
         self.outstanding.push_back(Instant::now());
-        self.order(Work::Sync(call));
+        self.enqueue(Work::Sync(call));
         false
     }
 }
@@ -287,9 +287,9 @@ struct Reporter {
 
 /// Commits the queued work in batches, one transaction each, until the node ends or the disk fails. No sync
 /// succeeds after a failure, because it would report lost writes as durable.
-fn write_all(database: &Database, orders: &Receiver<Work>, mut reporter: Reporter) {
-    while let Ok(first) = orders.recv() {
-        let batch: Vec<_> = [first].into_iter().chain(orders.try_iter()).collect();
+fn write_all(database: &Database, queue: &Receiver<Work>, mut reporter: Reporter) {
+    while let Ok(first) = queue.recv() {
+        let batch: Vec<_> = [first].into_iter().chain(queue.try_iter()).collect();
         let bytes = batch.iter().map(Work::bytes).sum();
         let committed = commit(database, batch);
         let _ = reporter.release.send(bytes);
@@ -307,14 +307,14 @@ fn write_all(database: &Database, orders: &Receiver<Work>, mut reporter: Reporte
 }
 
 /// Commits a batch in one transaction, and returns the call IDs of the syncs that it completes.
-fn commit(database: &Database, orders: Vec<Work>) -> Result<Vec<u64>, redb::Error> {
+fn commit(database: &Database, queue: Vec<Work>) -> Result<Vec<u64>, redb::Error> {
     let mut transaction = database.begin_write()?;
     // With a one-phase commit, redb would take a corrupt commit for an interrupted one, and silently roll it
     // back.
     transaction.set_two_phase_commit(true);
     let (mut table, mut syncs) = (transaction.open_table(TABLE)?, Vec::new());
-    for order in orders {
-        match order {
+    for work in queue {
+        match work {
             Work::Write(changes) => {
                 for Change { key, value } in changes {
                     match value {

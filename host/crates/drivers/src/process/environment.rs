@@ -11,7 +11,7 @@ use glomers_runtime::node::disk::{Disk, DiskLimits, Memory};
 use glomers_runtime::node::{Environment, log_prefix};
 use serde_json::json;
 
-use super::disk::{Stored, has_disk};
+use super::disk::{FileDisk, has_disk};
 
 /// An environment that uses the operating system's clocks and random numbers, keeps the disk in a directory,
 /// and logs to standard error.
@@ -50,7 +50,7 @@ pub struct Data {
 }
 
 enum NodeDisk {
-    Stored(Stored),
+    File(FileDisk),
     Memory(Memory),
 }
 
@@ -64,9 +64,9 @@ impl Process {
     }
 
     /// The disk, if it is in a file and the node has used it.
-    pub(crate) fn stored(&mut self) -> Option<&mut Stored> {
+    pub(crate) fn file_disk(&mut self) -> Option<&mut FileDisk> {
         match &mut self.disk {
-            Some(NodeDisk::Stored(stored)) => Some(stored),
+            Some(NodeDisk::File(file_disk)) => Some(file_disk),
             _ => None,
         }
     }
@@ -74,7 +74,7 @@ impl Process {
     /// Logs the trap that ended the plugin. `occasion` describes what the node was doing, such as "on a
     /// timer".
     pub(crate) fn report(&mut self, node: &str, occasion: &str, trap: &Trap) {
-        let is_disk_failure = self.stored().is_some_and(|disk| disk.has_failed());
+        let is_disk_failure = self.file_disk().is_some_and(|disk| disk.has_failed());
         let mut log = |line: &str| self.log(node, Level::Error, Origin::Host, line);
         if !is_disk_failure && !glomers_runtime::sandbox::shortage::has_caused(trap) {
             log(&format!("the plugin crashed {occasion}:"));
@@ -108,7 +108,7 @@ impl Environment for Process {
                     } else {
                         "is new and empty"
                     };
-                    let disk = Stored::open(directory, node, *limits)?;
+                    let disk = FileDisk::open(directory, node, *limits)?;
                     let folder = directory.join(file_name(node));
                     let folder = std::path::absolute(&folder).unwrap_or(folder);
                     self.log(
@@ -117,7 +117,7 @@ impl Environment for Process {
                         Origin::Host,
                         &format!("the data directory {} {state}", folder.display()),
                     );
-                    NodeDisk::Stored(disk)
+                    NodeDisk::File(disk)
                 }
                 None => {
                     let disk = NodeDisk::Memory(Memory::new(*limits));
@@ -129,7 +129,7 @@ impl Environment for Process {
             });
         }
         Ok(match self.disk.as_mut().expect("it has just been opened") {
-            NodeDisk::Stored(stored) => stored,
+            NodeDisk::File(file_disk) => file_disk,
             NodeDisk::Memory(memory) => memory,
         })
     }

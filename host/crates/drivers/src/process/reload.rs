@@ -169,7 +169,7 @@ struct Announcer {
 
 impl Announcer {
     /// Sends a version, and blocks until the node takes it. Returns `false` if the node has ended.
-    fn tell(&mut self, version: Version) -> bool {
+    fn deliver(&mut self, version: Version) -> bool {
         if self.version.send(version).is_err() {
             return false;
         }
@@ -204,10 +204,10 @@ impl File {
     fn follow(mut self, reasons: &Receiver<Reason>, mut announcer: Announcer) {
         while let Ok(reason) = reasons.recv() {
             let reason = if reason == Reason::Change { settle(reasons) } else { reason };
-            let Some(plugin) = self.look(reason != Reason::Change) else { continue };
+            let Some(plugin) = self.load_if_changed(reason != Reason::Change) else { continue };
             let options =
                 if let Reason::Request(options) = reason { options } else { SwapOptions::default() };
-            if !announcer.tell(Version { plugin, options }) {
+            if !announcer.deliver(Version { plugin, options }) {
                 return;
             }
         }
@@ -215,17 +215,17 @@ impl File {
 
     /// Reads and compiles the file. Returns `None` if it is unchanged or missing, unless the reload was
     /// explicitly requested.
-    fn look(&mut self, is_wanted: bool) -> Option<Result<(Plugin, Arc<[u8]>)>> {
+    fn load_if_changed(&mut self, is_requested: bool) -> Option<Result<(Plugin, Arc<[u8]>)>> {
         let contents = match fs::read(&self.path) {
             Ok(contents) => contents,
             // The file can be missing briefly while a build replaces it.
-            Err(error) if error.kind() == io::ErrorKind::NotFound && !is_wanted => return None,
+            Err(error) if error.kind() == io::ErrorKind::NotFound && !is_requested => return None,
             Err(error) => {
                 return Some(Err(error).with_context(|| format!("cannot read {}", self.path.display())));
             }
         };
         let hash = blake3::hash(&contents);
-        if hash == self.seen && !is_wanted {
+        if hash == self.seen && !is_requested {
             return None;
         }
         self.seen = hash;
@@ -239,9 +239,9 @@ impl File {
 fn settle(reasons: &Receiver<Reason>) -> Reason {
     let began = Instant::now();
     loop {
-        let patience = SETTLE.min(MAX_SETTLE.saturating_sub(began.elapsed()));
-        match reasons.recv_timeout(patience) {
-            Ok(Reason::Change) if !patience.is_zero() => {}
+        let timeout = SETTLE.min(MAX_SETTLE.saturating_sub(began.elapsed()));
+        match reasons.recv_timeout(timeout) {
+            Ok(Reason::Change) if !timeout.is_zero() => {}
             Ok(Reason::Change) | Err(_) => return Reason::Change,
             Ok(request) => return request,
         }

@@ -24,7 +24,7 @@ pub(crate) struct Stop {
     /// Becomes readable on SIGTERM or SIGINT.
     signals: UnixStream,
     signalled: Arc<AtomicBool>,
-    unread: Arc<AtomicBool>,
+    output_closed: Arc<AtomicBool>,
     idle: Arc<AtomicBool>,
     is_watching_reader: bool,
 }
@@ -41,7 +41,7 @@ impl Stop {
             signal_hook::flag::register_conditional_shutdown(signal, 0, idle.clone())?;
             signal_hook::low_level::pipe::register(signal, sender.try_clone()?)?;
         }
-        Ok(Stop { signals, signalled, unread: Arc::default(), idle, is_watching_reader: false })
+        Ok(Stop { signals, signalled, output_closed: Arc::default(), idle, is_watching_reader: false })
     }
 
     /// A descriptor that becomes readable on SIGTERM or SIGINT.
@@ -59,7 +59,7 @@ impl Stop {
             self.watch_reader()?;
         }
         self.idle.store(true, SeqCst);
-        if self.signalled.load(SeqCst) || self.unread.load(SeqCst) {
+        if self.signalled.load(SeqCst) || self.output_closed.load(SeqCst) {
             return Ok(None);
         }
         let result = wait();
@@ -69,12 +69,12 @@ impl Stop {
 
     /// Starts a thread that waits for the reader to close standard output.
     fn watch_reader(&mut self) -> io::Result<()> {
-        let (unread, idle) = (self.unread.clone(), self.idle.clone());
+        let (output_closed, idle) = (self.output_closed.clone(), self.idle.clone());
         thread::Builder::new().name("reader".into()).stack_size(WATCHER_STACK).spawn(move || {
             let mut stdout = [PollFd::from_borrowed_fd(rustix::stdio::stdout(), PollFlags::empty())];
             while poll(&mut stdout, None) == Err(Errno::INTR) {}
             if stdout[0].revents().contains(PollFlags::ERR) {
-                unread.store(true, SeqCst);
+                output_closed.store(true, SeqCst);
                 if idle.load(SeqCst) {
                     signal_hook::low_level::exit(0);
                 }

@@ -3,7 +3,7 @@
 use glomers_runtime::guest::Trap;
 use glomers_runtime::node::{Environment, Node, SwapOptions};
 
-use super::disk::Stored;
+use super::disk::FileDisk;
 use super::environment::Process;
 use super::fallback;
 use super::reload::{Reload, Version};
@@ -33,7 +33,7 @@ pub(crate) fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<Option<S
 /// Reports completed disk syncs to the node. A disk failure ends the node.
 pub(crate) fn finish_syncs(node: &mut Node<Process>) -> Result<(), Fatal> {
     let while_syncing = |trap| ("after a disk sync".to_owned(), trap);
-    while let Some(done) = node.environment().stored().and_then(Stored::take_done) {
+    while let Some(done) = node.environment().file_disk().and_then(FileDisk::take_done) {
         let call = done
             .map_err(|error| {
                 Trap::new(format!(

@@ -8,13 +8,13 @@ use glomers_runtime::guest::Level;
 use glomers_runtime::node::{SwapEvent, SwapOptions};
 use tokio::task::JoinSet;
 
-use super::{FLUSH, Server};
+use super::{FLUSH_TIMEOUT, Server};
 use crate::cluster::status::{LastSwap, PluginFile, version_of};
-use crate::cluster::upgrade::{Action, Order, Outcome, Receipt, send_heartbeats};
+use crate::cluster::upgrade::{Action, Outcome, Receipt, UpgradeRequest, send_heartbeats};
 use crate::process::{Fatal, fallback, swap};
 
 /// An upgrade request that has no outcome yet.
-pub(super) struct OpenOrder {
+pub(super) struct OpenUpgrade {
     /// The subject on which to publish the outcome.
     reply: String,
     /// Whether the node has received the reloaded file. Earlier outcomes belong to other swaps.
@@ -25,9 +25,9 @@ pub(super) struct OpenOrder {
 
 impl Server {
     /// Acknowledges an upgrade request, and asks the reload thread to read and compile the plugin file.
-    pub(super) async fn take_order(&mut self, message: Message) {
-        let order = serde_json::from_slice(&message.payload);
-        let (Ok(Order { upgrade }), Some(inbox)) = (order, message.reply.clone()) else {
+    pub(super) async fn start_upgrade(&mut self, message: Message) {
+        let upgrade_request = serde_json::from_slice(&message.payload);
+        let (Ok(UpgradeRequest { upgrade }), Some(inbox)) = (upgrade_request, message.reply.clone()) else {
             let client = self.names.sender(message.reply.as_deref()).unwrap_or_default();
             let text = r#"expected {"upgrade": "swap"}, "check" or "force""#;
             self.reply_error(&client, None, ErrorCode::MALFORMED_REQUEST, text).await;
@@ -35,24 +35,24 @@ impl Server {
         };
         let reply = format!("{inbox}.outcome");
         let receipt = serde_json::to_vec(&Receipt { heartbeats: true }).expect("it is JSON");
-        let _ = tokio::time::timeout(FLUSH, self.client.publish(inbox.clone(), receipt.into())).await;
-        if self.order.is_some() {
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.publish(inbox.clone(), receipt.into())).await;
+        if self.upgrade_request.is_some() {
             let text = "another upgrade of this node is in progress".to_owned();
             return self.send_outcome(reply, LastSwap { outcome: "refused".to_owned(), text }).await;
         }
         let mut heartbeats = JoinSet::new();
         heartbeats.spawn(send_heartbeats(self.client.clone(), inbox));
-        self.order = Some(OpenOrder { reply, has_started: false, _heartbeats: heartbeats });
+        self.upgrade_request = Some(OpenUpgrade { reply, has_started: false, _heartbeats: heartbeats });
         let (is_forced, is_check) = (upgrade == Action::Force, upgrade == Action::Check);
         // Make only one attempt, because an operator who sees a refusal does not expect a later swap.
         self.reload.request(SwapOptions::default().forced(is_forced).check(is_check).single_attempt(true));
     }
 
     /// Swaps to the version that has been compiled.
-    pub(super) fn take_version(&mut self) -> Result<(), Fatal> {
+    pub(super) fn swap_to_new_version(&mut self) -> Result<(), Fatal> {
         let options = swap(&mut self.node, &self.reload)?;
-        if let Some(order) = &mut self.order {
-            order.has_started |= options.is_some_and(|options| options.is_single_attempt);
+        if let Some(upgrade_request) = &mut self.upgrade_request {
+            upgrade_request.has_started |= options.is_some_and(|options| options.is_single_attempt);
         }
         Ok(())
     }
@@ -87,9 +87,10 @@ impl Server {
             }
         }
         if let Some(swap) = outcome
-            && let Some(order) = self.order.take_if(|order| order.has_started)
+            && let Some(upgrade_request) =
+                self.upgrade_request.take_if(|upgrade_request| upgrade_request.has_started)
         {
-            self.send_outcome(order.reply, swap).await;
+            self.send_outcome(upgrade_request.reply, swap).await;
         }
     }
 
@@ -110,6 +111,6 @@ impl Server {
     async fn send_outcome(&mut self, subject: String, swap: LastSwap) {
         let outcome = Outcome { swap, version: self.plugin.version.clone() };
         let payload = serde_json::to_vec(&outcome).expect("it is JSON");
-        let _ = tokio::time::timeout(FLUSH, self.client.publish(subject, payload.into())).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.publish(subject, payload.into())).await;
     }
 }

@@ -46,13 +46,13 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 const REPLY_SUBJECT_BYTES: usize = 52;
 
 /// The status of the last message in the reply to a batched read.
-const END_OF_ANSWER: u16 = 204;
+const END_OF_BATCH: u16 = 204;
 
 /// The status of a read that found neither the key nor a mark.
 const NOTHING_FOUND: u16 = 404;
 
 /// The status of a read that reached no replica.
-const NOBODY_THERE: u16 = 503;
+const NO_RESPONDERS: u16 = 503;
 
 /// How long to wait for a replica's reply before the read is retried.
 const READ_TIMEOUT: Duration = Duration::from_millis(200);
@@ -70,15 +70,15 @@ pub(super) struct Bucket {
 /// The reads in flight, each with the part of its reply that has arrived.
 #[derive(Default)]
 struct Reads {
-    given: u64,
-    open: HashMap<u64, (Option<Entry>, oneshot::Sender<Answer>)>,
+    last_id: u64,
+    open: HashMap<u64, (Option<Entry>, oneshot::Sender<ReadResult>)>,
 }
 
 /// A replica's view of a key, or the status code of a failed read.
-type Answer = Result<Seen, u16>;
+type ReadResult = Result<KeyView, u16>;
 
 /// One replica's view of a key.
-pub(super) struct Seen {
+pub(super) struct KeyView {
     /// The key's latest entry, if it has one.
     pub entry: Option<Entry>,
     /// The replica's last sequence number. `entry` reflects all writes up to this position.
@@ -229,34 +229,34 @@ impl Bucket {
     /// Like [`Bucket::read`], but also asks the stream's leader and takes the newer entry. Neither is enough
     /// alone: a follower with a damaged file claims to be up to date although it lacks entries, and a deposed
     /// leader lacks the newest ones.
-    pub async fn read_with_leader(&self, key: &str) -> Result<Option<Seen>, Failure> {
+    pub async fn read_with_leader(&self, key: &str) -> Result<Option<KeyView>, Failure> {
         if !self.is_replicated {
             return self.read(key).await;
         }
         let (replica, leader) =
             tokio::try_join!(self.read(key), async { Ok(self.read_from_leader(key).await) })?;
-        Ok(replica.zip(leader).map(|(replica, leader)| Seen {
+        Ok(replica.zip(leader).map(|(replica, leader)| KeyView {
             up_to: replica.up_to.max(leader.up_to),
             entry: leader.entry.into_iter().chain(replica.entry).max_by_key(|entry| entry.number),
         }))
     }
 
     /// Reads a key from the stream's leader. Returns `None` if no leader replies in time.
-    async fn read_from_leader(&self, key: &str) -> Option<Seen> {
+    async fn read_from_leader(&self, key: &str) -> Option<KeyView> {
         let payload = json!({"last_by_subj": self.subject(key)}).to_string();
         let request = Request::new().payload(payload.into()).timeout(Some(LEADER_TIMEOUT));
         let subject = self.jetstream.api_subject(&format!("STREAM.MSG.GET.KV_{}", self.name));
         let reply = self.jetstream.client.send_request(subject, request).await.ok()?;
         let reply: Reply = serde_json::from_slice(&reply.payload).ok()?;
         let Some(StoredMessage { seq, data }) = reply.message else {
-            return (reply.error?.err_code == NO_MESSAGE_FOUND).then_some(Seen { entry: None, up_to: 0 });
+            return (reply.error?.err_code == NO_MESSAGE_FOUND).then_some(KeyView { entry: None, up_to: 0 });
         };
         let value = data.and_then(|data| String::from_utf8(BASE64_STANDARD.decode(data).ok()?).ok());
-        Some(Seen { entry: Some(Entry { number: seq, value }), up_to: seq })
+        Some(KeyView { entry: Some(Entry { number: seq, value }), up_to: seq })
     }
 
     /// Reads a key from any replica. Returns `None` if the replica is empty or does not reply in time.
-    pub async fn read(&self, key: &str) -> Result<Option<Seen>, Failure> {
+    pub async fn read(&self, key: &str) -> Result<Option<KeyView>, Failure> {
         let (answer, answered) = oneshot::channel();
         let number = self.reads.lock().unwrap_or_else(PoisonError::into_inner).open(answer);
         // Also request the mark, so that the reply has a log position even if the key does not exist.
@@ -275,7 +275,7 @@ impl Bucket {
         self.reads.lock().unwrap_or_else(PoisonError::into_inner).open.remove(&number);
         match seen {
             Some(Ok(seen)) => Ok(Some(seen)),
-            Some(Err(NOBODY_THERE)) => Err(Failure::Absent),
+            Some(Err(NO_RESPONDERS)) => Err(Failure::Absent),
             Some(Err(NOTHING_FOUND)) => {
                 // The bucket was purged, or this replica is still empty. Write a mark for the next attempt to
                 // find.
@@ -288,10 +288,10 @@ impl Bucket {
 }
 
 impl Reads {
-    fn open(&mut self, answer: oneshot::Sender<Answer>) -> u64 {
-        self.given += 1;
-        self.open.insert(self.given, (None, answer));
-        self.given
+    fn open(&mut self, answer: oneshot::Sender<ReadResult>) -> u64 {
+        self.last_id += 1;
+        self.open.insert(self.last_id, (None, answer));
+        self.last_id
     }
 
     /// Handles one message of a read's reply: either an entry, or the status that completes the read.
@@ -301,8 +301,8 @@ impl Reads {
         if let Some(status) = message.status {
             let (entry, answer) = self.open.remove(&number)?;
             let up_to = header("Nats-UpTo-Sequence").and_then(|number| number.parse().ok());
-            let up_to = up_to.filter(|_| status.as_u16() == END_OF_ANSWER);
-            let _ = answer.send(up_to.map(|up_to| Seen { entry, up_to }).ok_or(status.as_u16()));
+            let up_to = up_to.filter(|_| status.as_u16() == END_OF_BATCH);
+            let _ = answer.send(up_to.map(|up_to| KeyView { entry, up_to }).ok_or(status.as_u16()));
             return Some(());
         }
         if header("Nats-Subject")?.rsplit('.').next() != Some(MARK) {

@@ -27,30 +27,30 @@ use glomers_protocol::services::{NAMES, Unanswered, in_reply_to};
 use glomers_protocol::{Body, ErrorCode};
 use tokio::sync::{Mutex, OnceCell, Semaphore, mpsc};
 
-use self::bucket::{Bucket, Entry, Failure, Seen};
+use self::bucket::{Bucket, Entry, Failure, KeyView};
 pub(super) use self::jetstream::JetStream;
 use super::health::Health;
 use super::metrics::Metrics;
 use super::outcomes::{Activity, ErrorReply};
 
 /// The maximum number of one node's service calls in flight. Further calls wait.
-const MAX_UNDER_WAY: usize = 1 << 10;
+const MAX_IN_FLIGHT: usize = 1 << 10;
 
 /// A service call is abandoned after this long, including the time that it waited to start.
-const PATIENCE: Duration = Duration::from_secs(10);
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long to wait for the write of a mark before it is retried.
 const MARK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The initial and the maximum delay before a read from a lagging replica is retried.
-const MIN_PAUSE: Duration = Duration::from_micros(200);
-const MAX_PAUSE: Duration = Duration::from_millis(50);
+const MIN_BACKOFF: Duration = Duration::from_micros(200);
+const MAX_BACKOFF: Duration = Duration::from_millis(50);
 
 /// How long a read waits for replicas to catch up before it checks whether the log has become shorter.
 const MAX_LAG: Duration = Duration::from_millis(200);
 
 /// The minimum time between two lookups of a bucket that does not respond.
-const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
+const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The minimum time between two warnings about a failing service.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
@@ -59,7 +59,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 const MAX_PLAIN_KEY_BYTES: usize = u16::MAX as usize;
 
 /// A service's reply to one of the node's calls.
-pub(super) struct Answer {
+pub(super) struct ServiceReply {
     /// The service's name.
     pub service: &'static str,
     /// The body of the reply, or the reason why the service does not reply.
@@ -81,8 +81,8 @@ pub enum Consistency {
 #[derive(Clone)]
 pub(super) struct Services {
     all: Arc<[Service; 4]>,
-    answers: mpsc::Sender<Answer>,
-    under_way: Arc<Semaphore>,
+    service_replies: mpsc::Sender<ServiceReply>,
+    in_flight: Arc<Semaphore>,
     metrics: Metrics,
     health: Health,
 }
@@ -96,38 +96,41 @@ impl Services {
         metrics: Metrics,
         health: Health,
         warn: &mpsc::Sender<String>,
-    ) -> (Services, mpsc::Receiver<Answer>) {
-        let (tell, answers) = mpsc::channel(MAX_UNDER_WAY);
+    ) -> (Services, mpsc::Receiver<ServiceReply>) {
+        let (sender, service_replies) = mpsc::channel(MAX_IN_FLIGHT);
         let all = NAMES
             .map(|name| Service::on(jetstream.clone(), cluster, name, Consistency::of(name), warn.clone()));
-        let under_way = Arc::new(Semaphore::new(MAX_UNDER_WAY));
-        (Services { all: Arc::new(all), answers: tell, under_way, metrics, health }, answers)
+        let in_flight = Arc::new(Semaphore::new(MAX_IN_FLIGHT));
+        (
+            Services { all: Arc::new(all), service_replies: sender, in_flight, metrics, health },
+            service_replies,
+        )
     }
 
     /// Starts a service call in the background. Returns `false` if `service` is not the name of a service.
-    pub fn ask(&self, service: &str, body: &str) -> bool {
-        let Some(place) = NAMES.iter().position(|name| *name == service) else { return false };
+    pub fn call(&self, service: &str, body: &str) -> bool {
+        let Some(index) = NAMES.iter().position(|name| *name == service) else { return false };
         let (this, body) = (self.clone(), body.to_owned());
         tokio::spawn(async move {
             let began = Instant::now();
             let served = async {
-                let turn = this.under_way.acquire().await.expect("it is never closed");
-                (turn, this.all[place].handle(&body).await)
+                let permit = this.in_flight.acquire().await.expect("it is never closed");
+                (permit, this.all[index].handle(&body).await)
             };
-            let answer = tokio::time::timeout(PATIENCE, served).await;
-            this.metrics.served(NAMES[place], began.elapsed());
-            let Ok((_turn, reply)) = answer else {
+            let answer = tokio::time::timeout(CALL_TIMEOUT, served).await;
+            this.metrics.served(NAMES[index], began.elapsed());
+            let Ok((_permit, reply)) = answer else {
                 // Send no reply. The plugin's call times out, which correctly means that the outcome is
                 // unknown.
-                let text = format!("no response within {PATIENCE:?}");
-                this.all[place].warn(&text);
-                return this.record(NAMES[place], &body, Some(ErrorReply { code: ErrorCode::TIMEOUT, text }));
+                let text = format!("no response within {CALL_TIMEOUT:?}");
+                this.all[index].warn(&text);
+                return this.record(NAMES[index], &body, Some(ErrorReply { code: ErrorCode::TIMEOUT, text }));
             };
             if let Ok(reply) = &reply {
-                this.record(NAMES[place], &body, ErrorReply::parse(reply));
+                this.record(NAMES[index], &body, ErrorReply::parse(reply));
             }
             let body = reply.map_err(|error| error.to_string());
-            let _ = this.answers.send(Answer { service: NAMES[place], body }).await;
+            let _ = this.service_replies.send(ServiceReply { service: NAMES[index], body }).await;
         });
         true
     }
@@ -176,7 +179,7 @@ pub struct Service {
     /// The sequence number of the latest mark, and the time at which its write began.
     mark: Mutex<(u64, Instant)>,
     /// The time and the result of the last lookup of an unresponsive bucket.
-    search: Mutex<Option<(Instant, Result<(), String>)>>,
+    last_lookup: Mutex<Option<(Instant, Result<(), String>)>>,
     warn: mpsc::Sender<String>,
     /// When the last failure was logged, for rate limiting.
     warned: std::sync::Mutex<Option<Instant>>,
@@ -211,7 +214,7 @@ impl Service {
             consistency,
             seen: AtomicU64::new(0),
             mark: Mutex::new((0, Instant::now())),
-            search: Mutex::default(),
+            last_lookup: Mutex::default(),
             warn,
             warned: std::sync::Mutex::default(),
             setup_warnings: Mutex::default(),
@@ -226,11 +229,11 @@ impl Service {
                 return Err(Unanswered::unknown_type("lin-tso supports only `ts`", &head));
             }
             let reply = self.timestamp().await;
-            return Ok(in_reply_to(head.msg_id.as_ref(), self.told(reply).await));
+            return Ok(in_reply_to(head.msg_id.as_ref(), self.reply_body(reply).await));
         }
         let (msg_id, request) = kv::read(body)?;
         let reply = match request {
-            Ok(request) => self.told(self.serve(&request).await).await,
+            Ok(request) => self.reply_body(self.serve(&request).await).await,
             Err(refusal) => refusal,
         };
         Ok(in_reply_to(msg_id.as_ref(), reply))
@@ -252,7 +255,7 @@ impl Service {
                 "the bucket {name} was restored, and would repeat timestamps; delete it"
             )));
         }
-        self.saw(number);
+        self.record_seen(number);
         Ok(format!(r#"{{"type":"ts_ok","ts":{number}}}"#))
     }
 
@@ -277,7 +280,7 @@ impl Service {
             _ => self.seen.load(SeqCst),
         };
         loop {
-            let Seen { mut entry, up_to } = self.read(bucket, stored_key, &mut at_least).await?;
+            let KeyView { mut entry, up_to } = self.read(bucket, stored_key, &mut at_least).await?;
             // On a server with a raised `max_control_line`, an earlier release may have stored the long key
             // itself.
             if entry.is_none()
@@ -297,7 +300,7 @@ impl Service {
             let outcome = operation.apply(current.as_ref());
             match outcome.written {
                 None if is_proved => {
-                    self.saw(up_to);
+                    self.record_seen(up_to);
                     return Ok(outcome.reply);
                 }
                 None => (at_least, is_proved) = (self.mark(bucket).await?, true),
@@ -334,7 +337,7 @@ impl Service {
     }
 
     /// Records that this node has observed the log up to sequence number `number`.
-    fn saw(&self, number: u64) {
+    fn record_seen(&self, number: u64) {
         self.seen.fetch_max(number, SeqCst);
     }
 
@@ -349,7 +352,7 @@ impl Service {
                 self.bucket_name
             ));
         }
-        self.saw(end);
+        self.record_seen(end);
         Ok(end)
     }
 
@@ -368,7 +371,7 @@ impl Service {
         let open = || async {
             // Calls that waited for a failed attempt share its error. Otherwise they would time out without a
             // reason.
-            let mut last = self.search.lock().await;
+            let mut last = self.last_lookup.lock().await;
             if let Some((ended, Err(reason))) = &*last
                 && *ended > asked
             {
@@ -388,21 +391,21 @@ impl Service {
             let mark = loop {
                 match bucket.end().await {
                     Err(Failure::Absent) if began.elapsed() < MARK_TIMEOUT => {
-                        tokio::time::sleep(MAX_PAUSE).await
+                        tokio::time::sleep(MAX_BACKOFF).await
                     }
                     mark => break mark?,
                 }
             };
-            self.saw(mark);
+            self.record_seen(mark);
             Ok(bucket)
         };
         self.bucket.get_or_try_init(open).await
     }
 
     /// Converts the outcome of a request to the body of its reply, and logs failures.
-    async fn told(&self, outcome: Result<String, Failure>) -> String {
+    async fn reply_body(&self, outcome: Result<String, Failure>) -> String {
         let outcome = match outcome {
-            Err(Failure::Absent) => self.search().await.and(Err(Failure::Absent)),
+            Err(Failure::Absent) => self.find_or_recreate_bucket().await.and(Err(Failure::Absent)),
             outcome => outcome,
         };
         let (code, text) = match outcome {
@@ -424,10 +427,10 @@ impl Service {
 
     /// Looks up a bucket that does not respond. If it no longer exists, recreates it, and returns an error
     /// that reports the data loss.
-    async fn search(&self) -> Result<(), Failure> {
-        let mut last = self.search.lock().await;
+    async fn find_or_recreate_bucket(&self) -> Result<(), Failure> {
+        let mut last = self.last_lookup.lock().await;
         if let Some((searched, found)) = &*last
-            && searched.elapsed() < SEARCH_INTERVAL
+            && searched.elapsed() < LOOKUP_INTERVAL
         {
             return found.clone().map_err(Failure::Refused);
         }
@@ -461,8 +464,8 @@ impl Service {
 
     /// Retries a read until a replica has the log up to `at_least`. Lowers `at_least` if a restore has
     /// shortened the log.
-    async fn read(&self, bucket: &Bucket, key: &str, at_least: &mut u64) -> Result<Seen, Failure> {
-        let (mut pause, mut checked) = (MIN_PAUSE, Instant::now());
+    async fn read(&self, bucket: &Bucket, key: &str, at_least: &mut u64) -> Result<KeyView, Failure> {
+        let (mut backoff, mut checked) = (MIN_BACKOFF, Instant::now());
         loop {
             let seen = match self.consistency {
                 Consistency::Eventual => bucket.read(key).await,
@@ -476,11 +479,11 @@ impl Service {
                     }
                     checked = Instant::now();
                 }
-                Err(Failure::Absent) => self.search().await?,
+                Err(Failure::Absent) => self.find_or_recreate_bucket().await?,
                 _ => check_version(&self.jetstream.client).map_err(Failure::Refused)?,
             }
-            tokio::time::sleep(pause).await;
-            pause = MAX_PAUSE.min(pause * 2);
+            tokio::time::sleep(backoff).await;
+            backoff = MAX_BACKOFF.min(backoff * 2);
         }
     }
 

@@ -20,7 +20,7 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A new bucket's first sequence number is the time rounded down to this many microseconds, so that nodes
 /// that start together usually request the same configuration.
-const TOGETHER_US: u64 = 10_000_000;
+const START_WINDOW_US: u64 = 10_000_000;
 
 /// The smallest number of replicas that tolerates the loss of one.
 const REPLICAS: u64 = 3;
@@ -141,7 +141,7 @@ fn limit(object: &Value, field: &str) -> Option<u64> {
 async fn create(jetstream: &JetStream, name: &str, is_lost: bool) -> Result<Prepared, ApiError> {
     // Round the time, so that nodes that start together request the same configuration. The replacement of a
     // lost bucket uses the exact time, so that it reuses no sequence number.
-    let first = if is_lost { now_us() } else { now_us() / TOGETHER_US * TOGETHER_US };
+    let first = if is_lost { now_us() } else { now_us() / START_WINDOW_US * START_WINDOW_US };
     let mut replicas = if jetstream.is_single_server() { 1 } else { REPLICAS };
     let (mut max_bytes, mut warnings) = (None, Vec::new());
     let endpoint = format!("STREAM.CREATE.KV_{name}");

@@ -56,17 +56,17 @@ impl StorageBackend for FaultyStorage {
     }
 }
 
-fn disk_failing_at(operation: i64) -> (Stored, FaultyStorage) {
+fn disk_failing_at(operation: i64) -> (FileDisk, FaultyStorage) {
     let storage =
         FaultyStorage { storage: Arc::new(InMemoryBackend::new()), countdown: Arc::new((-1).into()) };
     let database = Database::builder().create_with_backend(storage.clone()).unwrap();
-    let disk = Stored::start(database, Path::new(FILE), DiskLimits::default()).unwrap();
+    let disk = FileDisk::start(database, Path::new(FILE), DiskLimits::default()).unwrap();
     storage.countdown.store(operation, SeqCst);
     (disk, storage)
 }
 
 /// Waits for the disk as the drivers do.
-fn wait(disk: &mut Stored) -> Result<u64, String> {
+fn wait(disk: &mut FileDisk) -> Result<u64, String> {
     loop {
         let timeout = Timespec { tv_sec: 120, tv_nsec: 0 };
         let woken = poll(&mut [PollFd::from_borrowed_fd(disk.ready(), PollFlags::IN)], Some(&timeout));

@@ -6,10 +6,10 @@ use async_nats::{Event, Message, ServerError};
 use glomers_runtime::guest::Level;
 use serde_json::value::{RawValue, to_raw_value};
 
-use super::{FLUSH, Server};
+use super::{FLUSH_TIMEOUT, Server};
 use crate::cluster::access::server_name;
 use crate::cluster::status::{Report, Status, WITH_FILE};
-use crate::cluster::{namesake, wire};
+use crate::cluster::{duplicates, wire};
 use crate::process::Fatal;
 
 impl Server {
@@ -24,12 +24,12 @@ impl Server {
         }
     }
 
-    pub(super) fn tell_connection(&mut self, event: &Event) {
+    pub(super) fn log_connection_event(&mut self, event: &Event) {
         self.record_health(event);
         match event {
             Event::Connected => {
                 self.metrics.connected();
-                self.trouble.clear();
+                self.connection_error.clear();
                 let server = server_name(&self.client);
                 self.node.log(Level::Info, &format!("reconnected to the NATS server {server}"));
             }
@@ -41,10 +41,10 @@ impl Server {
             }
             event => {
                 // While no server is reachable, the same event arrives several times a second. Log it once.
-                let trouble = event.to_string();
-                if trouble != self.trouble {
-                    self.node.log(Level::Warn, &format!("NATS: {trouble}"));
-                    self.trouble = trouble;
+                let connection_error = event.to_string();
+                if connection_error != self.connection_error {
+                    self.node.log(Level::Warn, &format!("NATS: {connection_error}"));
+                    self.connection_error = connection_error;
                 }
             }
         }
@@ -68,11 +68,11 @@ impl Server {
         }
     }
 
-    pub(super) async fn tell_status(&mut self, question: Message) -> Result<(), Fatal> {
-        let Some(inbox) = question.reply else { return Ok(()) };
-        if question.payload == namesake::IDENTIFY {
-            let reply = self.client.publish(inbox, namesake::identity(&self.client).into());
-            let _ = tokio::time::timeout(FLUSH, reply).await;
+    pub(super) async fn reply_with_status(&mut self, request: Message) -> Result<(), Fatal> {
+        let Some(inbox) = request.reply else { return Ok(()) };
+        if request.payload == duplicates::IDENTIFY {
+            let reply = self.client.publish(inbox, duplicates::identity(&self.client).into());
+            let _ = tokio::time::timeout(FLUSH_TIMEOUT, reply).await;
             return Ok(());
         }
         let state = self.node.inspect().map_err(|trap| ("during state inspection".to_owned(), trap))?;
@@ -101,7 +101,7 @@ impl Server {
             failures,
             regressions,
             awaits_evidence,
-            file: (question.payload == WITH_FILE).then(|| self.plugin_file()),
+            file: (request.payload == WITH_FILE).then(|| self.plugin_file()),
             errors: self.metrics.errors().clone(),
         };
         let mut text = serde_json::to_vec(&report).expect("it is JSON");
@@ -110,7 +110,7 @@ impl Server {
             text = serde_json::to_vec(&report).expect("it is JSON");
         }
         // If the reply cannot be sent, the requester times out.
-        let _ = tokio::time::timeout(FLUSH, self.client.publish(inbox, text.into())).await;
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.publish(inbox, text.into())).await;
         Ok(())
     }
 }

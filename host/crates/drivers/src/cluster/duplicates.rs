@@ -31,7 +31,7 @@ pub(super) fn identity(client: &Client) -> String {
 }
 
 /// Fails if another process is already running as `node`.
-pub(super) async fn refuse(client: &Client, names: &Names, node: &str) -> Result<()> {
+pub(super) async fn ensure_unique(client: &Client, names: &Names, node: &str) -> Result<()> {
     let asked = client.request(names.status(node), IDENTIFY.into());
     if let Ok(Ok(reply)) = tokio::time::timeout(TIMEOUT, asked).await {
         let reply = String::from_utf8_lossy(&reply.payload);
