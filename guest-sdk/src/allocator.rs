@@ -8,44 +8,44 @@ use std::ptr;
 
 #[cfg(target_arch = "wasm32")]
 #[global_allocator]
-static ALLOCATOR: Lists = Lists::new();
+static ALLOCATOR: FreeLists = FreeLists::new();
 
 /// Blocks of up to this size come from the lists, and never go back to the general allocator.
-const LARGEST: usize = 512;
+const MAX_BLOCK_BYTES: usize = 512;
 const STEP: usize = 16;
 
 /// New blocks are cut from chunks of this size. Allocated on its own, a 16-byte block takes three times its
 /// size, which adds up because every node stores the names of all nodes.
-const PIECE: usize = 4096;
+const CHUNK_BYTES: usize = 4096;
 
 /// An allocator with a free list for each small size class, which falls back to [`System`].
-pub struct Lists {
-    lists: [Cell<*mut Free>; LARGEST / STEP],
+pub struct FreeLists {
+    lists: [Cell<*mut FreeBlock>; MAX_BLOCK_BYTES / STEP],
     /// The address and the length of the unused part of the current chunk.
     rest: Cell<(*mut u8, usize)>,
 }
 
 /// A free block starts with a pointer to the next one.
-struct Free {
-    next: *mut Free,
+struct FreeBlock {
+    next: *mut FreeBlock,
 }
 
 // SAFETY: a plugin component has only one thread.
 #[cfg(target_arch = "wasm32")]
-unsafe impl Sync for Lists {}
+unsafe impl Sync for FreeLists {}
 
-impl Lists {
+impl FreeLists {
     /// Creates an allocator whose free lists are empty.
     pub const fn new() -> Self {
-        Lists {
-            lists: [const { Cell::new(ptr::null_mut()) }; LARGEST / STEP],
+        FreeLists {
+            lists: [const { Cell::new(ptr::null_mut()) }; MAX_BLOCK_BYTES / STEP],
             rest: Cell::new((ptr::null_mut(), 0)),
         }
     }
 
     /// Returns the free list for a layout's size class, or `None` if [`System`] must serve it.
     #[inline]
-    fn serving(&self, layout: Layout) -> Option<&Cell<*mut Free>> {
+    fn list_for(&self, layout: Layout) -> Option<&Cell<*mut FreeBlock>> {
         if layout.align() > STEP {
             return None;
         }
@@ -59,9 +59,9 @@ impl Lists {
         let size = layout.size().next_multiple_of(STEP);
         let (mut block, mut left) = self.rest.get();
         if left < size {
-            let Ok(piece) = Layout::from_size_align(PIECE, STEP) else { return ptr::null_mut() };
+            let Ok(chunk) = Layout::from_size_align(CHUNK_BYTES, STEP) else { return ptr::null_mut() };
             // SAFETY: the chunk's size is not zero.
-            (block, left) = (unsafe { System.alloc(piece) }, PIECE);
+            (block, left) = (unsafe { System.alloc(chunk) }, CHUNK_BYTES);
             if block.is_null() {
                 return block;
             }
@@ -74,10 +74,10 @@ impl Lists {
 // SAFETY: each block comes from `System`, or from a chunk that this allocator owns. A block of a size class
 // has at least the requested size and alignment. A layout always maps to the same free list, or always to
 // `System`. A block is either in use or in its list, and only this allocator writes the links.
-unsafe impl GlobalAlloc for Lists {
+unsafe impl GlobalAlloc for FreeLists {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        let Some(list) = self.serving(layout) else {
+        let Some(list) = self.list_for(layout) else {
             // SAFETY: `System.alloc` has the same preconditions as this method.
             return unsafe { System.alloc(layout) };
         };
@@ -92,11 +92,11 @@ unsafe impl GlobalAlloc for Lists {
 
     #[inline]
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
-        let Some(list) = self.serving(layout) else {
+        let Some(list) = self.list_for(layout) else {
             // SAFETY: no list serves this layout, so `System` allocated the block with it.
             return unsafe { System.dealloc(block, layout) };
         };
-        let block = block.cast::<Free>();
+        let block = block.cast::<FreeBlock>();
         // SAFETY: the caller gives up the block. Its size and alignment are at least `STEP`, so a link fits.
         unsafe { (*block).next = list.get() };
         list.set(block);
@@ -105,7 +105,7 @@ unsafe impl GlobalAlloc for Lists {
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
         // SAFETY: the caller guarantees that `size`, rounded up to the alignment, does not overflow `isize`.
         let wanted = unsafe { Layout::from_size_align_unchecked(size, layout.align()) };
-        match (self.serving(layout), self.serving(wanted)) {
+        match (self.list_for(layout), self.list_for(wanted)) {
             // SAFETY: `System` allocated the block with this layout, and also serves the new one.
             (None, None) => unsafe { System.realloc(block, layout, size) },
             (Some(old), Some(new)) if ptr::eq(old, new) => block,
@@ -131,7 +131,7 @@ mod tests {
     /// Fills each block with a marker byte, and checks that operations on other blocks never overwrite it.
     #[test]
     fn blocks_do_not_overlap_and_keep_what_is_in_them() {
-        let lists = Lists::new();
+        let lists = FreeLists::new();
         let mut blocks: Vec<(*mut u8, Layout)> = Vec::new();
         let mut random = Random::new(1);
         for step in 0..20_000u64 {

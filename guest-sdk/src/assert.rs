@@ -58,33 +58,33 @@ pub enum Claim {
 pub struct Assertion {
     claim: Claim,
     name: &'static str,
-    is_told: AtomicBool,
+    is_reported: AtomicBool,
 }
 
 impl Assertion {
     pub const fn new(claim: Claim, name: &'static str) -> Self {
-        Assertion { claim, name, is_told: AtomicBool::new(false) }
+        Assertion { claim, name, is_reported: AtomicBool::new(false) }
     }
 
     /// Whether a success still needs to be reported. In unit tests it always does, because many nodes share
     /// one process.
     #[inline]
     pub fn is_news(&self) -> bool {
-        cfg!(not(target_arch = "wasm32")) || !self.is_told.load(Ordering::Relaxed)
+        cfg!(not(target_arch = "wasm32")) || !self.is_reported.load(Ordering::Relaxed)
     }
 
     /// Reports that the assertion holds.
     #[cold]
     pub fn hold(&self, details: impl FnOnce(&mut Details)) {
-        self.is_told.store(true, Ordering::Relaxed);
-        told::hold(self, details);
+        self.is_reported.store(true, Ordering::Relaxed);
+        backend::hold(self, details);
     }
 
     /// Reports that the assertion failed.
     #[cold]
     #[track_caller]
     pub fn fail(&self, details: impl FnOnce(&mut Details)) {
-        told::fail(self, Details::of(details));
+        backend::fail(self, Details::of(details));
     }
 }
 
@@ -119,11 +119,11 @@ impl Details {
 }
 
 #[cfg(target_arch = "wasm32")]
-pub(crate) use told::declare_all;
+pub(crate) use backend::declare_all;
 
 /// In a component, assertions are reported to the host.
 #[cfg(target_arch = "wasm32")]
-mod told {
+mod backend {
     use std::sync::Mutex;
 
     use super::{Assertion, Claim, Details};
@@ -170,11 +170,11 @@ mod told {
 }
 
 #[cfg(not(target_arch = "wasm32"))]
-pub(crate) use told::take_seen;
+pub(crate) use backend::take_seen;
 
 /// Unit tests have no host. A failure panics, and the test cluster collects the successes.
 #[cfg(not(target_arch = "wasm32"))]
-mod told {
+mod backend {
     use std::cell::RefCell;
     use std::collections::BTreeSet;
 

@@ -65,8 +65,8 @@ impl<T> Call<T> {
 
     fn pause_before_retry(&self, outcome: &Outcome, retries: u32) -> Option<Duration> {
         let code = outcome.as_ref().err()?.code;
-        let worth_it = matches!(code, ErrorCode::Timeout | ErrorCode::TemporarilyUnavailable);
-        let backoff = self.backoff.filter(|backoff| worth_it && retries < backoff.max_retries)?;
+        let is_retryable = matches!(code, ErrorCode::Timeout | ErrorCode::TemporarilyUnavailable);
+        let backoff = self.backoff.filter(|backoff| is_retryable && retries < backoff.max_retries)?;
         Some(backoff.pause(retries, self.runtime.host.random()))
     }
 }

@@ -112,14 +112,14 @@ impl Executor {
 
     fn add(&self, task: Task, lifetime: Lifetime, spawn: Spawn) {
         let mut slots = lock(&self.slots);
-        let parent = slots.current.map(|place| slots.all[place].lineage).unwrap_or_default();
+        let parent = slots.current.map(|index| slots.all[index].lineage).unwrap_or_default();
         let lineage = Lineage {
             spawn: Some(spawn),
             is_from_start: parent.is_from_start || lifetime == Lifetime::FromStart,
             request: parent.request.filter(|_| lifetime == Lifetime::Transient),
         };
-        let place = slots.place(&self.ready, lifetime, lineage);
-        let slot = &mut slots.all[place];
+        let index = slots.reserve(&self.ready, lifetime, lineage);
+        let slot = &mut slots.all[index];
         slot.task = Some(task);
         slot.queued.wake_by_ref();
     }
@@ -127,37 +127,37 @@ impl Executor {
     /// Adds a handler's task and polls it at once. Then polls woken tasks until none is left.
     pub(crate) fn run_with(&self, task: Task, request: Option<u64>) {
         let lineage = Lineage { request, ..Lineage::default() };
-        let place = lock(&self.slots).place(&self.ready, Lifetime::Transient, lineage);
-        self.poll(place, task);
+        let index = lock(&self.slots).reserve(&self.ready, Lifetime::Transient, lineage);
+        self.poll(index, task);
         self.run();
     }
 
     /// Polls woken tasks until none is left.
     pub(crate) fn run(&self) {
-        while let Some(place) = self.next_ready() {
-            if let Some(task) = self.take(place) {
-                self.poll(place, task);
+        while let Some(index) = self.next_ready() {
+            if let Some(task) = self.take(index) {
+                self.poll(index, task);
             }
         }
     }
 
     /// Polls a task, and returns it to its slot unless it finishes. No lock is held meanwhile, so the task
     /// can spawn others.
-    fn poll(&self, place: usize, mut task: Task) {
+    fn poll(&self, index: usize, mut task: Task) {
         let waker = {
             let mut slots = lock(&self.slots);
-            slots.current = Some(place);
-            slots.all[place].waker.take().expect("a task does not poll itself")
+            slots.current = Some(index);
+            slots.all[index].waker.take().expect("a task does not poll itself")
         };
         let finished = task.as_mut().poll(&mut Context::from_waker(&waker)).is_ready();
         let mut slots = lock(&self.slots);
         slots.current = None;
-        slots.all[place].waker = Some(waker);
+        slots.all[index].waker = Some(waker);
         if finished {
-            slots.transient -= usize::from(slots.all[place].lifetime == Lifetime::Transient);
-            slots.free.push(place);
+            slots.transient -= usize::from(slots.all[index].lifetime == Lifetime::Transient);
+            slots.free.push(index);
         } else {
-            slots.all[place].task = Some(task);
+            slots.all[index].task = Some(task);
         }
     }
 
@@ -203,9 +203,9 @@ impl Executor {
     }
 
     /// Takes a woken task out of its slot.
-    fn take(&self, place: usize) -> Option<Task> {
+    fn take(&self, index: usize) -> Option<Task> {
         let mut slots = lock(&self.slots);
-        let slot = slots.all.get_mut(place)?;
+        let slot = slots.all.get_mut(index)?;
         slot.queued.queued.store(false, Ordering::Relaxed);
         slot.task.take()
     }
@@ -213,11 +213,11 @@ impl Executor {
 
 impl Slots {
     /// Reserves a slot for a task, and returns its index.
-    fn place(&mut self, ready: &Arc<ReadyQueue>, lifetime: Lifetime, lineage: Lineage) -> usize {
+    fn reserve(&mut self, ready: &Arc<ReadyQueue>, lifetime: Lifetime, lineage: Lineage) -> usize {
         self.transient += usize::from(lifetime == Lifetime::Transient);
-        if let Some(place) = self.free.pop() {
-            (self.all[place].lifetime, self.all[place].lineage) = (lifetime, lineage);
-            return place;
+        if let Some(index) = self.free.pop() {
+            (self.all[index].lifetime, self.all[index].lineage) = (lifetime, lineage);
+            return index;
         }
         let slot = self.all.len();
         let queued = Arc::new(SlotWaker { slot, queued: AtomicBool::new(false), ready: ready.clone() });

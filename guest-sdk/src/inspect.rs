@@ -95,7 +95,7 @@ pub trait Inspect: Handler + Serialize {
 }
 
 /// The host's size limit for an inspected state, in bytes of JSON.
-const MAX_SHOWN: usize = 1 << 20;
+const MAX_STATE_BYTES: usize = 1 << 20;
 
 /// A bounded output buffer, so that inspecting a large state does not double its memory. On overflow, it pads
 /// itself with spaces to one byte over the limit and fails.
@@ -103,8 +103,8 @@ struct BoundedBuffer(Vec<u8>);
 
 impl Write for BoundedBuffer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.0.len() + bytes.len() > MAX_SHOWN {
-            self.0.resize(MAX_SHOWN + 1, b' ');
+        if self.0.len() + bytes.len() > MAX_STATE_BYTES {
+            self.0.resize(MAX_STATE_BYTES + 1, b' ');
             return Err(io::ErrorKind::WriteZero.into());
         }
         self.0.extend_from_slice(bytes);
@@ -118,7 +118,7 @@ impl Write for BoundedBuffer {
 
 /// The inspected state as JSON, or a JSON string with the reason if serialization fails. An oversized state
 /// yields truncated text that is just over the limit, which the host recognizes by its length.
-pub(crate) fn picture<S: Inspect>(state: &S, context: &Context) -> String {
+pub(crate) fn to_json<S: Inspect>(state: &S, context: &Context) -> String {
     let mut buffer = BoundedBuffer(Vec::new());
     match serde_json::to_writer(&mut buffer, &state.inspect(context)) {
         Err(error) if !error.is_io() => {

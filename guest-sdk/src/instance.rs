@@ -78,7 +78,7 @@ impl<S: Handler> Instance<S> {
     where
         S: Inspect,
     {
-        inspect::picture(&*self.node.state(), &self.node.runtime().context)
+        inspect::to_json(&*self.node.state(), &self.node.runtime().context)
     }
 
     /// Returns the runtime at the start of an event, and directs libraries' log records to this node.

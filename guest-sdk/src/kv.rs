@@ -42,7 +42,10 @@ impl Kv {
 
     /// Sets a key.
     pub fn write(&self, key: impl Serialize, value: impl Serialize) -> Call<()> {
-        self.start(Operation::Write { store: self.store, key: json(&key), value: json(&value) }, nothing)
+        self.start(
+            Operation::Write { store: self.store, key: json(&key), value: json(&value) },
+            discard_value,
+        )
     }
 
     /// Sets a key to `to` if it holds `from`. Error 22 if it holds something else, 20 if it does not exist.
@@ -64,7 +67,7 @@ impl Kv {
         create: bool,
     ) -> Call<()> {
         let (key, from, to) = (json(key), json(from), json(to));
-        self.start(Operation::Cas { store: self.store, key, from, to, create }, nothing)
+        self.start(Operation::Cas { store: self.store, key, from, to, create }, discard_value)
     }
 
     fn start<T>(&self, operation: Operation, decode: fn(Outcome) -> Result<T>) -> Call<T> {
@@ -72,7 +75,7 @@ impl Kv {
     }
 }
 
-fn nothing(outcome: Outcome) -> Result<()> {
+fn discard_value(outcome: Outcome) -> Result<()> {
     outcome.map(drop)
 }
 

@@ -65,9 +65,9 @@ impl<S> Node<S> {
     pub fn index_of(&self, name: &str) -> Option<usize> {
         let nodes = self.nodes();
         // Maelstrom names nodes by index, so `n7` is usually at index 7.
-        let place = name.get(1..).and_then(|number| number.parse().ok());
-        let named_so = place.filter(|place| nodes.get(*place).is_some_and(|node| node == name));
-        named_so.or_else(|| nodes.iter().position(|node| node == name))
+        let index = name.get(1..).and_then(|number| number.parse().ok());
+        let by_number = index.filter(|index| nodes.get(*index).is_some_and(|node| node == name));
+        by_number.or_else(|| nodes.iter().position(|node| node == name))
     }
 
     /// The names of all other nodes, in the same order.

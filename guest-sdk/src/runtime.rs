@@ -121,7 +121,7 @@ impl Runtime {
     pub(crate) fn with_body<T: Serialize + ?Sized, R>(
         &self,
         body: &T,
-        use_it: impl FnOnce(&str) -> R,
+        consume: impl FnOnce(&str) -> R,
     ) -> Result<Option<R>> {
         let mut buffer = lock(&self.buffer);
         buffer.clear();
@@ -131,7 +131,7 @@ impl Runtime {
         // SAFETY: since `clear`, only `to_body` has written to the buffer. It writes ASCII and the output of
         // serde_json, which is always UTF-8.
         let text = unsafe { std::str::from_utf8_unchecked(&buffer) };
-        let result = use_it(text);
+        let result = consume(text);
         self.output_bytes.fetch_add(text.len() as u64, Ordering::Relaxed);
         if buffer.capacity() > MAX_IDLE_BUFFER_BYTES {
             *buffer = Vec::new();
@@ -186,14 +186,14 @@ impl Runtime {
     ) -> Outcome {
         let call = self.host.call(operation, millis(timeout));
         self.calls.expect(call);
-        Waiting { runtime: self.clone(), call, source: Some(source) }.await
+        PendingCall { runtime: self.clone(), call, source: Some(source) }.await
     }
 
     /// Waits until all earlier disk writes are durable.
     pub(crate) async fn sync(self: &Arc<Self>) -> Outcome {
         let call = self.host.disk_sync();
         self.calls.expect(call);
-        Waiting { runtime: self.clone(), call, source: None }.await
+        PendingCall { runtime: self.clone(), call, source: None }.await
     }
 
     /// Sets a timer, and returns a future that completes when it fires.
@@ -214,13 +214,13 @@ fn millis(duration: Duration) -> u32 {
 }
 
 /// The future of a call. If it is dropped, the call's outcome is discarded.
-struct Waiting {
+struct PendingCall {
     runtime: Arc<Runtime>,
     call: CallId,
     source: Option<Source>,
 }
 
-impl Future for Waiting {
+impl Future for PendingCall {
     type Output = Outcome;
 
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<Outcome> {
@@ -228,7 +228,7 @@ impl Future for Waiting {
     }
 }
 
-impl Drop for Waiting {
+impl Drop for PendingCall {
     fn drop(&mut self) {
         self.runtime.calls.forget(self.call);
     }

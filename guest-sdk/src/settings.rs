@@ -19,7 +19,8 @@ impl Settings {
     /// The value of a key, if it is set. An error when it does not parse as a `T`.
     pub fn get<T: FromStr<Err: Display>>(&self, key: &str) -> Result<Option<T>> {
         let Some((_, value)) = self.0.iter().rev().find(|(name, _)| name == key) else { return Ok(None) };
-        let parsed = value.parse().map_err(|reason| wrong(format!("setting {key}={value}: {reason}")))?;
+        let parsed =
+            value.parse().map_err(|reason| invalid_setting(format!("setting {key}={value}: {reason}")))?;
         Ok(Some(parsed))
     }
 
@@ -32,18 +33,18 @@ impl Settings {
     pub fn expect_only(&self, known: &[&str]) -> Result<()> {
         match self.0.iter().find(|(key, _)| !known.contains(&key.as_str())) {
             Some((key, _)) if known.is_empty() => {
-                Err(wrong(format!("setting {key}: this plugin has no settings")))
+                Err(invalid_setting(format!("setting {key}: this plugin has no settings")))
             }
             Some((key, _)) => {
                 let known = known.join(", ");
-                Err(wrong(format!("setting {key}: unknown; this plugin's settings are: {known}")))
+                Err(invalid_setting(format!("setting {key}: unknown; this plugin's settings are: {known}")))
             }
             None => Ok(()),
         }
     }
 }
 
-fn wrong(text: String) -> Error {
+fn invalid_setting(text: String) -> Error {
     Error::new(ErrorCode::MalformedRequest, text)
 }
 

@@ -8,7 +8,7 @@ use crate::assert;
 use crate::bindings::inspection::exports::glomers::node::inspect;
 use crate::bindings::migration::exports::glomers::node::migrate;
 use crate::bindings::plugin::exports::glomers::node::{batch, events, expiry, node};
-use crate::bindings::plugin::glomers::node::types::{Context as Introduction, Failure};
+use crate::bindings::plugin::glomers::node::types::{Context as WitContext, Failure};
 use crate::bindings::plugin::glomers::node::{disk, host as imports, kv, oracle};
 use crate::bindings::swapping::exports::glomers::node::handover;
 use crate::bindings::task_list::exports::glomers::node::tasks;
@@ -73,7 +73,7 @@ impl<S: Handler> node::Guest for Component<S> {
 impl<S: Handler> batch::Guest for Component<S> {
     fn on_messages(text: String, messages: Vec<batch::Entry>) -> batch::Answers {
         let instance = instance();
-        gathered()
+        batched_replies()
             .replace(batch::Answers { text: String::new(), answers: Vec::with_capacity(messages.len()) });
         let mut rest = text.as_str();
         let mut take = |bytes| {
@@ -84,7 +84,7 @@ impl<S: Handler> batch::Guest for Component<S> {
         for batch::Entry { src, body, request } in messages {
             instance.on_message(Incoming { src: take(src), request, body: take(body) });
         }
-        gathered().take().expect("they are gathered since the beginning")
+        batched_replies().take().expect("they are gathered since the beginning")
     }
 }
 
@@ -92,16 +92,16 @@ impl<S: Handler> batch::Guest for Component<S> {
 const MAX_BATCHED_REPLY_BYTES: usize = 2048;
 
 /// The replies that are collected during a batch of messages, to be returned to the host together.
-static GATHERED: Mutex<Option<batch::Answers>> = Mutex::new(None);
+static BATCHED_REPLIES: Mutex<Option<batch::Answers>> = Mutex::new(None);
 
-fn gathered() -> MutexGuard<'static, Option<batch::Answers>> {
-    GATHERED.lock().expect("a panic ends the component")
+fn batched_replies() -> MutexGuard<'static, Option<batch::Answers>> {
+    BATCHED_REPLIES.lock().expect("a panic ends the component")
 }
 
 /// Sends the replies collected so far, so that they stay ahead of the next message.
 fn flush_replies() {
-    let mut gathered = gathered();
-    let Some(batch::Answers { text, answers }) = &mut *gathered else { return };
+    let mut batched_replies = batched_replies();
+    let Some(batch::Answers { text, answers }) = &mut *batched_replies else { return };
     let mut rest = &text[..];
     for batch::Answer { request, body } in answers.drain(..) {
         let (body, after) = rest.split_at(body as usize);
@@ -112,7 +112,7 @@ fn flush_replies() {
 }
 
 /// Sets up the component before any of the plugin's code runs.
-fn begin(context: Introduction) -> Context {
+fn begin(context: WitContext) -> Context {
     std::panic::set_hook(Box::new(log_panic));
     assert::declare_all();
     Context {
@@ -146,7 +146,7 @@ impl<S: Migrate> migrate::Guest for Component<S> {
         Ok(saved.map(|Saved { version, bytes }| migrate::Saved { version, bytes }))
     }
 
-    fn load(context: Introduction, saved: migrate::Saved) -> Result<(), String> {
+    fn load(context: WitContext, saved: migrate::Saved) -> Result<(), String> {
         let saved = Saved { version: saved.version, bytes: saved.bytes };
         install(Instance::<S>::load(Imports, begin(context), &saved))
     }
@@ -181,7 +181,7 @@ impl<S: Migrate> handover::Guest for Component<S> {
         crate::work::pending(instance_of::<S>().node().runtime())
     }
 
-    fn prepare(context: Introduction, with_init: bool) -> Result<(), String> {
+    fn prepare(context: WitContext, with_init: bool) -> Result<(), String> {
         let context = begin(context);
         let initial =
             (with_init && REPEAT_INIT).then(|| S::init(&context)).transpose().map_err(|error| error.text)?;
@@ -241,7 +241,7 @@ impl Host for Imports {
 
     fn reply(&self, request: RequestId, body: &str) {
         if body.len() <= MAX_BATCHED_REPLY_BYTES
-            && let Some(batch::Answers { text, answers }) = &mut *gathered()
+            && let Some(batch::Answers { text, answers }) = &mut *batched_replies()
         {
             text.push_str(body);
             answers.push(batch::Answer { request, body: body.len() as u32 });

@@ -188,7 +188,7 @@ impl<'de> VariantAccess<'de> for Fields<'_, 'de> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Self::Error> {
-        self.0.deserialize_map(WithoutReserved { of: visitor, fields })
+        self.0.deserialize_map(WithoutReserved { inner: visitor, fields })
     }
 }
 
@@ -228,7 +228,7 @@ impl<'de> Deserializer<'de> for Fields<'_, 'de> {
 
 /// Wraps a visitor or a `MapAccess`, and hides each reserved field that is not listed in `fields`.
 struct WithoutReserved<T> {
-    of: T,
+    inner: T,
     fields: &'static [&'static str],
 }
 
@@ -236,11 +236,11 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for WithoutReserved<V> {
     type Value = V::Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.of.expecting(f)
+        self.inner.expecting(f)
     }
 
     fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<V::Value, A::Error> {
-        self.of.visit_map(WithoutReserved { of: map, fields: self.fields })
+        self.inner.visit_map(WithoutReserved { inner: map, fields: self.fields })
     }
 }
 
@@ -248,16 +248,16 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for WithoutReserved<A> {
     type Error = A::Error;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
-        while let Some(Text(key)) = self.of.next_key()? {
+        while let Some(Text(key)) = self.inner.next_key()? {
             if !RESERVED.contains(&&*key) || self.fields.contains(&&*key) {
                 return seed.deserialize(CowStrDeserializer::new(key)).map(Some);
             }
-            self.of.next_value::<IgnoredAny>()?;
+            self.inner.next_value::<IgnoredAny>()?;
         }
         Ok(None)
     }
 
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, A::Error> {
-        self.of.next_value_seed(seed)
+        self.inner.next_value_seed(seed)
     }
 }

@@ -123,7 +123,7 @@ fn after_brackets(bytes: &[u8], start: usize) -> Result<usize, NeedsSlowPath> {
     let (mut at, mut depth) = (start, 0);
     loop {
         if let Some(block) = bytes.get(at..).and_then(|rest| rest.first_chunk()) {
-            let Marks { quotes, escapes, opening, closing } = marks(block);
+            let Masks { quotes, escapes, opening, closing } = masks(block);
             if escapes == 0 {
                 let outside = !within_strings(quotes);
                 let (opening, closing) = (opening & outside, closing & outside);
@@ -181,7 +181,7 @@ fn last_closing(opening: u32, closing: u32, depth: u32) -> Option<usize> {
 }
 
 /// Bit masks of the quotes, backslashes and brackets in one block.
-struct Marks {
+struct Masks {
     quotes: u32,
     escapes: u32,
     opening: u32,
@@ -247,7 +247,7 @@ fn hits(bytes: &[u8], from: usize, find: impl Fn(&[u8; BLOCK]) -> u32) -> Result
 }
 
 #[cfg(all(target_arch = "wasm32", target_feature = "simd128"))]
-use simd::{marks, quotes_and_escapes, word_ends};
+use simd::{masks, quotes_and_escapes, word_ends};
 
 /// SIMD implementations. `host build` enables these instructions.
 #[cfg(all(target_arch = "wasm32", target_feature = "simd128"))]
@@ -272,12 +272,12 @@ mod simd {
     }
 
     #[inline]
-    pub(super) fn marks(block: &[u8; 16]) -> super::Marks {
+    pub(super) fn masks(block: &[u8; 16]) -> super::Masks {
         let bytes = vector(block);
         let equal = |bytes, byte| bits(u8x16_eq(bytes, u8x16_splat(byte)));
         // Setting bit 0x20 turns square brackets into braces, so one comparison finds both.
         let braces = v128_or(bytes, u8x16_splat(0x20));
-        super::Marks {
+        super::Masks {
             quotes: equal(bytes, b'"'),
             escapes: equal(bytes, b'\\'),
             opening: equal(braces, b'{'),
@@ -298,11 +298,11 @@ mod simd {
 }
 
 #[cfg(not(all(target_arch = "wasm32", target_feature = "simd128")))]
-fn marks(block: &[u8; 16]) -> Marks {
+fn masks(block: &[u8; 16]) -> Masks {
     let all = |wanted: &[u8]| {
-        block.iter().rev().fold(0, |marks, byte| marks << 1 | u32::from(wanted.contains(byte)))
+        block.iter().rev().fold(0, |masks, byte| masks << 1 | u32::from(wanted.contains(byte)))
     };
-    Marks { quotes: all(b"\""), escapes: all(b"\\"), opening: all(b"{["), closing: all(b"}]") }
+    Masks { quotes: all(b"\""), escapes: all(b"\\"), opening: all(b"{["), closing: all(b"}]") }
 }
 
 /// Returns a bit mask of the block's quotes and backslashes.

@@ -23,7 +23,7 @@ impl<'a> Body<'a> {
         Body { kind: Some(kind), ..self }
     }
 
-    fn nothing_but_kind(self) -> Result<bool, Error> {
+    fn without_fields(self) -> Result<bool, Error> {
         if self.kind.is_none() {
             return Ok(false);
         }
@@ -138,7 +138,7 @@ impl<'a> Serializer for Body<'a> {
     }
 
     fn serialize_none(self) -> Result<bool, Error> {
-        self.nothing_but_kind()
+        self.without_fields()
     }
 
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<bool, Error> {
@@ -146,15 +146,15 @@ impl<'a> Serializer for Body<'a> {
     }
 
     fn serialize_unit(self) -> Result<bool, Error> {
-        self.nothing_but_kind()
+        self.without_fields()
     }
 
     fn serialize_unit_struct(self, _: &'static str) -> Result<bool, Error> {
-        self.nothing_but_kind()
+        self.without_fields()
     }
 
     fn serialize_unit_variant(self, _: &'static str, _: u32, variant: &'static str) -> Result<bool, Error> {
-        self.of_kind(variant).nothing_but_kind()
+        self.of_kind(variant).without_fields()
     }
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(

@@ -18,7 +18,7 @@ struct Write {
 pub(super) struct Disk {
     entries: Entries,
     /// The durable entries.
-    lasting: Entries,
+    durable: Entries,
     unsynced: Vec<Write>,
     /// The syncs in flight, each with the number of writes that it covers, counted from the start of
     /// `unsynced`.
@@ -52,7 +52,7 @@ impl Disk {
         let Some(place) = self.syncs.iter().position(|(sync, _)| *sync == call) else { return };
         let (_, count) = self.syncs.remove(place);
         for write in self.unsynced.drain(..count) {
-            write.changes.into_iter().for_each(|change| apply(&mut self.lasting, change));
+            write.changes.into_iter().for_each(|change| apply(&mut self.durable, change));
         }
         self.syncs.iter_mut().for_each(|(_, left)| *left = left.saturating_sub(count));
     }
@@ -70,10 +70,10 @@ impl Disk {
                     value.truncate(value.len() / 2);
                     value
                 };
-                apply(&mut self.lasting, (key, if fate == 1 { value.map(cut) } else { value }));
+                apply(&mut self.durable, (key, if fate == 1 { value.map(cut) } else { value }));
             }
         }
-        self.entries = self.lasting.clone();
+        self.entries = self.durable.clone();
     }
 }
 

@@ -92,7 +92,7 @@ impl<S: Handler> Cluster<S> {
             )
         })?;
         *instance = Instance::load(member.host.clone(), instance.node().runtime().context.clone(), &saved)?;
-        self.carry_out(name);
+        self.apply_effects(name);
         Ok(())
     }
 

@@ -40,7 +40,7 @@ use disk::Disk;
 use network::Network;
 use services::Services;
 use sim_host::{Effect, SimHost};
-use storm::Bustle;
+use storm::StormCounters;
 
 pub use simulation::{Simulation, SimulationError};
 
@@ -92,11 +92,11 @@ pub struct Cluster<S: Handler> {
     /// Virtual time in nanoseconds, shared with the nodes' clocks.
     now: Arc<AtomicU64>,
     /// The scheduled events, ordered by time and then by the order in which they were scheduled.
-    agenda: BTreeMap<(u64, u64), Event>,
+    queue: BTreeMap<(u64, u64), Event>,
     next_event: u64,
-    bustle: Bustle,
+    storm: StormCounters,
     /// The sender of each open request, by the request's ID.
-    askers: BTreeMap<u64, Asker>,
+    requesters: BTreeMap<u64, Requester>,
     next_request: u64,
     /// The replies that the test has not yet taken, by request ID.
     answers: BTreeMap<u64, Outcome>,
@@ -114,7 +114,7 @@ struct Member<S: Handler> {
 
 /// The sender of an open request: the test, or one incarnation of a node.
 #[derive(Clone)]
-enum Asker {
+enum Requester {
     Client,
     Node { name: String, incarnation: u64, call: CallId },
 }
@@ -156,10 +156,10 @@ impl<S: Handler> Cluster<S> {
             members: BTreeMap::new(),
             services: Services::default(),
             now: Arc::default(),
-            agenda: BTreeMap::new(),
+            queue: BTreeMap::new(),
             next_event: 0,
-            bustle: Bustle::default(),
-            askers: BTreeMap::new(),
+            storm: StormCounters::default(),
+            requesters: BTreeMap::new(),
             next_request: 1,
             answers: BTreeMap::new(),
             messages_sent: 0,
@@ -204,7 +204,7 @@ impl<S: Handler> Cluster<S> {
 
     /// Sends a request from a client, without waiting.
     pub fn submit(&mut self, dest: &str, body: &str) -> Ticket {
-        let request = self.ask(Asker::Client);
+        let request = self.open_request(Requester::Client);
         let body = with_msg_id(body, request);
         self.schedule(
             Duration::ZERO,
@@ -239,32 +239,32 @@ impl<S: Handler> Cluster<S> {
         };
         let instance = Some(Instance::start(host.clone(), context)?);
         self.members.insert(name.to_owned(), Member { instance, host, incarnation });
-        self.carry_out(name);
+        self.apply_effects(name);
         Ok(())
     }
 
     fn schedule(&mut self, after: Duration, event: Event) {
         let time = nanos(self.now() + after);
-        self.agenda.insert((time, self.next_event), event);
+        self.queue.insert((time, self.next_event), event);
         self.next_event += 1;
     }
 
-    fn ask(&mut self, asker: Asker) -> u64 {
+    fn open_request(&mut self, requester: Requester) -> u64 {
         let request = self.next_request;
         self.next_request += 1;
-        self.askers.insert(request, asker);
+        self.requesters.insert(request, requester);
         request
     }
 
     /// Runs the next event. Returns `false` if none is due by `until`.
     #[track_caller]
     fn step(&mut self, until: Duration) -> bool {
-        let Some(next) = self.agenda.first_entry().filter(|next| next.key().0 <= nanos(until)) else {
+        let Some(next) = self.queue.first_entry().filter(|next| next.key().0 <= nanos(until)) else {
             return false;
         };
         self.now.store(next.key().0, Ordering::Relaxed);
         let event = next.remove();
-        self.note(&event);
+        self.count_event(&event);
         match event {
             Event::Message { src, dest, request, body } => {
                 if let (Some(request), CLIENT) = (request, &*src)
@@ -273,7 +273,7 @@ impl<S: Handler> Cluster<S> {
                     let expiry = Event::Expiry { name: dest.clone(), incarnation: *incarnation, request };
                     self.schedule(REQUEST_TIMEOUT, expiry);
                 }
-                self.tell(&dest, None, |node| node.on_message(Incoming { src, request, body }));
+                self.deliver(&dest, None, |node| node.on_message(Incoming { src, request, body }));
             }
             Event::Service { operation, request } => {
                 let outcome = self.services.apply(&operation);
@@ -281,22 +281,22 @@ impl<S: Handler> Cluster<S> {
                 let latency = self.network.delay();
                 self.schedule(latency, Event::Answer { request, outcome });
             }
-            Event::Answer { request, outcome } => self.settle(request, outcome),
+            Event::Answer { request, outcome } => self.complete_request(request, outcome),
             Event::Timeout { request } => {
-                self.settle(request, Err(Error::new(ErrorCode::Timeout, "no answer")))
+                self.complete_request(request, Err(Error::new(ErrorCode::Timeout, "no answer")))
             }
             Event::Timer { name, incarnation, timer } => {
-                self.tell(&name, Some(incarnation), |node| node.on_timer(timer));
+                self.deliver(&name, Some(incarnation), |node| node.on_timer(timer));
             }
             Event::Synced { name, incarnation, call } => {
                 if self.member(&name).incarnation == incarnation {
                     lock(&self.disks[&name]).end_sync(call);
                 }
-                self.tell(&name, Some(incarnation), |node| node.on_reply(call, Ok("null".to_owned())));
+                self.deliver(&name, Some(incarnation), |node| node.on_reply(call, Ok("null".to_owned())));
             }
             Event::Expiry { name, incarnation, request } => {
-                if self.askers.remove(&request).is_some() {
-                    self.tell(&name, Some(incarnation), |node| node.on_expired(request));
+                if self.requesters.remove(&request).is_some() {
+                    self.deliver(&name, Some(incarnation), |node| node.on_expired(request));
                 }
             }
         }
@@ -305,30 +305,30 @@ impl<S: Handler> Cluster<S> {
 
     /// Delivers an event to a node that is alive, and in the given incarnation if there is one. Then applies
     /// its effects.
-    fn tell(&mut self, name: &str, incarnation: Option<u64>, event: impl FnOnce(&Instance<S>)) {
+    fn deliver(&mut self, name: &str, incarnation: Option<u64>, event: impl FnOnce(&Instance<S>)) {
         let Some(member) = self.members.get(name) else { return };
         if incarnation.is_some_and(|incarnation| incarnation != member.incarnation) {
             return;
         }
         if let Some(instance) = &member.instance {
             event(instance);
-            self.carry_out(name);
+            self.apply_effects(name);
         }
     }
 
     /// Delivers a request's outcome to its sender. Later outcomes of the same request are dropped.
-    fn settle(&mut self, request: u64, outcome: Outcome) {
-        match self.askers.remove(&request) {
-            Some(Asker::Client) => drop(self.answers.insert(request, outcome)),
-            Some(Asker::Node { name, incarnation, call }) => {
-                self.tell(&name, Some(incarnation), |node| node.on_reply(call, outcome));
+    fn complete_request(&mut self, request: u64, outcome: Outcome) {
+        match self.requesters.remove(&request) {
+            Some(Requester::Client) => drop(self.answers.insert(request, outcome)),
+            Some(Requester::Node { name, incarnation, call }) => {
+                self.deliver(&name, Some(incarnation), |node| node.on_reply(call, outcome));
             }
             None => {}
         }
     }
 
     /// Applies the effects of a node's last event.
-    fn carry_out(&mut self, name: &str) {
+    fn apply_effects(&mut self, name: &str) {
         self.seen.append(&mut assert::take_seen());
         let incarnation = self.member(name).incarnation;
         for effect in self.member(name).host.take_effects() {
@@ -338,7 +338,8 @@ impl<S: Handler> Cluster<S> {
                 Effect::Send { dest, body } => self.post(name, &dest, None, body),
                 Effect::Answer { to, outcome } => self.post_answer(name, to, outcome),
                 Effect::Call { id: call, operation, timeout } => {
-                    let request = self.ask(Asker::Node { name: name.to_owned(), incarnation, call });
+                    let request =
+                        self.open_request(Requester::Node { name: name.to_owned(), incarnation, call });
                     self.schedule(timeout, Event::Timeout { request });
                     self.post_call(name, operation, request);
                 }
@@ -379,9 +380,9 @@ impl<S: Handler> Cluster<S> {
     }
 
     fn post_answer(&mut self, src: &str, request: u64, outcome: Outcome) {
-        match self.askers.get(&request).cloned() {
-            Some(Asker::Client) => self.schedule(Duration::ZERO, Event::Answer { request, outcome }),
-            Some(Asker::Node { name: dest, .. }) => {
+        match self.requesters.get(&request).cloned() {
+            Some(Requester::Client) => self.schedule(Duration::ZERO, Event::Answer { request, outcome }),
+            Some(Requester::Node { name: dest, .. }) => {
                 self.messages_sent += 1;
                 for latency in self.network.deliveries(src, &dest) {
                     self.schedule(latency, Event::Answer { request, outcome: outcome.clone() });

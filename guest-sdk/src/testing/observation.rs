@@ -18,7 +18,7 @@ impl<S: Handler> Cluster<S> {
     /// # Panics
     /// If there is no such node, or it is dead.
     pub fn node(&self, name: &str) -> &Node<S> {
-        self.living(name).node()
+        self.running(name).node()
     }
 
     /// Returns the inspected state of a running node.
@@ -29,8 +29,8 @@ impl<S: Handler> Cluster<S> {
     where
         S: Inspect,
     {
-        let picture = self.living(name).inspect();
-        serde_json::from_str(&picture)
+        let json = self.running(name).inspect();
+        serde_json::from_str(&json)
             .unwrap_or_else(|_| "cannot be shown: its JSON is longer than 1 MiB".into())
     }
 
@@ -66,7 +66,7 @@ impl<S: Handler> Cluster<S> {
         Duration::from_nanos(self.now.load(Ordering::Relaxed))
     }
 
-    fn living(&self, name: &str) -> &Instance<S> {
+    fn running(&self, name: &str) -> &Instance<S> {
         self.member(name).instance.as_ref().unwrap_or_else(|| panic!("{name} is dead"))
     }
 }

@@ -48,7 +48,7 @@ impl SimHost {
         lock(&self.log).clone()
     }
 
-    fn want(&self, effect: Effect) {
+    fn record(&self, effect: Effect) {
         lock(&self.effects).push(effect);
     }
 
@@ -59,27 +59,27 @@ impl SimHost {
 
 impl Host for Arc<SimHost> {
     fn send(&self, dest: &str, body: &str) {
-        self.want(Effect::Send { dest: dest.to_owned(), body: body.to_owned() });
+        self.record(Effect::Send { dest: dest.to_owned(), body: body.to_owned() });
     }
 
     fn reply(&self, to: RequestId, body: &str) {
-        self.want(Effect::Answer { to, outcome: Ok(body.to_owned()) });
+        self.record(Effect::Answer { to, outcome: Ok(body.to_owned()) });
     }
 
     fn fail(&self, to: RequestId, error: &Error) {
-        self.want(Effect::Answer { to, outcome: Err(error.clone()) });
+        self.record(Effect::Answer { to, outcome: Err(error.clone()) });
     }
 
     fn call(&self, operation: &Operation, timeout_ms: u32) -> CallId {
         let id = self.new_id();
         let timeout = Duration::from_millis(timeout_ms.into());
-        self.want(Effect::Call { id, operation: operation.clone(), timeout });
+        self.record(Effect::Call { id, operation: operation.clone(), timeout });
         id
     }
 
     fn set_timer(&self, after_ms: u32) -> TimerId {
         let id = self.new_id();
-        self.want(Effect::Timer { id, after: Duration::from_millis(after_ms.into()) });
+        self.record(Effect::Timer { id, after: Duration::from_millis(after_ms.into()) });
         id
     }
 
@@ -102,7 +102,7 @@ impl Host for Arc<SimHost> {
     fn disk_sync(&self) -> CallId {
         let id = self.new_id();
         lock(&self.disk).begin_sync(id);
-        self.want(Effect::Sync { id });
+        self.record(Effect::Sync { id });
         id
     }
 

@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::step::written;
+use super::step::to_json;
 use super::{
     Check, Context, Description, Draws, Entry, Event, Finding, Judge, Kind, Message, Model, Monitor,
     Projection, Reply, Step, Workload,
@@ -45,7 +45,7 @@ fn with<W: 'static, R>(act: impl FnOnce(&mut W) -> R) -> R {
 
 /// Converts an operation to a history's `f` and value. serde writes an enum as `"name"` or `{"name":value}`.
 fn operation(operation: &impl Serialize) -> types::Operation {
-    let text = written(operation);
+    let text = to_json(operation);
     match text
         .strip_prefix("{\"")
         .and_then(|rest| rest.strip_suffix('}'))
@@ -62,7 +62,7 @@ fn read<O: DeserializeOwned>(operation: &types::Operation) -> Result<O, String> 
 }
 
 /// Parses an operation that has already been validated.
-fn known<O: DeserializeOwned>(operation: &types::Operation) -> O {
+fn parse_validated<O: DeserializeOwned>(operation: &types::Operation) -> O {
     read(operation).unwrap_or_else(|error| {
         panic!(
             "{} with the value {} is not an operation of this workload: {error}",
@@ -103,7 +103,7 @@ fn step(step: Step) -> client::Step {
     }
 }
 
-fn judged_by(check: Check) -> definition::Judge {
+fn checker_for(check: Check) -> definition::Judge {
     use definition::{Freshness, Judge};
     match check {
         Check::Linearizable => Judge::Model(Freshness::Fresh),
@@ -124,15 +124,15 @@ fn judged_by(check: Check) -> definition::Judge {
 impl<W: Workload> definition::Guest for Component<W> {
     fn describe() -> definition::Description {
         let description = W::describe();
-        let if_so = |is_so, watched| if is_so { watched } else { definition::Watched::empty() };
-        let watches = if_so(description.watches_messages, definition::Watched::MESSAGES)
-            | if_so(description.watches_states, definition::Watched::STATES);
+        let flag_if = |is_set, watched| if is_set { watched } else { definition::Watched::empty() };
+        let watches = flag_if(description.watches_messages, definition::Watched::MESSAGES)
+            | flag_if(description.watches_states, definition::Watched::STATES);
         let Description { operations, options, checks, has_final_phase, .. } = description;
         let kind =
             |(name, is_read, may_always_fail)| definition::OperationKind { name, is_read, may_always_fail };
         let option = |[name, about, default]: [String; 3]| definition::OptionKind { name, about, default };
         let check =
-            |(name, check, is_projected)| definition::Check { name, judge: judged_by(check), is_projected };
+            |(name, check, is_projected)| definition::Check { name, judge: checker_for(check), is_projected };
         definition::Description {
             operations: operations.into_iter().map(kind).collect(),
             options: options.into_iter().map(option).collect(),
@@ -161,8 +161,8 @@ impl<W: Workload> client::Guest for Component<W> {
         })
     }
 
-    fn accept(asked: types::Operation) -> Result<(), String> {
-        read::<W::Operation>(&asked).map(drop)
+    fn accept(invocation: types::Operation) -> Result<(), String> {
+        read::<W::Operation>(&invocation).map(drop)
     }
 
     fn setup(node: String) -> Option<String> {
@@ -185,18 +185,20 @@ impl<W: Workload> client::Guest for Component<W> {
         Some(client::FinalOperation { operation: operation(&next), after_ms: after.as_millis() as u64 })
     }
 
-    fn begin(worker: u32, asked: types::Operation) -> client::Step {
-        step(with(|workload: &mut W| workload.begin(worker as usize, &known(&asked))))
+    fn begin(worker: u32, invocation: types::Operation) -> client::Step {
+        step(with(|workload: &mut W| workload.begin(worker as usize, &parse_validated(&invocation))))
     }
 
-    fn reply(worker: u32, asked: types::Operation, reply: String) -> Result<client::Step, String> {
+    fn reply(worker: u32, invocation: types::Operation, reply: String) -> Result<client::Step, String> {
         let reply = Reply::new(reply);
-        with(|workload: &mut W| workload.reply(worker as usize, &known(&asked), &reply)).map(step)
+        with(|workload: &mut W| workload.reply(worker as usize, &parse_validated(&invocation), &reply))
+            .map(step)
     }
 
-    fn refuse(worker: u32, asked: types::Operation, code: i64, text: String) -> Option<client::Step> {
+    fn refuse(worker: u32, invocation: types::Operation, code: i64, text: String) -> Option<client::Step> {
         let error = Error::new(u32::try_from(code).unwrap_or(u32::MAX), text);
-        with(|workload: &mut W| workload.refuse(worker as usize, &known(&asked), &error)).map(step)
+        with(|workload: &mut W| workload.refuse(worker as usize, &parse_validated(&invocation), &error))
+            .map(step)
     }
 
     fn observe(worker: u32, completion: types::Entry) -> bool {
@@ -210,20 +212,21 @@ impl<W: Workload> client::Guest for Component<W> {
 }
 
 impl<W: Model> model::Guest for Component<W> {
-    fn part(asked: types::Operation) -> String {
-        with(|workload: &mut W| workload.part(&known(&asked))).to_string()
+    fn part(invocation: types::Operation) -> String {
+        with(|workload: &mut W| workload.part(&parse_validated(&invocation))).to_string()
     }
 
     fn initial(part: String) -> Vec<u8> {
-        written(&with(|workload: &mut W| workload.initial(&value(&part)))).into_bytes()
+        to_json(&with(|workload: &mut W| workload.initial(&value(&part)))).into_bytes()
     }
 
-    fn step(state: Vec<u8>, asked: types::Operation, seen: Option<String>) -> Vec<model::Transition> {
+    fn step(state: Vec<u8>, invocation: types::Operation, seen: Option<String>) -> Vec<model::Transition> {
         let state = serde_json::from_slice(&state).expect("a state is read as it was written");
         let seen = seen.as_deref().map(value);
-        let next = with(|workload: &mut W| workload.step(state, &known(&asked), seen.as_ref()));
+        let next =
+            with(|workload: &mut W| workload.step(state, &parse_validated(&invocation), seen.as_ref()));
         let transition = |(state, outcome): (W::State, Value)| model::Transition {
-            state: written(&state).into_bytes(),
+            state: to_json(&state).into_bytes(),
             outcome: outcome.to_string(),
         };
         next.into_iter().map(transition).collect()

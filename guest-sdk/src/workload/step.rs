@@ -44,16 +44,16 @@ pub enum Step {
 impl Step {
     /// Creates a step that sends `body` to the worker's node.
     pub fn request(body: &impl Serialize) -> Step {
-        Step::Request(written(body))
+        Step::Request(to_json(body))
     }
 
     /// Creates a step that completes the operation with `result`.
     pub fn ok(result: &impl Serialize) -> Step {
-        Step::Ok(written(result))
+        Step::Ok(to_json(result))
     }
 }
 
-pub(super) fn written(value: &(impl Serialize + ?Sized)) -> String {
+pub(super) fn to_json(value: &(impl Serialize + ?Sized)) -> String {
     serde_json::to_string(value)
         .expect("a value that JSON cannot write: a map with keys that are no strings?")
 }
@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reply_of_another_type_is_told() {
+    fn a_reply_of_another_type_is_an_error() {
         let reply = Reply::new(r#"{"type":"read_ok","value":[1,2],"in_reply_to":3}"#);
         assert_eq!(reply.field("read_ok", "value"), Ok(vec![1, 2]));
         assert_eq!(reply.acknowledges("add_ok"), Err("expected type add_ok, got read_ok".to_owned()));
