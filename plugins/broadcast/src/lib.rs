@@ -19,6 +19,7 @@
 //! Settings: `interval-ms`, the T above (default 100); `max-store-mib` (default 24); the thresholds in
 //! `plugins/README.md`.
 
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use anti_entropy::hub::{self, Batch, Replicated, Replication, Standing};
@@ -26,6 +27,7 @@ use guest_sdk::{
     Context, Error, ErrorCode, Handler, Inspect, JsonKey, JsonList, Migrate, Node, Origin, Result,
 };
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 
 /// Keeps the maximum latency under 600 ms on a network with 100 ms latency (Gossip Glomers 3d), even if the
 /// leaf and the hub are each scheduled 50 ms late twice. In the worst case, a value just misses the leaf's
@@ -102,13 +104,17 @@ impl Handler for Broadcast {
     }
 }
 
-/// Finds one node's entry in a `topology` message. In a large cluster, parsing all entries on every node
-/// would be slow.
+/// Returns the neighbours of node `id` from the body of a `topology` message. The topology is only advisory,
+/// so a missing or malformed entry is not an error.
 fn neighbours_in(body: &str, id: &str) -> Option<Vec<String>> {
-    body.split(&format!("\"{id}\"")).skip(1).find_map(|rest| {
-        let list = rest.trim_start().strip_prefix(':')?;
-        guest_sdk::from_saved(list.split_inclusive(']').next()?).ok()
-    })
+    #[derive(Deserialize)]
+    struct Body<'a> {
+        /// The lists stay raw JSON, so that a node in a large cluster allocates only its own.
+        #[serde(borrow)]
+        topology: BTreeMap<String, &'a RawValue>,
+    }
+    let Body { topology } = serde_json::from_str(body).ok()?;
+    serde_json::from_str(topology.get(id)?.get()).ok()
 }
 
 impl Replicated for Broadcast {

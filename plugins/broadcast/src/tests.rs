@@ -46,6 +46,22 @@ fn node_of(number: i64, nodes: i64) -> String {
 }
 
 #[test]
+fn a_node_keeps_only_its_own_entry_of_the_topology() {
+    for (fields, expected) in [
+        (r#""topology":{"n2":["n1"],"n1":["n2","n3"]}"#, json!(["n2", "n3"])),
+        (r#""other":{"n1":["n3"]},"topology":{"n1":["n2"]}"#, json!(["n2"])),
+        (r#""topology":{"n\u0031":["n[2]"]}"#, json!(["n[2]"])),
+        (r#""topology":{"n2":["n1"]}"#, Value::Null),
+        (r#""topology":{"n1":7}"#, Value::Null),
+        (r#""other":1"#, Value::Null),
+    ] {
+        let mut cluster = cluster(1, 0);
+        cluster.request_raw("n1", &format!(r#"{{"type":"topology",{fields}}}"#)).expect("topology_ok");
+        assert_eq!(json!(cluster.node("n1").state().replication.neighbours), expected, "{fields}");
+    }
+}
+
+#[test]
 fn a_value_reaches_every_node() {
     let mut cluster = cluster(5, 100);
     cluster.request("n3", json!({"type": "topology", "topology": {"n3": ["n1"]}})).expect("topology_ok");
