@@ -138,7 +138,7 @@ impl Outcomes {
 mod tests {
     use super::*;
 
-    /// Whether failure is reported at second `at`, after errors with these seconds and codes.
+    /// Records `errors` as (second, code) pairs, and returns whether a failure is reported at second `at`.
     fn is_failing(activity: Activity, errors: &[(u64, u32)], at: u64) -> bool {
         let (start, mut outcomes) = (Instant::now(), Outcomes::default());
         for (second, code) in errors {

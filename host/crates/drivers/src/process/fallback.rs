@@ -24,7 +24,7 @@ pub(super) struct Files {
     contents: HashMap<Hash, Arc<[u8]>>,
     /// The hash of the plugin file when it was last read.
     latest: Hash,
-    /// The last version that came from the file and ran.
+    /// The hash of the file's last version that the node has run. It differs from `running` after a rollback.
     installed: Hash,
     running: Hash,
 }
