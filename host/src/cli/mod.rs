@@ -156,7 +156,7 @@ fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         command => command.is_some(),
     };
     if shows_progress {
-        glomers_runtime::program::show_compilations(terminal::show_compilation);
+        glomers_runtime::sandbox::show_compilations(terminal::show_compilation);
     }
     match arguments.command {
         Some(Command::Build(build)) => build::run(&build),

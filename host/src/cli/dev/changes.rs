@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{Context, Result};
 use glob::Pattern;
 use glomers_campaign::trial::scenario::glob_pattern;
-use glomers_runtime::guest::Sandbox;
+use glomers_runtime::sandbox::{Sandbox, shared_engines};
 use glomers_toolchains::{Inputs, concerns_sources, is_editor_file, source_dirs, subprocess};
 use notify::event::ModifyKind;
 use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher};
@@ -88,8 +88,7 @@ impl Interrupt {
             thread::sleep(CANCEL_POLL_INTERVAL);
             if self.is_pending() {
                 engine.end_calls();
-                glomers_runtime::guest::draft::end_calls();
-                glomers_runtime::program::end_calls();
+                shared_engines::end_simulated_calls();
             }
         }
     }

@@ -6,8 +6,8 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use glomers_runtime::guest::{Plugin, draft};
-use glomers_runtime::program::upgrade::{SAVED_SHARE, Upgrade, thread_time};
 use glomers_runtime::program::{Executable, pending_upgrade};
+use glomers_runtime::sandbox::upgrade::{SAVED_SHARE, Upgrade, thread_time};
 use glomers_simulator::{Progress, Test};
 
 /// A forecast needs a sample of this much load, or of a tenth of a shorter load.

@@ -13,7 +13,7 @@ use super::contract::Exports;
 use super::host::Host;
 use super::plugin::{Code, Plugin};
 use super::types::{Answers, Context, Entry, Failure, Message, Saved, Task};
-use crate::sandbox::{Limits, Running, State, Trap, TrapCause, function};
+use crate::sandbox::{Limits, Running, State, Trap, TrapCause, depends_on_tier, function};
 
 /// How many times the memory limit `save` may use in addition. A buffer that grows by doubling can take three times its contents.
 const SAVE_HEADROOM: usize = 3;
@@ -246,7 +246,7 @@ impl<H: Host> Guest<H> {
 /// Asks for optimized code if a call has exhausted its stack or its CPU time, which that code might not have.
 #[cold]
 fn note_failure(code: &Code, error: &wasmtime::Error) {
-    if matches!(error.downcast_ref(), Some(wasmtime::Trap::StackOverflow | wasmtime::Trap::Interrupt)) {
+    if depends_on_tier(error) {
         code.require_optimized();
     }
 }

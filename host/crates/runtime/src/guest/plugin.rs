@@ -7,8 +7,7 @@ use wasmtime::component::{InstancePre, Linker};
 use super::contract::{self, CONTRACT, Exports};
 use super::host::Host;
 use super::{imports, module, toolchain};
-use crate::program::Tiers;
-use crate::sandbox::{Cache, Rejected, Sandbox, State, Toolchain, wasi};
+use crate::sandbox::{Cache, Rejected, Sandbox, State, Tiers, Toolchain, wasi};
 
 /// A linked component. Only a [draft](super::draft) in a simulation has two tiers.
 pub(super) type Code = Arc<Tiers<InstancePre<State<dyn Host>>>>;

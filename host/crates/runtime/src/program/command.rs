@@ -5,13 +5,12 @@ use std::sync::{Arc, OnceLock};
 use anyhow::{Result, anyhow, bail, ensure};
 use wasmtime::{AsContextMut, Extern, ExternType, Linker, MemoryType, Module, SharedMemory, Store};
 
-use super::engines::sandbox;
 use super::exit::Stop;
 use super::kernel::Thread;
 use super::memory::{Guest, LinearMemory, PAGE};
-use super::tiers::{Source, Tiers};
+use super::source::Source;
 use super::{rewrite, threads, wasi};
-use crate::sandbox::{Cache, Sandbox, Tier, exception, heap, proposals, shortage};
+use crate::sandbox::{Cache, Sandbox, Tier, Tiers, exception, heap, proposals, shared_engines, shortage};
 
 #[derive(Clone)]
 pub(super) struct Command {
@@ -33,11 +32,11 @@ impl Command {
             _ => bail!("this is not a WebAssembly module"),
         }
         let rewrite::Prepared { wasm, has_threads } = rewrite::prepare(wasm).map_err(invalid)?;
-        Tiers::load(cache, &Source { wasm: &wasm, has_threads, is_permanent: false }, Command::compile)
+        Source { wasm: &wasm, has_threads, is_permanent: false }.load(cache, Command::compile)
     }
 
     fn compile(cache: &Cache, &Source { wasm, has_threads, .. }: &Source<'_>, tier: Tier) -> Result<Command> {
-        let sandbox = sandbox(tier, has_threads)?;
+        let sandbox = shared_engines::for_programs(tier, has_threads)?;
         let explain = |error| {
             // A failure of the baseline tier is never shown.
             let features = (tier == Tier::Optimized).then(|| sandbox.engine().get_wasm_features());

@@ -11,9 +11,8 @@ use super::command::{self, Command};
 use super::kernel::Thread;
 use super::model::ProcessModel;
 use super::script::{Interpreter, Script};
-use super::tiers::Tiers;
-use super::upgrade::Upgrade;
-use crate::sandbox::{Cache, Sandbox};
+use crate::sandbox::upgrade::Upgrade;
+use crate::sandbox::{Cache, Sandbox, Tiers};
 
 /// A program that is compiled and ready to start.
 #[derive(Clone)]

@@ -4,9 +4,7 @@
 //! [`Node`](crate::node::Node), a process does no I/O: a driver passes in the time and the input, and takes the output.
 
 mod command;
-mod compilation;
 mod descriptors;
-mod engines;
 mod executable;
 mod exit;
 mod files;
@@ -20,14 +18,10 @@ mod rewrite;
 mod scheduler;
 mod script;
 mod sockets;
+mod source;
 mod threads;
-mod tiers;
-pub mod upgrade;
 mod wasi;
 
-pub(crate) use self::compilation::Compilation;
-pub use self::compilation::{CompilationDisplay, show_compilations};
-pub use self::engines::end_calls;
 pub use self::executable::{Executable, code_hash, pending_upgrade};
 pub use self::exit::{Exit, Stop};
 pub use self::files::{Damage, DiskCommand, DiskRequest, SyncScope};
@@ -39,4 +33,8 @@ pub use self::properties::{Properties, properties};
 pub use self::scheduler::{Preemption, mix};
 pub use self::script::SCRIPT_WORLD;
 pub use self::sockets::{Hosts, SharedStack, Stack};
-pub(crate) use self::tiers::Tiers;
+
+/// Stops every program that is computing now, as if it had exceeded its CPU limit.
+pub fn end_calls() {
+    crate::sandbox::shared_engines::end_program_calls();
+}

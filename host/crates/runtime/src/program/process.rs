@@ -14,6 +14,7 @@ use super::kernel::{Kernel, Options, Output, Thread, Time};
 use super::scheduler::{MAIN, ThreadId};
 use super::sockets::SharedStack;
 use crate::node::disk::Contents;
+use crate::sandbox::depends_on_tier;
 
 /// One incarnation of a program. Dropping it kills the program.
 pub struct Process {
@@ -168,9 +169,7 @@ impl Process {
         match fiber.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Pending => {}
             Poll::Ready(Err(error)) => {
-                let depends_on_tier = self.main.kernel().deadline.has_expired
-                    || error.downcast_ref() == Some(&wasmtime::Trap::StackOverflow);
-                if depends_on_tier {
+                if self.main.kernel().deadline.has_expired || depends_on_tier(&error) {
                     self.executable.require_optimized();
                 }
                 self.end(Exit::of(&error, id == MAIN));

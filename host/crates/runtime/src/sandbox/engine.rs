@@ -65,6 +65,14 @@ impl Sandbox {
         Sandbox::with(&config)
     }
 
+    /// An engine for plugins that compiles with Winch. Fails on platforms where the tests do not cover Winch.
+    pub(super) fn for_unoptimized_plugins(stack_bytes: usize) -> wasmtime::Result<Sandbox> {
+        if !cfg!(target_arch = "x86_64") {
+            wasmtime::bail!("the baseline compiler is used only on x86-64");
+        }
+        Sandbox::with(config().strategy(Strategy::Winch).max_wasm_stack(stack_bytes))
+    }
+
     /// Creates a CPU time limit for calls. It also expires when [`Sandbox::end_calls`] is called.
     pub(crate) fn deadline(&self, timeout: Duration) -> Deadline {
         Deadline::new(timeout, cancellations(&self.engine))
@@ -93,13 +101,6 @@ impl Sandbox {
     pub fn engine(&self) -> &Engine {
         &self.engine
     }
-}
-
-/// An engine for plugins that compiles with Winch. `None` on platforms where the tests do not cover Winch.
-pub(crate) fn baseline_sandbox(stack_bytes: usize) -> Option<Sandbox> {
-    let mut config = config();
-    config.strategy(Strategy::Winch).max_wasm_stack(stack_bytes);
-    cfg!(target_arch = "x86_64").then(|| Sandbox::with(&config).ok())?
 }
 
 /// Creates a temporary engine that compiles with the per-function cache. Its output is compatible with

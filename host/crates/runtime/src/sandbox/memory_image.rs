@@ -1,23 +1,21 @@
 //! Reads and replaces the initial memory of a component, and leaves its code as it is.
 
-use std::borrow::Cow;
 use std::ops::Range;
 
 use anyhow::{Context, Result, bail, ensure};
 use wasm_encoder::{
-    ComponentSectionId, ConstExpr, CustomSection, DataCountSection, DataSection, MemorySection, RawSection,
-    Section,
+    ComponentSectionId, ConstExpr, DataCountSection, DataSection, MemorySection, RawSection, Section,
 };
 use wasmparser::{MemoryType, Parser, Payload};
 
+use super::Mark;
 use super::segments::constant_offset;
 
 /// The size of a page of linear memory.
 pub(super) const PAGE_BYTES: usize = 1 << 16;
 
 /// The custom section that ends every component that [`MemoryImage::replace`] writes.
-const MARK: CustomSection<'_> =
-    CustomSection { name: Cow::Borrowed("glomers-snapshot"), data: Cow::Borrowed(&[]) };
+const MARK: Mark = Mark("glomers-snapshot");
 
 /// How many levels of nested components to search. componentize-qjs puts its modules in an inner component.
 const MAX_NESTING: usize = 1;
@@ -68,7 +66,7 @@ impl<'a> MemoryImage<'a> {
 
     /// Like [`MemoryImage::of`], but only for the result of [`MemoryImage::replace`].
     pub fn of_snapshot(component: &'a [u8]) -> Option<MemoryImage<'a>> {
-        component.ends_with(&mark()).then(|| MemoryImage::of(component).ok())?
+        MARK.is_last_in(component).then(|| MemoryImage::of(component).ok())?
     }
 
     /// The initial size of the memory.
@@ -123,18 +121,11 @@ impl<'a> MemoryImage<'a> {
             outer.extend_from_slice(&parent[section.end..]);
             outer
         });
-        let mark = mark();
-        if !component.ends_with(&mark) {
-            component.extend_from_slice(&mark);
+        if !MARK.is_last_in(&component) {
+            MARK.append_to(&mut component);
         }
         Ok(component)
     }
-}
-
-fn mark() -> Vec<u8> {
-    let mut bytes = Vec::new();
-    MARK.append_to(&mut bytes);
-    bytes
 }
 
 /// The memory that a module defines, if any.

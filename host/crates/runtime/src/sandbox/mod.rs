@@ -5,6 +5,7 @@
 mod async_abi;
 pub mod cache;
 mod compat;
+mod compilation;
 pub mod contract;
 pub(crate) mod deadline;
 #[cfg(target_os = "linux")]
@@ -16,28 +17,36 @@ mod functions;
 mod go;
 pub(crate) mod heap;
 pub(crate) mod limits;
+mod mark;
 mod memory_image;
 pub(crate) mod proposals;
 pub mod reservation;
 mod running;
 mod segments;
+pub mod shared_engines;
 pub mod shortage;
 pub mod snapshot;
 mod state;
 mod streams;
 mod surroundings;
+mod tiers;
 mod trap;
+pub mod upgrade;
 pub mod wasi;
 
 pub use cache::Cache;
+pub(crate) use compilation::Compilation;
+pub use compilation::{CompilationDisplay, show_compilations};
 pub use contract::{Contract, Rejected};
 pub use engine::Sandbox;
-pub(crate) use engine::{Tier, baseline_sandbox};
+pub(crate) use engine::Tier;
 pub(crate) use go::go_version;
 pub use limits::Limits;
+pub use mark::Mark;
 pub use running::{Running, function};
 pub use state::State;
 pub use surroundings::Surroundings;
+pub(crate) use tiers::{Tiers, depends_on_tier};
 pub(crate) use trap::Toolchain;
 
 pub(crate) use glomers_protocol::interface::backtrace;

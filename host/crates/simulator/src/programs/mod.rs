@@ -26,11 +26,11 @@ use glomers_protocol::interface::Origin;
 use glomers_protocol::segment::client_of;
 use glomers_runtime::guest::TrapCause;
 use glomers_runtime::node::disk::Disk;
-use glomers_runtime::program::upgrade::thread_time;
 use glomers_runtime::program::{
     self, DiskCommand, Executable, Hosts, Options, Preemption, Process, SharedStack, Stop, pending_upgrade,
     properties,
 };
+use glomers_runtime::sandbox::upgrade::thread_time;
 
 use self::streams::Streams;
 use super::Test;

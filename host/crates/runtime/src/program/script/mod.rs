@@ -12,12 +12,11 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use wasmtime::component::{InstancePre, Linker};
 use wasmtime::{Result, Store, StoreContextMut, Trap};
 
-use super::engines::sandbox;
 use super::exit::Stop;
 use super::kernel::Thread;
 use super::memory::Guest;
-use super::tiers::{Source, Tiers};
-use crate::sandbox::{Cache, Sandbox, Tier};
+use super::source::Source;
+use crate::sandbox::{Cache, Sandbox, Tier, Tiers, shared_engines};
 
 /// The WIT text of the world `script`, which interpreters implement.
 pub const SCRIPT_WORLD: &str = include_str!("script.wit");
@@ -42,13 +41,13 @@ impl Interpreter {
             return Ok(tiers);
         }
         let source = Source { wasm, has_threads: false, is_permanent: true };
-        let tiers = Arc::new(Tiers::load(cache, &source, Interpreter::compile)?);
+        let tiers = Arc::new(source.load(cache, Interpreter::compile)?);
         loaded().insert(key, Arc::downgrade(&tiers));
         Ok(tiers)
     }
 
     fn compile(cache: &Cache, source: &Source<'_>, tier: Tier) -> anyhow::Result<Interpreter> {
-        let sandbox = sandbox(tier, source.has_threads)?;
+        let sandbox = shared_engines::for_programs(tier, source.has_threads)?;
         let engine = sandbox.engine();
         let component = cache.component(engine, source.wasm)?;
         let mut linker = Linker::new(engine);

@@ -1,12 +1,12 @@
-//! Estimates what compiling a program costs, and lets a front end show a compilation while it lasts.
+//! Estimates what a compilation costs, and lets a front end show it while it lasts.
 
 use std::sync::OnceLock;
 use std::time::Duration;
 
 use wasmparser::{Parser, Payload};
 
-use crate::sandbox::Tier;
-use crate::sandbox::reservation::has_room;
+use super::Tier;
+use super::reservation::has_room;
 
 /// The CPU time for a byte of code, as measured on Go programs. Other languages use the same rates.
 const BASELINE_NS_PER_BYTE: u64 = 300;

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use cpu_time::ThreadTime;
 
+use super::cache::Counter;
 use super::compilation::Compilation;
-use crate::sandbox::cache::Counter;
 
 /// The share of a run's CPU time that optimized code saves.
 pub const SAVED_SHARE: f64 = 0.4;
