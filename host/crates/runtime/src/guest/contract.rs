@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use wasmtime::Result;
 use wasmtime::component::InstancePre;
 
-use super::types::{Answers, Context, Entry, Failure, Message, Saved, Task, Work};
+use super::types::{Answers, Context, Entry, Failure, ListedWork, Message, Saved, Task};
 use crate::sandbox::{Contract, Rejected};
 
 /// The WIT package and version that this host implements for nodes.
@@ -68,7 +68,7 @@ pub(super) fn check_exports<T: 'static>(pre: &InstancePre<T>, exports: &Exports)
     if let Some(handover) = &exports.handover {
         type Started = (Result<(), String>,);
         CONTRACT.check_export::<T, (), (Result<Option<Saved>, String>,)>(pre, handover, "snapshot")?;
-        CONTRACT.check_export::<T, (), (Vec<Work>,)>(pre, handover, "pending")?;
+        CONTRACT.check_export::<T, (), (Vec<ListedWork>,)>(pre, handover, "pending")?;
         CONTRACT.check_export::<T, (Context<'_>, bool), Started>(pre, handover, "prepare")?;
         CONTRACT.check_export::<T, (&Saved,), Started>(pre, handover, "restore")?;
         CONTRACT.check_export::<T, (), Started>(pre, handover, "start")?;

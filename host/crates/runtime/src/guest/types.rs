@@ -121,15 +121,62 @@ pub(crate) struct Task {
     pub is_from_start: bool,
 }
 
-/// Pending work of a guest: `handover.work`.
-#[derive(Clone, Debug, ComponentType, Lift)]
+/// A task that a guest has not finished, as its `pending` export lists it: `handover.work`.
+#[derive(ComponentType, Lift)]
 #[component(record)]
+pub(super) struct ListedWork {
+    name: String,
+    #[component(name = "is-from-start")]
+    is_from_start: bool,
+    #[component(name = "is-calling")]
+    is_calling: bool,
+    request: Option<u64>,
+}
+
+/// A task that a guest has not finished, decoded from either `handover.work` or `tasks.task`.
+#[derive(Clone, Debug)]
 pub(crate) struct Work {
     pub name: String,
-    #[component(name = "is-from-start")]
+    /// Whether the task belongs to the start hook.
     pub is_from_start: bool,
-    #[component(name = "is-calling")]
+    /// Whether the task waits for the outcome of a call.
     pub is_calling: bool,
-    /// The request that it handles.
+    /// Whether the task is a Go plugin's handler of the `init` message.
+    pub is_init_handler: bool,
+    /// The request that the task handles.
     pub request: Option<u64>,
+}
+
+/// The start of the name that the Go SDK gives its `init` handler. `handover.work` is released and cannot
+/// gain a field, so built plugins identify that handler only by this text.
+const GO_INIT_HANDLER: &str = r#"the handler of "init""#;
+
+impl From<ListedWork> for Work {
+    fn from(ListedWork { name, is_from_start, is_calling, request }: ListedWork) -> Work {
+        Work { is_init_handler: name.starts_with(GO_INIT_HANDLER), name, is_from_start, is_calling, request }
+    }
+}
+
+impl From<Task> for Work {
+    fn from(Task { name, is_from_start }: Task) -> Work {
+        Work { name, is_from_start, is_calling: false, is_init_handler: false, request: None }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_handler_of_init_is_decoded_as_such() {
+        for (name, expected) in [
+            (r#"the handler of "init" at main.go:12"#, true),
+            (r#"the handler of "initiate" at main.go:12"#, false),
+            ("the timer at init.go:3", false),
+        ] {
+            let listed =
+                ListedWork { name: name.into(), is_from_start: false, is_calling: true, request: None };
+            assert_eq!(Work::from(listed).is_init_handler, expected, "{name}");
+        }
+    }
 }

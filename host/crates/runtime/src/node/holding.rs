@@ -18,9 +18,6 @@ use super::outbox::Outbox;
 use super::{Node, Phase, swap};
 use crate::guest::Trap;
 
-/// How the Go SDK lists its handler of `init`.
-const INIT_HANDLER: &str = r#"the handler of "init""#;
-
 /// Maelstrom starts its services before the first node, but at the same time as the others, which therefore wait this long.
 const SERVICE_WAIT_NS: u64 = 1_000_000_000;
 
@@ -128,7 +125,7 @@ impl<E: Environment> Node<E> {
         let mark = self.core().begin_event();
         let work = self.runner.guest.work().map_err(|trap| self.die(mark, trap))?;
         swap::record(self, Event::ListWork);
-        Ok(work.iter().any(|work| work.is_calling && work.name.starts_with(INIT_HANDLER)))
+        Ok(work.iter().any(|work| work.is_calling && work.is_init_handler))
     }
 
     /// Delivers a message that [`Holding::expects`], and keeps holding.

@@ -4,7 +4,7 @@ use wasmtime::component::{Instance, TypedFunc};
 use wasmtime::{Result, Store};
 
 use super::super::host::Host;
-use super::super::types::{Context, Saved, Task, Work};
+use super::super::types::{Context, ListedWork, Saved, Work};
 use super::Guest;
 use crate::sandbox::{State, Trap, function};
 
@@ -17,7 +17,7 @@ const LOSS: &str = "loss: ";
 #[derive(Clone, Copy)]
 pub(super) struct Handover {
     snapshot: TypedFunc<(), (Result<Option<Saved>, String>,)>,
-    pending: TypedFunc<(), (Vec<Work>,)>,
+    pending: TypedFunc<(), (Vec<ListedWork>,)>,
     prepare: TypedFunc<(Context<'static>, bool), (Started,)>,
     restore: TypedFunc<(&'static Saved,), (Started,)>,
     start: TypedFunc<(), (Started,)>,
@@ -54,12 +54,12 @@ impl<H: Host> Guest<H> {
     }
 
     pub(crate) fn work(&mut self) -> Result<Vec<Work>, Trap> {
-        if let Some(handover) = self.functions.handover {
-            return self.call_with_headroom(handover.pending);
-        }
-        let convert =
-            |Task { name, is_from_start }| Work { name, is_from_start, is_calling: false, request: None };
-        Ok(self.tasks()?.into_iter().map(convert).collect())
+        Ok(match self.functions.handover {
+            Some(handover) => {
+                self.call_with_headroom(handover.pending)?.into_iter().map(Work::from).collect()
+            }
+            None => self.tasks()?.into_iter().map(Work::from).collect(),
+        })
     }
 
     pub(crate) fn prepare(&mut self, context: Context<'_>, with_init: bool) -> Result<Started, Trap> {
