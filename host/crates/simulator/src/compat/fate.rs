@@ -1,24 +1,41 @@
-//! The failure of a service call, in the released [`Fate`] of its request. That struct cannot gain a field. Only replies
-//! have replicas, so a request holds its failure there, after a number that no replica has.
+//! Converts between [`MessageFate`] and the released [`Fate`], which cannot gain a field for the failure of a
+//! service call. Only replies use `Fate::replicas`, so a request stores its failure there, after a marker.
 
 use crate::nemesis::CallFailure;
-use crate::schedule::Fate;
+use crate::schedule::{Fate, MessageFate};
 
+/// No replica has this index.
 const MARKER: usize = usize::MAX;
 
-impl Fate {
-    /// How the call fails, if the message is a request to a service.
-    pub(crate) fn failure(&self) -> Option<CallFailure> {
-        let [MARKER, place] = self.replicas[..] else { return None };
-        CallFailure::ALL.get(place).copied()
+impl MessageFate {
+    pub(crate) fn from_released(fate: &Fate) -> MessageFate {
+        let &Fate { is_lost, latency_ms, again_ms, versions_back, ref replicas } = fate;
+        let failure = match replicas[..] {
+            [MARKER, index] => CallFailure::ALL.get(index).copied(),
+            _ => None,
+        };
+        let replicas = if failure.is_some() { Vec::new() } else { replicas.clone() };
+        MessageFate { is_lost, latency_ms, again_ms, versions_back, replicas, failure }
     }
 
-    pub(crate) fn set_failure(&mut self, failure: CallFailure) {
-        self.replicas = vec![MARKER, failure as usize];
+    pub(crate) fn into_released(self) -> Fate {
+        let MessageFate { is_lost, latency_ms, again_ms, versions_back, replicas, failure } = self;
+        let replicas = failure.map_or(replicas, |failure| vec![MARKER, failure as usize]);
+        Fate { is_lost, latency_ms, again_ms, versions_back, replicas }
     }
+}
 
-    /// The replicas that `lww-kv` chooses, if the message is its reply.
-    pub(crate) fn chosen_replicas(&self) -> &[usize] {
-        if self.failure().is_some() { &[] } else { &self.replicas }
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failures_and_replicas_survive_the_released_type() {
+        let late = MessageFate { latency_ms: Some(7), again_ms: Some(9), ..MessageFate::default() };
+        let requests = CallFailure::ALL.map(|failure| MessageFate { failure: Some(failure), ..late.clone() });
+        let reply = MessageFate { replicas: vec![0, 1], versions_back: 2, ..late };
+        for fate in requests.into_iter().chain([reply]) {
+            assert_eq!(MessageFate::from_released(&fate.clone().into_released()), fate);
+        }
     }
 }

@@ -28,7 +28,7 @@ use super::disks::Kept;
 use super::nemesis::{CallFailure, FaultAction, Nemesis, Outage};
 use super::network::{Chance, Latency, Links, Odds, Passage};
 use super::random::{Probability, Seed};
-use super::schedule::{self, Entry, Fate, Flaw, Message, MessageName};
+use super::schedule::{self, Entry, Flaw, Message, MessageFate, MessageName};
 use crate::workload::{Draws, Invocation};
 
 /// Who answers the questions of a run, and what has been decided so far.
@@ -51,7 +51,26 @@ pub struct Decisions {
     disks: Vec<(u32, u32)>,
     /// The reply that a service is about to give.
     reply: Reply,
-    noted: Vec<Entry>,
+    noted: Vec<Noted>,
+}
+
+/// A decision that the run's schedule will record.
+#[derive(Debug)]
+enum Noted {
+    /// The decisions about a message. The network, a service and the nemesis can each add to them.
+    Message(MessageName, MessageFate),
+    Other(Entry),
+}
+
+impl Noted {
+    /// Returns `None` for a message that was delivered normally, which needs no entry.
+    fn into_entry(self) -> Option<Entry> {
+        match self {
+            Noted::Message(_, fate) if fate == MessageFate::default() => None,
+            Noted::Message(name, fate) => Some(Entry::Message(Message { name, fate: fate.into_released() })),
+            Noted::Other(entry) => Some(entry),
+        }
+    }
 }
 
 /// A reply of a service, and what the service has chosen for it so far.
@@ -61,7 +80,7 @@ struct Reply {
     service: usize,
     name: Option<MessageName>,
     choices: usize,
-    fate: Fate,
+    fate: MessageFate,
 }
 
 /// A message that rounds will deliver late, or may deliver a second time.
@@ -175,19 +194,18 @@ impl Decisions {
 
     /// What was decided and is not plain, but for operations and faults; and the entries of the schedule that decided
     /// nothing, by their places.
-    pub fn into_noted(mut self) -> (Vec<Entry>, Vec<usize>) {
-        self.noted
-            .retain(|entry| !matches!(entry, Entry::Message(message) if message.fate == Fate::default()));
-        (self.noted, self.script.map(Script::into_idle).unwrap_or_default())
+    pub fn into_noted(self) -> (Vec<Entry>, Vec<usize>) {
+        let entries = self.noted.into_iter().filter_map(Noted::into_entry).collect();
+        (entries, self.script.map(Script::into_idle).unwrap_or_default())
     }
 
     /// The recorded fate of the message that was sent last. It is then the last of the noted decisions.
-    fn noted_fate(&mut self, name: MessageName) -> &mut Fate {
-        if !matches!(self.noted.last(), Some(Entry::Message(last)) if last.name == name) {
-            self.noted.push(Entry::Message(Message { name, fate: Fate::default() }));
+    fn noted_fate(&mut self, name: MessageName) -> &mut MessageFate {
+        if !matches!(self.noted.last(), Some(Noted::Message(last, _)) if *last == name) {
+            self.noted.push(Noted::Message(name, MessageFate::default()));
         }
-        let Some(Entry::Message(message)) = self.noted.last_mut() else { unreachable!("it is noted by now") };
-        &mut message.fate
+        let Some(Noted::Message(_, fate)) = self.noted.last_mut() else { unreachable!("it is noted by now") };
+        fate
     }
 
     // Rounds
@@ -223,7 +241,7 @@ impl Decisions {
 
     /// Records the latency of a held message, or of the copy of a repeated one.
     pub(crate) fn note_delivery(&mut self, deferral: Deferral, latency_ms: u64) {
-        let Entry::Message(Message { fate, .. }) = &mut self.noted[deferral.entry] else {
+        let Noted::Message(_, fate) = &mut self.noted[deferral.entry] else {
             unreachable!("a deferral refers to a message")
         };
         let latency = if deferral.is_held { &mut fate.latency_ms } else { &mut fate.again_ms };
@@ -239,7 +257,7 @@ impl Decisions {
             None => self.drawn.start_after_ns(mean_ns),
         };
         if after_ns > 0 {
-            self.noted.push(Entry::Start { node, after_ns });
+            self.noted.push(Noted::Other(Entry::Start { node, after_ns }));
         }
         after_ns
     }
@@ -252,7 +270,7 @@ impl Decisions {
             None => (self.drawn.one_way_cuts(nodes, cut), self.drawn.slow_links(nodes, slow)),
         };
         for (links, flaw) in [(&cut, Flaw::Cut), (&slow, Flaw::Slow)] {
-            self.noted.extend(links.pairs().map(|(src, dest)| Entry::Link { src, dest, flaw }));
+            self.noted.extend(links.pairs().map(|(src, dest)| Noted::Other(Entry::Link { src, dest, flaw })));
         }
         (cut, slow)
     }
@@ -331,7 +349,7 @@ impl Decisions {
         let after_ns =
             self.ask(|drawn| drawn.turn_after_ns(node, mean_ns), |script| script.turn_after_ns(node, nth));
         if after_ns > 0 {
-            self.noted.push(Entry::Turn { node, nth, after_ns });
+            self.noted.push(Noted::Other(Entry::Turn { node, nth, after_ns }));
         }
         after_ns
     }
@@ -345,7 +363,7 @@ impl Decisions {
             |script| script.sync_after_ms(node, nth).unwrap_or(plain_ms),
         );
         if after_ms != plain_ms {
-            self.noted.push(Entry::Sync { node, nth, after_ms });
+            self.noted.push(Noted::Other(Entry::Sync { node, nth, after_ms }));
         }
         after_ms
     }
@@ -356,7 +374,7 @@ impl Decisions {
         let nth = self.disks[node].1;
         let kept = self.ask(|drawn| drawn.kept(node, unsynced), |script| script.kept(node, nth, unsynced));
         if kept != Kept::default() {
-            self.noted.push(Entry::Crash { node, nth, kept: kept.clone() });
+            self.noted.push(Noted::Other(Entry::Crash { node, nth, kept: kept.clone() }));
         }
         kept
     }
@@ -375,7 +393,7 @@ impl Decisions {
         let name = MessageName { src, dest, nth: self.sent[&(src, dest)] };
         let failure =
             self.ask(|drawn| drawn.call_failure(probability), |script| script.call_failure(name))?;
-        self.noted_fate(name).set_failure(failure);
+        self.noted_fate(name).failure = Some(failure);
         Some(failure)
     }
 
@@ -399,8 +417,8 @@ impl Chance for Decisions {
         // Noted here, for a reply to a node that is down has no passage, and the service has chosen all the same.
         if self.reply.name == Some(name) {
             let fate = std::mem::take(&mut self.reply).fate;
-            if fate != Fate::default() {
-                self.noted.push(Entry::Message(Message { name, fate }));
+            if fate != MessageFate::default() {
+                self.noted.push(Noted::Message(name, fate));
             }
         }
     }
@@ -413,11 +431,7 @@ impl Chance for Decisions {
             self.ask(|drawn| drawn.passage(now_ns, ends, odds), |script| script.passage(name, plain_ms));
         let plain = Passage::Arrives { after_ms: plain_ms, again_after_ms: None };
         let Some(name) = name.filter(|_| passage != plain) else { return passage };
-        let mut fate =
-            match self.noted.pop_if(|entry| matches!(entry, Entry::Message(known) if known.name == name)) {
-                Some(Entry::Message(chosen)) => chosen.fate,
-                _ => Fate::default(),
-            };
+        let fate = self.noted_fate(name);
         match passage {
             Passage::Lost => fate.is_lost = true,
             Passage::Arrives { after_ms, again_after_ms } => {
@@ -425,7 +439,6 @@ impl Chance for Decisions {
                 fate.again_ms = again_after_ms;
             }
         }
-        self.noted.push(Entry::Message(Message { name, fate }));
         passage
     }
 }

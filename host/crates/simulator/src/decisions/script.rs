@@ -10,7 +10,7 @@ use super::{Next, Passage};
 use crate::disks::Kept;
 use crate::nemesis::{CallFailure, FaultAction, FaultEpisode, Faults};
 use crate::network::Links;
-use crate::schedule::{Entry, Fate, Flaw, MessageName, Operation, Schedule};
+use crate::schedule::{Entry, Flaw, MessageFate, MessageName, Operation, Schedule};
 
 /// A schedule made ready to be asked.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ pub(super) struct Script {
     faults: VecDeque<(Moment, Decided<FaultAction>)>,
     /// The beginning or end that the run loop is waiting for, with its time.
     awaited_fault: Option<Decided<(u64, FaultAction)>>,
-    messages: FxHashMap<MessageName, Decided<Fate>>,
+    messages: FxHashMap<MessageName, Decided<MessageFate>>,
     turns: FxHashMap<(usize, u32), Decided<u64>>,
     syncs: FxHashMap<(usize, u32), Decided<u64>>,
     crashes: FxHashMap<(usize, u32), Decided<Kept>>,
@@ -91,7 +91,8 @@ impl Script {
                         .extend(all.map(|(at_ns, answer)| (moment(at_ns), Decided { entry, answer })));
                 }
                 Entry::Message(message) => {
-                    script.messages.insert(message.name, Decided { entry, answer: message.fate });
+                    let answer = MessageFate::from_released(&message.fate);
+                    script.messages.insert(message.name, Decided { entry, answer });
                 }
                 Entry::Turn { node, nth, after_ns } => {
                     script.turns.insert((node, nth), Decided { entry, answer: after_ns });
@@ -206,8 +207,8 @@ impl Script {
 
     pub fn passage(&mut self, name: Option<MessageName>, plain_ms: u64) -> Passage {
         match self.fate(name) {
-            Some(Fate { is_lost: true, .. }) => Passage::Lost,
-            Some(Fate { latency_ms, again_ms, .. }) => {
+            Some(MessageFate { is_lost: true, .. }) => Passage::Lost,
+            Some(MessageFate { latency_ms, again_ms, .. }) => {
                 Passage::Arrives { after_ms: latency_ms.unwrap_or(plain_ms), again_after_ms: *again_ms }
             }
             None => Passage::Arrives { after_ms: plain_ms, again_after_ms: None },
@@ -215,7 +216,7 @@ impl Script {
     }
 
     pub fn call_failure(&mut self, name: MessageName) -> Option<CallFailure> {
-        self.fate(Some(name))?.failure()
+        self.fate(Some(name))?.failure
     }
 
     pub fn versions_back(&mut self, name: Option<MessageName>) -> u64 {
@@ -242,7 +243,7 @@ impl Script {
         answer.clone()
     }
 
-    fn fate(&mut self, name: Option<MessageName>) -> Option<&Fate> {
+    fn fate(&mut self, name: Option<MessageName>) -> Option<&MessageFate> {
         take(&mut self.has_decided, self.messages.get(&name?))
     }
 }

@@ -5,7 +5,7 @@ use glomers_checker::checker::verdict::seconds;
 use super::{Loop, NS_PER_MS, Phase};
 use crate::Test;
 use crate::journal::{Journal, Link, Note};
-use crate::schedule::{Entry, Fate, Flaw, Message, server};
+use crate::schedule::{Entry, Flaw, Message, MessageFate, server};
 
 /// A schedule with more entries is too long for a timeline.
 const MAX_ENTRIES: usize = 400;
@@ -55,7 +55,8 @@ pub(super) fn add_decisions(test: &Test, decided: &[Entry], load_began_ns: u64, 
         Entry::Message(message) => {
             let moment = sent[&link(message)].get((message.name.nth as usize).checked_sub(1)?)?;
             let time_ns = moment.time_ns.saturating_sub(load_began_ns);
-            let text = describe(&message.fate, time_ns, test.network.latency.mean_ms);
+            let fate = MessageFate::from_released(&message.fate);
+            let text = describe(&fate, time_ns, test.network.latency.mean_ms);
             Some(Note { time_ns, text, message: Some(moment.message) })
         }
         _ => None,
@@ -63,7 +64,7 @@ pub(super) fn add_decisions(test: &Test, decided: &[Entry], load_began_ns: u64, 
 }
 
 /// What happens to a message that is sent at `sent_ns`.
-fn describe(fate: &Fate, sent_ns: u64, usual_ms: u64) -> String {
+fn describe(fate: &MessageFate, sent_ns: u64, usual_ms: u64) -> String {
     if fate.is_lost {
         return "is lost".to_owned();
     }
@@ -78,9 +79,8 @@ fn describe(fate: &Fate, sent_ns: u64, usual_ms: u64) -> String {
         1 => Some("is 1 version out of date".to_owned()),
         back => Some(format!("is {back} versions out of date")),
     };
-    let replica =
-        (!fate.chosen_replicas().is_empty()).then(|| "involves another replica than the first".to_owned());
-    let failure = fate.failure().map(|failure| failure.predicate().to_owned());
+    let replica = (!fate.replicas.is_empty()).then(|| "involves another replica than the first".to_owned());
+    let failure = fate.failure.map(|failure| failure.predicate().to_owned());
     [version, replica, latency, copy, failure].into_iter().flatten().collect::<Vec<_>>().join(" and ")
 }
 

@@ -13,7 +13,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 use smallvec::SmallVec;
 
-use super::{Entry, Fate, Flaw, Message, MessageName, Operation, server};
+use super::{Entry, Flaw, Message, MessageFate, MessageName, Operation, server};
 use crate::disks::Kept;
 use crate::nemesis::FaultEpisode;
 use crate::workload::{Invocation, Options, Workload};
@@ -250,12 +250,13 @@ impl<'a> Names<'a> {
     fn message(self, ends: &str, written: &Written) -> Result<Entry, String> {
         let ((src, dest), nth) = (self.servers(ends)?, written.nth.unwrap_or(1));
         let name = MessageName { src: src as u32, dest: dest as u32, nth };
-        let mut fate = Fate {
+        let mut fate = MessageFate {
             is_lost: written.lost,
             latency_ms: written.latency_ms,
             again_ms: written.again_ms,
             versions_back: written.versions_back.unwrap_or_default(),
             replicas: written.replicas.clone(),
+            failure: None,
         };
         if let Some(failure) = &written.failure {
             let nodes = self.options.nodes.len();
@@ -265,18 +266,18 @@ impl<'a> Names<'a> {
             if !fate.replicas.is_empty() {
                 return Err("`replicas` belongs to a reply, and `failure` to a request".to_owned());
             }
-            fate.set_failure(failure.parse()?);
+            fate.failure = Some(failure.parse()?);
         }
         if fate.is_lost && (fate.latency_ms.is_some() || fate.again_ms.is_some()) {
             return Err(
                 "a `lost` message never arrives, so it cannot have `latency-ms` or `again-ms`".to_owned()
             );
         }
-        if fate == Fate::default() {
+        if fate == MessageFate::default() {
             let keys = "`lost`, `latency-ms`, `again-ms`, `versions-back`, `replicas` or `failure`";
             return Err(format!("a message entry needs {keys}"));
         }
-        Ok(Entry::Message(Message { name, fate }))
+        Ok(Entry::Message(Message { name, fate: fate.into_released() }))
     }
 
     fn operation(self, written: Written) -> Result<Entry, String> {
@@ -394,17 +395,20 @@ impl<'a> Names<'a> {
                 Written { link: ends(*src, *dest), always: Some(always.to_owned()), ..Written::default() }
             }
             Entry::Operation(_) => unreachable!("`write` has a form of its own for it"),
-            Entry::Message(Message { name: MessageName { src, dest, nth }, fate }) => Written {
-                message: ends(*src as usize, *dest as usize),
-                nth: Some(*nth),
-                lost: fate.is_lost,
-                latency_ms: fate.latency_ms,
-                again_ms: fate.again_ms,
-                versions_back: Some(fate.versions_back).filter(|back| *back > 0),
-                replicas: fate.chosen_replicas().to_vec(),
-                failure: fate.failure().map(|failure| failure.as_str().to_owned()),
-                ..Written::default()
-            },
+            Entry::Message(Message { name: MessageName { src, dest, nth }, fate }) => {
+                let fate = MessageFate::from_released(fate);
+                Written {
+                    message: ends(*src as usize, *dest as usize),
+                    nth: Some(*nth),
+                    lost: fate.is_lost,
+                    latency_ms: fate.latency_ms,
+                    again_ms: fate.again_ms,
+                    versions_back: Some(fate.versions_back).filter(|back| *back > 0),
+                    replicas: fate.replicas,
+                    failure: fate.failure.map(|failure| failure.as_str().to_owned()),
+                    ..Written::default()
+                }
+            }
             Entry::Fault(fault) => self.written_fault(&FaultEpisode::from_released(fault)),
         }
     }
