@@ -54,6 +54,10 @@ pub enum SwapIncident {
     RolledBack(Death, Option<TrapCause>),
     /// The new version crashed, and keeps serving because there is no safe way back.
     Degraded(Death, Option<TrapCause>),
+    /// The new version crashed, and the node was killed, or the run ended, before it could roll back.
+    Stopped(Death, Option<TrapCause>),
+    /// A degraded node has crashed so often that the run should end. The fields describe its first crash.
+    KeepsCrashing(Death, Option<TrapCause>),
 }
 
 /// How a node died.

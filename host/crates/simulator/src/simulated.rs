@@ -13,7 +13,6 @@ use rand::Rng;
 use smol_str::SmolStr;
 
 use super::cluster::{Cluster, Death, Delivery, Output, SwapIncident, Written};
-use super::compat::Unrecovered;
 use super::disks::SimulatedDisk;
 use super::inspection::assertions::Said;
 use super::log::{Line, Log};
@@ -274,17 +273,16 @@ impl<'p> SimulatedCluster<'p> {
             self.busy.push(node);
         }
         if keeps_crashing {
-            self.report_crash(node, Unrecovered::KeepsCrashing);
+            self.report_crash(node, SwapIncident::KeepsCrashing);
         }
     }
 
     /// Reports the first crash of a node's running version, if it has crashed.
-    fn report_crash(&mut self, node: usize, state: Unrecovered) {
+    fn report_crash(&mut self, node: usize, incident: fn(Death, Option<TrapCause>) -> SwapIncident) {
         if self.swap_model.reports_unrecovered_crashes()
             && let Some((trap, cause)) = self.nodes[node].node.as_ref().and_then(Node::first_crash)
         {
-            self.swap_incidents
-                .push((node, SwapIncident::Degraded(state.attach_to(death(trap.clone())), cause)));
+            self.swap_incidents.push((node, incident(death(trap.clone()), cause)));
             self.busy.push(node);
         }
     }
@@ -338,7 +336,7 @@ impl Cluster for SimulatedCluster<'_> {
     fn kill(&mut self, node: usize) {
         // A degraded node has reported its crash already.
         if self.nodes[node].node.as_ref().and_then(Node::degradation).is_none() {
-            self.report_crash(node, Unrecovered::Stopped);
+            self.report_crash(node, SwapIncident::Stopped);
         }
         let slot = &mut self.nodes[node];
         if let Some(mut running) = slot.node.take() {

@@ -275,7 +275,9 @@ impl Cluster for Observer<'_> {
                     self.seen.rollbacks += 1;
                     self.seen.degraded.remove(&node);
                 }
-                SwapIncident::Degraded(..) => self.seen.degraded.extend([node]),
+                SwapIncident::Degraded(..) | SwapIncident::Stopped(..) | SwapIncident::KeepsCrashing(..) => {
+                    self.seen.degraded.insert(node);
+                }
                 _ => self.seen.warnings += 1,
             }
         }

@@ -9,7 +9,6 @@ mod fault;
 #[cfg(feature = "wasm")]
 mod machines;
 mod planning;
-mod unrecovered;
 mod workloads;
 
 pub use self::action::{Action, Episode};
@@ -17,5 +16,4 @@ pub use self::fault::Fault;
 #[cfg(feature = "wasm")]
 pub(crate) use self::machines::file_damage;
 pub use self::planning::Strike;
-pub(crate) use self::unrecovered::Unrecovered;
 pub use self::workloads::NAMES;

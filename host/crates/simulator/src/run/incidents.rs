@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use super::world::World;
 use crate::cluster::{Death, SwapIncident};
-use crate::compat::Unrecovered;
 use crate::disks::Loss;
 use crate::inspection::assertions::Assertions;
 use crate::nemesis::{FaultAction, FaultEpisode, Span, Spans};
@@ -45,14 +44,14 @@ impl Incidents {
                     continue;
                 }
                 SwapIncident::RolledBack(death, cause) => (death, cause, "rolled back to the old one"),
-                SwapIncident::Degraded(mut death, cause) => match Unrecovered::take_from(&mut death) {
-                    Unrecovered::Degraded => (death, cause, "kept serving, degraded"),
-                    Unrecovered::Stopped => (death, cause, "was stopped while it waited to roll back"),
-                    Unrecovered::KeepsCrashing => {
-                        world.journal.crash_loop.get_or_insert_with(|| names[node].clone());
-                        continue;
-                    }
-                },
+                SwapIncident::Degraded(death, cause) => (death, cause, "kept serving, degraded"),
+                SwapIncident::Stopped(death, cause) => {
+                    (death, cause, "was stopped while it waited to roll back")
+                }
+                SwapIncident::KeepsCrashing(..) => {
+                    world.journal.crash_loop.get_or_insert_with(|| names[node].clone());
+                    continue;
+                }
             };
             death.reason += &format!(" (in the new version; the node {sequel})");
             world.journal.crash_causes.push(cause);
