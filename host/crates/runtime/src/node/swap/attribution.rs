@@ -8,6 +8,7 @@ use super::super::environment::Environment;
 use super::super::event::Event;
 use super::copies::Instance;
 use super::forecast::{Forecast, STEPS};
+use super::recorded_outcomes::RecordedOutcomes;
 use super::runner::Runner;
 use super::saving::Readiness;
 use super::state::Health;
@@ -42,7 +43,7 @@ struct Reproduction<'a> {
     state: Saved,
     message: Option<Event<'static>>,
     /// The outcomes of calls since then, each with the hash of its call.
-    outcomes: Vec<(u64, Event<'static>)>,
+    outcomes: RecordedOutcomes,
     /// The crash, if it followed an `await`. Other tasks run meanwhile, and their crashes must not count.
     later_trap: Option<&'a Trap>,
 }
@@ -93,7 +94,7 @@ fn reproduction<'a, E: Environment>(
     }
     let Readiness::With(state) = dispatch::save(node)? else { return Ok(None) };
     let message = Some(event.clone().into_owned());
-    Ok(Some(Reproduction { state, message, outcomes: Vec::new(), later_trap: None }))
+    Ok(Some(Reproduction { state, message, outcomes: RecordedOutcomes::default(), later_trap: None }))
 }
 
 impl<E: Environment> Runner<E> {
@@ -109,9 +110,14 @@ impl<E: Environment> Runner<E> {
         let message = matches!(root, Event::Message { .. }).then(|| root.clone());
         let woken = chain.iter().rfind(|(_, event)| message.is_none() && matches!(event, Event::Timer(_)));
         let first = woken.map_or(oldest, |(index, _)| *index);
-        let replies =
-            causes.events[first..].iter().chain([last]).filter(|it| matches!(it, Event::Reply { .. }));
-        let outcomes = replies.filter_map(|it| Some((causes.import(it)?.arguments, it.clone()))).collect();
+        let mut outcomes = RecordedOutcomes::default();
+        for event in causes.events[first..].iter().chain([last]) {
+            if let Event::Reply { outcome, .. } = event
+                && let Some(import) = causes.import(event)
+            {
+                outcomes.push(import.arguments, outcome.as_deref());
+            }
+        }
         let replica = self.replay_until(first).ok()?.guest.lend_host(&mut self.guest);
         Some(Reproduction { state: self.state_of(replica).0?, message, outcomes, later_trap: Some(trap) })
     }
@@ -145,16 +151,10 @@ impl Reproduction<'_> {
 /// Closes the newest call of a copy that has a recorded outcome. Older ones may be those of the running guest.
 fn take_reply<E: Environment>(
     copy: &mut Instance<E>,
-    outcomes: &mut Vec<(u64, Event<'static>)>,
+    outcomes: &mut RecordedOutcomes,
 ) -> Option<Event<'static>> {
     let calls = &mut copy.host().core.calls;
-    calls.open_calls().into_iter().rev().find_map(|(call, _)| {
-        let (_, digest) = calls.get(call)?;
-        let (_, recorded) = outcomes.extract_if(.., |(known, _)| *known == digest).next()?;
-        let Event::Reply { outcome, .. } = recorded else { return None };
-        calls.withdraw(call);
-        Some(Event::Reply { call, outcome })
-    })
+    calls.open_calls().into_iter().rev().find_map(|(call, _)| outcomes.answer(calls, call))
 }
 
 /// An edit moves lines, so numbers do not count.

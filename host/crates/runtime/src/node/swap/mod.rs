@@ -79,6 +79,7 @@
 //! | `runner` | find lost work | `copies`, `forecast`, `lost_work`, `traffic` |
 //! | | start and verify a successor | `handover`, `startup`, `verification`, `comparison` |
 //! | | check its start, and that it could restart | `start_checks`, `first_tick`, `restart` |
+//! | | answer a new instance's calls | `recorded_outcomes` |
 //! | | rebuild an instance | `recording`, `standby`, `omission`, `crashed` |
 //!
 //! A step that returns a `Trap` has ended the node. Steps are re-entrant: an event that one of them delivers
@@ -110,6 +111,7 @@ mod overdue;
 mod polls;
 mod probation;
 mod readiness;
+mod recorded_outcomes;
 mod recording;
 mod recovery;
 mod reports;

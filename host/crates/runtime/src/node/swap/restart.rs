@@ -1,14 +1,14 @@
 //! Checks that a new version can start from the node's disk. A swap alone does not show that, because the
 //! version gets its state from its predecessor.
 
-use super::super::calls::CallKind;
 use super::super::core::Core;
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::{Node, with_context};
 use super::handover::Refusal;
+use super::recorded_outcomes::RecordedOutcomes;
 use super::runner::Runner;
-use crate::guest::{Failure, Plugin};
+use crate::guest::Plugin;
 
 /// The number of events after `init` that belong to a start.
 const MAX_EVENTS: usize = 64;
@@ -74,23 +74,13 @@ impl<E: Environment> Runner<E> {
 }
 
 /// A completed sync, a reply that the node got when it started, or a timer if the copy has sent nothing.
-fn next_event<E>(
-    core: &mut Core<E>,
-    replies: &mut Vec<(u64, Result<String, Failure>)>,
-) -> Option<Event<'static>> {
-    for (call, kind) in core.calls.open_calls() {
-        let (_, digest) = core.calls.get(call)?;
-        let event = match replies.extract_if(.., |(known, _)| *known == digest).next() {
-            _ if kind == CallKind::Sync => Event::Synced(call),
-            Some((_, outcome)) => Event::Reply { call, outcome: outcome.map(Into::into) },
-            None => continue,
-        };
-        core.calls.withdraw(call);
+fn next_event<E>(core: &mut Core<E>, replies: &mut RecordedOutcomes) -> Option<Event<'static>> {
+    let mut open = core.calls.open_calls().into_iter();
+    if let Some(event) = open.find_map(|(call, _)| replies.answer_or_sync(&mut core.calls, call)) {
         return Some(event);
     }
-    let timers = core.calls.timer_ids().into_iter();
-    let first = timers.filter_map(|timer| Some((core.calls.timer_deadline_ns(timer)?, timer))).min();
-    let (due_ns, timer) = first.filter(|_| core.outbox.bytes().is_empty())?;
+    let timer = *core.calls.timer_ids().first().filter(|_| core.outbox.is_empty())?;
+    let due_ns = core.calls.timer_deadline_ns(timer)?;
     core.calls.cancel_timer(timer);
     core.world = core.world.map(|world| world.after(due_ns.saturating_sub(core.now_ns)));
     core.now_ns = due_ns;

@@ -7,6 +7,7 @@ use super::super::event::Event;
 use super::super::recorder::Recorder;
 use super::super::with_context;
 use super::obstacle::summarize;
+use super::recorded_outcomes::RecordedOutcomes;
 use super::runner::Runner;
 use crate::guest::{Failure, Guest, Saved};
 use crate::sandbox::Trap;
@@ -30,8 +31,7 @@ pub(super) enum Step {
 #[derive(Default)]
 pub(super) struct InitCalls {
     open: Vec<u64>,
-    /// Each with the hash of the call's arguments.
-    pub outcomes: Vec<(u64, Result<String, Failure>)>,
+    pub outcomes: RecordedOutcomes,
 }
 
 impl InitCalls {
@@ -43,7 +43,7 @@ impl InitCalls {
         if outcome.as_ref().is_ok_and(|body| body.len() > MAX_BYTES) {
             return false;
         }
-        self.outcomes.push((identity.digest, outcome.clone().map(str::to_owned)));
+        self.outcomes.push(identity.digest, outcome.as_deref());
         true
     }
 
@@ -82,7 +82,7 @@ impl<E: Environment> Runner<E> {
     /// Notes that the open calls are those of `init`.
     pub(in crate::node) fn note_init(&mut self) {
         let open = self.core().calls.open_calls().into_iter().map(|(call, _)| call).take(MAX_CALLS).collect();
-        self.init_calls = InitCalls { open, outcomes: Vec::new() };
+        self.init_calls = InitCalls { open, outcomes: RecordedOutcomes::default() };
     }
 
     pub(super) fn has_called_in_init(&self) -> bool {
@@ -128,16 +128,12 @@ impl<E: Environment> Runner<E> {
             // Background work that calls its peers needs their real replies.
             let is_polling = work.iter().any(|work| work.is_from_start && work.is_calling);
             let calls = &mut instance.host().core.calls;
+            let mut new_calls = newest + 1..=calls.newest_call();
             let answer = |call| match calls.get(call)? {
-                (CallKind::Sync, _) => Some((call, Event::Synced(call))),
                 (CallKind::Message, _) if is_polling => None,
-                (_, digest) => {
-                    let (_, outcome) = outcomes.extract_if(.., |(known, _)| *known == digest).next()?;
-                    Some((call, Event::Reply { call, outcome: outcome.map(Into::into) }))
-                }
+                _ => outcomes.answer_or_sync(calls, call),
             };
-            let Some((call, event)) = (newest + 1..=calls.newest_call()).find_map(answer) else { break };
-            calls.withdraw(call);
+            let Some(event) = new_calls.find_map(answer) else { break };
             self.take_step(instance, Step::Event(event), saved, startup)?;
         }
         let left = work.iter().filter(|work| startup.with_init && !work.is_from_start);
@@ -165,15 +161,14 @@ impl<E: Environment> Runner<E> {
             })?;
             startup.steps.push(Step::Start);
         }
-        for (digest, outcome) in &self.init_calls.outcomes {
-            let Ok(reply) = outcome else { continue };
+        for (digest, reply) in self.init_calls.outcomes.successes() {
             let core = &mut instance.host().core;
-            let Some((call, _)) = withheld_writes(core).find(|(_, write)| write == digest) else { continue };
+            let Some((call, _)) = withheld_writes(core).find(|(_, write)| *write == digest) else { continue };
             core.calls.withdraw(call);
             startup.has_skipped_write = true;
             self.take_step(
                 instance,
-                Step::Event(Event::Reply { call, outcome: Ok(reply.clone().into()) }),
+                Step::Event(Event::Reply { call, outcome: Ok(reply.to_owned().into()) }),
                 saved,
                 startup,
             )?;
