@@ -92,6 +92,17 @@ async fn flush(node: Node<State>) {
     }
 }
 
+/// A job whose only effect is a one-way message. The message depends on the version, so a correct version
+/// cannot finish the job by replaying the recording of one that crashes.
+async fn notify(node: Node<State>, sleeps_first: bool) {
+    if sleeps_first {
+        node.sleep(Duration::from_millis(50)).await;
+    }
+    node.send("observer", &json!({"type": "notice", "is_bad": is_version(b"BD")}));
+    drop(node.lin_kv().read::<Value>("missing").await);
+    may_crash(&node, "notified");
+}
+
 async fn until_unlocked(node: &Node<State>) {
     while node.state().is_locked {
         node.sleep(Duration::from_millis(7)).await;
@@ -130,6 +141,8 @@ impl Handler for State {
             "no-flush" => return,
             // A version that sends something else cannot replay the recording of another.
             "announces" => node.send("observer", &json!({"type": "started", "is_bad": is_version(b"BD")})),
+            "notifies" => node.spawn_resident(notify(node.clone(), false)),
+            "sleeps-and-notifies" => node.spawn_resident(notify(node.clone(), true)),
             "clears-count" => node.state().count = 0,
             start @ ("busy" | "busy-and-clears-count") => {
                 node.state().count *= u64::from(start == "busy");

@@ -9,6 +9,7 @@ mod driver;
 mod expiry;
 mod holding;
 mod inspect;
+mod models;
 mod recovery;
 mod rollback;
 mod swap;
