@@ -1,5 +1,6 @@
-//! What a component is made of, read from its bytes alone: for people who wonder why it does not fit, or what it will
-//! cost. Whether it fits is not decided here; see [`super::Plugin::load`].
+//! Describes a component without compiling it: its imports, exports, memory and toolchain. This helps a user
+//! see why a plugin is rejected, or how much memory it needs. [`super::Plugin::load`] decides whether it is a
+//! valid plugin.
 
 use serde::Serialize;
 use wasi_preview1_component_adapter_provider::WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME;
@@ -16,54 +17,55 @@ const PAGE_BYTES: u64 = 1 << 16;
 pub struct Anatomy {
     /// Size of the file.
     pub bytes: u64,
-    /// The version of the contract that it was built for, for nodes or for workloads, if it names one.
+    /// The version of the node or workload WIT package that the component was built for, if it names one.
     pub contract: Option<String>,
-    /// What it exports.
+    /// The names of the component's exports.
     pub exports: Vec<String>,
-    /// What it imports, except WASI.
+    /// The names of the component's imports, except those of WASI.
     pub imports: Vec<String>,
-    /// What it imports of WASI.
+    /// The WASI interfaces that the component imports.
     pub wasi: Vec<WasiImport>,
-    /// All its linear memories together.
+    /// The total size of the component's linear memories.
     pub memory: Memory,
-    /// What made it: kind (`language`, `processed-by`, `sdk`), name, version.
+    /// The languages and tools that the component's `producers` sections list.
     pub producers: Vec<Producer>,
 }
 
 /// An interface of WASI that a component imports.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct WasiImport {
-    /// Its name.
+    /// The full name of the interface.
     pub interface: String,
-    /// Whether it works in the sandbox; otherwise its functions trap when they are called.
+    /// Whether the sandbox provides the interface. If not, its functions trap when they are called.
     pub granted: bool,
 }
 
 /// Linear memory, in bytes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Memory {
-    /// At the start.
+    /// The size at instantiation.
     pub initial: u64,
-    /// What the component itself allows at most, if it says so.
+    /// The maximum size that the component declares, if any.
     pub maximum: Option<u64>,
-    /// How much of the initial memory is stack, if that is known: when it lies below all data.
+    /// The part of the initial memory that is the stack. It is known only if the stack lies below all data
+    /// segments.
     pub stack: Option<u64>,
 }
 
-/// A tool that had a hand in making a component.
+/// A language or a tool that was used to build a component.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Producer {
-    /// What it did.
+    /// The field of the `producers` section: `language`, `processed-by` or `sdk`.
     pub role: String,
-    /// Its name.
+    /// The name of the language or tool.
     pub name: String,
-    /// Its version; may be empty.
+    /// The version of the language or tool. It may be empty.
     pub version: String,
 }
 
 impl Anatomy {
-    /// Describes a component. For a damaged file, it describes the part before the damage. A core module is converted to a
-    /// component first, if it is a plugin.
+    /// Describes a component. For a damaged file, it describes the part before the damage. A core module is
+    /// converted to a component first, if it is a plugin.
     pub fn of(wasm: &[u8]) -> Anatomy {
         let mut anatomy = Anatomy { bytes: wasm.len() as u64, ..Anatomy::default() };
         let _damage = anatomy.read(&super::module::to_component(wasm).unwrap_or(wasm.into()));
@@ -131,7 +133,7 @@ impl Anatomy {
     }
 
     fn add(&mut self, module: &Module) {
-        // The WASI adapter is written in Rust, whatever the language of the plugin.
+        // Skip the producers of the WASI adapter, which is written in Rust whatever the plugin's language.
         for producer in module.producers.iter().filter(|_| !module.is_adapter) {
             if !self.producers.contains(producer) {
                 self.producers.push(producer.clone());
@@ -161,7 +163,7 @@ fn producers_in(fields: wasmparser::ProducersSectionReader<'_>) -> wasmparser::R
     Ok(producers)
 }
 
-/// What matters of a core module.
+/// The facts about one core module that contribute to an [`Anatomy`].
 #[derive(Default)]
 struct Module {
     producers: Vec<Producer>,
@@ -169,9 +171,10 @@ struct Module {
     preview1_imports: Vec<String>,
     memories: Vec<MemoryType>,
     imported_globals: usize,
-    /// Where the first global begins, when it is a mutable `i32`: compilers keep the stack pointer there.
+    /// The initial value of the first global, if that is a mutable `i32`. Compilers keep the stack pointer
+    /// there.
     stack_pointer: Option<u64>,
-    /// Where the lowest data segment lies.
+    /// The address of the lowest data segment.
     lowest_data: Option<u64>,
 }
 

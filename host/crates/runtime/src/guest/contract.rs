@@ -1,5 +1,5 @@
-//! Whether a component fits `wit/node.wit`: which of its interfaces it exports, and whether their functions have the right
-//! types.
+//! Checks a component against `wit/node.wit`: which interfaces it exports, and whether their functions have
+//! the right types.
 
 use std::collections::BTreeMap;
 
@@ -40,8 +40,8 @@ impl From<BTreeMap<String, String>> for Exports {
     }
 }
 
-/// Checks the types of the exports, so that a mismatch is found when a plugin is loaded and not when it is first
-/// called.
+/// Checks the types of the exports, so that a mismatch is found when a plugin is loaded and not when it is
+/// first called.
 pub(super) fn check_exports<T: 'static>(pre: &InstancePre<T>, exports: &Exports) -> Result<(), Rejected> {
     CONTRACT.check_export::<T, (Context<'_>,), (Result<(), String>,)>(pre, &exports.node, "init")?;
     CONTRACT.check_export::<T, (Message<'_>,), ()>(pre, &exports.node, "on-message")?;

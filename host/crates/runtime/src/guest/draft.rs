@@ -1,5 +1,6 @@
-//! Drafts, which `host build` writes unless it is asked for a release build. A draft should run soon after an edit, so a large one
-//! starts on the baseline compiler. A simulation optimizes it once that saves time; a real node keeps the code that it started with.
+//! Drafts, which `host build` writes unless it is asked for a release build. A draft should run soon after an
+//! edit, so a large one starts on the baseline compiler. A simulation optimizes it once that saves time; a
+//! real node keeps the code that it started with.
 
 use std::sync::Arc;
 
@@ -11,7 +12,8 @@ use crate::sandbox::{Cache, Compilation, Mark, Rejected, Sandbox, Tier, Tiers, s
 /// The custom section that ends a draft.
 const MARK: Mark = Mark("glomers-draft");
 
-/// A draft with less code is optimized at once. Every Go plugin has more, and few Rust plugins do.
+/// A draft with less code than this skips the baseline compiler. Every Go plugin is larger, but few Rust
+/// plugins are.
 const LARGE_CODE_BYTES: usize = 2 << 20;
 
 /// Marks a component as a draft.
@@ -35,7 +37,8 @@ fn starts_unoptimized(sandbox: &Sandbox, cache: &Cache, wasm: &[u8]) -> bool {
         && !is_optimized(sandbox, cache, wasm)
 }
 
-/// Any plugin as baseline code for a real node, if the baseline compiler accepts it.
+/// Compiles any plugin with the baseline compiler, for a real node. Returns `None` on platforms without that
+/// compiler, and for proposals that it lacks, such as WasmGC.
 pub fn load_unoptimized(cache: &Cache, wasm: &[u8]) -> Option<Plugin> {
     Plugin::load(shared_engines::for_real_plugins().ok()?, cache, wasm).ok()
 }
@@ -46,7 +49,8 @@ pub fn load_for_node(sandbox: &Sandbox, cache: &Cache, wasm: &[u8]) -> Result<Pl
     baseline.flatten().map_or_else(|| Plugin::load(sandbox, cache, wasm), Ok)
 }
 
-/// Like [`load_for_node`], but baseline code has a [`pending_upgrade`], which the caller must apply when it is required.
+/// Like [`load_for_node`], but baseline code has a [`pending_upgrade`], which the caller must apply when it
+/// is required.
 pub fn load_for_simulation(
     sandbox: &'static Sandbox,
     cache: &Cache,
@@ -62,7 +66,7 @@ pub fn load_for_simulation(
     Ok(Plugin { code: Arc::new(code), ..plugin })
 }
 
-/// The optimization of a plugin whose new instances still run baseline code.
+/// Returns the upgrade to optimized code, if new instances of the plugin still run baseline code.
 pub fn pending_upgrade(plugin: &Plugin) -> Option<&Upgrade> {
     plugin.code.pending_upgrade()
 }

@@ -1,4 +1,5 @@
-//! The effects that a guest can cause: the imports of `wit/node.wit`, as a trait. Code that runs guests implements it.
+//! The effects that a guest can cause: the imports of `wit/node.wit`, as a trait. Code that runs guests
+//! implements it.
 
 type Result<T, E = wasmtime::Error> = std::result::Result<T, E>;
 
@@ -7,8 +8,8 @@ use std::any::Any;
 use super::types::{Assertion, Change, DiskError, Entries, Failure, Store};
 use crate::sandbox::Surroundings;
 
-/// The host functions that a guest imports. `wit/node.wit` documents each one. `host.now`, `host.random` and `host.log`
-/// come from [`Surroundings`]. An `Err` traps the guest.
+/// The host functions that a guest imports. `wit/node.wit` documents each one. `host.now`, `host.random` and
+/// `host.log` come from [`Surroundings`]. An `Err` traps the guest.
 pub trait Host: Surroundings + Any {
     /// `host.send`
     fn send(&mut self, dest: &str, body: &str) -> Result<()>;
@@ -47,8 +48,9 @@ pub trait Host: Surroundings + Any {
         end: Option<&[u8]>,
         limit: usize,
     ) -> Result<Result<Entries, DiskError>>;
-    /// `disk.write`, `disk.remove` and `disk.write-all`. Only the last sets `is_whole`, which makes the changes atomic
-    /// in a crash. In all disk functions, the outer error traps and the inner error is returned to the guest.
+    /// `disk.write`, `disk.remove` and `disk.write-all`. Only the last sets `is_whole`, which makes the
+    /// changes atomic in a crash. In all disk functions, the outer error traps and the inner error is
+    /// returned to the guest.
     fn disk_write(&mut self, changes: Vec<Change>, is_whole: bool) -> Result<Result<(), DiskError>>;
     /// `disk.sync`
     fn disk_sync(&mut self) -> Result<u64>;

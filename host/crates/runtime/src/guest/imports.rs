@@ -1,5 +1,5 @@
-//! The functions that a guest imports from `wit/node.wit`, each of which calls its [`Host`]. Strings are read in place
-//! from the guest's memory.
+//! The functions that a guest imports from `wit/node.wit`, each of which calls its [`Host`]. Strings are read
+//! in place from the guest's memory.
 
 use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, Linker, WasmStr};
@@ -11,7 +11,7 @@ use super::types::{Assertion, Change, Claim, Failure, Store};
 use crate::sandbox::contract::split;
 use crate::sandbox::{Level, Origin, State};
 
-/// Offers the contract's imports at the versions the component asks for.
+/// Defines the host's imports in the linker, under the versioned names that the component uses.
 pub(super) fn link(
     linker: &mut Linker<State<dyn Host>>,
     engine: &Engine,
@@ -33,7 +33,8 @@ pub(super) fn link(
 
 type Cx<'a> = StoreContextMut<'a, State<dyn Host>>;
 
-/// Lends the host state to `act` together with the store, so that strings can be read in place from guest memory.
+/// Lends the host state to `act` together with the store, so that strings can be read in place from guest
+/// memory.
 fn with_host<R>(store: &mut Cx<'_>, act: impl FnOnce(&mut dyn Host, &Cx<'_>) -> Result<R>) -> Result<R> {
     let mut host = store.data_mut().take_host();
     let result = act(&mut *host, store);

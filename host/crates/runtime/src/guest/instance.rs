@@ -1,5 +1,5 @@
-//! Running guests: one instance of a plugin, the events that go into it, and the traps that end it. What an event
-//! causes comes out through the instance's [`Host`].
+//! One running instance of a plugin. Its methods call the plugin's exports, and the plugin's imports call the
+//! instance's [`Host`].
 
 mod handover;
 
@@ -15,7 +15,8 @@ use super::plugin::{Code, Plugin};
 use super::types::{Answers, Context, Entry, Failure, Message, Saved, Task};
 use crate::sandbox::{Limits, Running, State, Trap, TrapCause, depends_on_tier, function};
 
-/// How many times the memory limit `save` may use in addition. A buffer that grows by doubling can take three times its contents.
+/// The extra memory that `save` may use, as a multiple of the memory limit. A buffer that grows by doubling
+/// can take three times the size of its contents.
 const SAVE_HEADROOM: usize = 3;
 
 /// A running instance of a plugin. After a [`Trap`] it must not be called again.
@@ -27,7 +28,8 @@ pub struct Guest<H> {
     code: Code,
 }
 
-/// The guest's exports. `'static` stands for any lifetime, because `TypedFunc` is covariant in its parameters.
+/// The guest's exports. `'static` stands for any lifetime, because `TypedFunc` is covariant in its
+/// parameters.
 struct Functions {
     init: TypedFunc<(Context<'static>,), (Result<(), String>,)>,
     on_message: TypedFunc<(Message<'static>,), ()>,
@@ -63,7 +65,7 @@ impl<H: Host> Guest<H> {
     fn around(plugin: &Plugin, host: Box<H>, limits: Limits) -> Result<Guest<H>, (Trap, Box<H>)> {
         let find = |instance: &Instance, store: &mut _| Functions::find(instance, store, &plugin.exports);
         let started = Running::start(plugin.code.current(), host, limits, find);
-        // Start-up code can reach a limit of its tier too.
+        // The start-up code may have run out of stack or time only because it is unoptimized.
         let started = started.inspect_err(|_| plugin.code.require_optimized());
         let (mut running, functions) = started.map_err(|(trap, host)| (trap, own(host)))?;
         running.state().set_toolchain(plugin.toolchain);
@@ -99,7 +101,8 @@ impl<H: Host> Guest<H> {
         predecessor.host = self.host;
     }
 
-    /// Gives the host back to the predecessor without ending this guest, which must not be called until it replaces the other.
+    /// Returns the host to the predecessor, but keeps this instance alive. It must not be called until it has
+    /// the host again.
     pub(crate) fn lend_host(mut self, predecessor: &mut Guest<H>) -> Guest<H> {
         predecessor.host = self.host.take();
         self
@@ -111,7 +114,8 @@ impl<H: Host> Guest<H> {
         self
     }
 
-    /// Ends this instance, and continues with a successor that has lent it the host.
+    /// Drops this instance and continues with `successor`, which must have [lent](Guest::lend_host) its host
+    /// to this one.
     pub(crate) fn replace_instance(&mut self, successor: Guest<H>) {
         *self = Guest { host: self.host.take(), ..successor };
     }
@@ -121,13 +125,13 @@ impl<H: Host> Guest<H> {
         self.running.state().exceeded_limit()
     }
 
-    /// Whether this guest can hand over and take over a state.
+    /// Whether this guest exports `migrate`, so that it can save and load its state.
     pub fn can_migrate(&self) -> bool {
         self.functions.migrate.is_some()
     }
 
-    /// `migrate.save`. The inner result is the state, `None` if the guest is not ready yet, or the guest's reason for
-    /// refusing. Call it only if the guest exports `migrate`.
+    /// `migrate.save`. The inner result is the state, `None` if the guest is not ready yet, or the guest's
+    /// reason for refusing. Call it only if the guest exports `migrate`.
     pub fn save(&mut self) -> Result<Result<Option<Saved>, String>, Trap> {
         let Some(Migrate { save, .. }) = self.functions.migrate else { return Ok(Ok(None)) };
         self.enter(|store| save.call(store, ())).map(|(result,)| result)
@@ -143,7 +147,7 @@ impl<H: Host> Guest<H> {
         self.functions.tasks.is_some() || self.has_handover()
     }
 
-    /// `tasks.pending`. A guest that does not export it has none.
+    /// `tasks.pending`. Returns an empty list if the guest does not export `tasks`.
     pub(crate) fn tasks(&mut self) -> Result<Vec<Task>, Trap> {
         self.functions.tasks.map_or(Ok(Vec::new()), |tasks| self.call_with_headroom(tasks))
     }
@@ -154,7 +158,7 @@ impl<H: Host> Guest<H> {
     {
         let headroom = self.running.limits().memory_bytes.saturating_mul(SAVE_HEADROOM);
         self.enter(|store| {
-            // wasmtime's own limit on the size of a result is 128 MiB.
+            // Lift wasmtime's limit of 128 MiB on the size of a result, which a large state would exceed.
             let result_limit = store.hostcall_fuel();
             store.set_hostcall_fuel(usize::MAX);
             store.data_mut().set_memory_headroom(headroom);
@@ -195,8 +199,8 @@ impl<H: Host> Guest<H> {
         self.functions.on_messages.is_some()
     }
 
-    /// `batch.on-messages`. Returns the replies that the caller must still send. Call it only if the guest exports
-    /// `batch`.
+    /// `batch.on-messages`. Returns the replies that the caller must still send. Call it only if the guest
+    /// exports `batch`.
     pub fn on_messages(&mut self, text: &str, messages: &[Entry]) -> Result<Answers, Trap> {
         let Some(on_messages) = self.functions.on_messages else { return Ok(Answers::default()) };
         self.enter(|store| on_messages.call(store, (text, messages))).map(|(answers,)| answers)
@@ -236,14 +240,14 @@ impl<H: Host> Guest<H> {
         self.host.as_mut().expect("the guest has it only during an event")
     }
 
-    /// Turns the guest's refusal into a trap that ends the node. The trap includes any stack frames that the guest
-    /// printed.
+    /// Turns the guest's refusal into a trap that ends the node. The trap includes any stack frames that the
+    /// guest printed.
     pub fn refusal(&mut self, reason: impl Into<String>) -> Trap {
         self.running.refusal(reason)
     }
 }
 
-/// Asks for optimized code if a call has exhausted its stack or its CPU time, which that code might not have.
+/// Requests optimized code if a call ran out of stack or CPU time, because the call might succeed there.
 #[cold]
 fn note_failure(code: &Code, error: &wasmtime::Error) {
     if depends_on_tier(error) {

@@ -1,6 +1,7 @@
-//! Runs a node's algorithm in its sandbox. A [`Plugin`] is a component that has been compiled and checked against the
-//! contract, which is the WIT interface in `wit/node.wit`. A [`Guest`] is one running instance of a plugin. Events
-//! enter through [`Guest`] and effects leave through [`Host`]; nothing else crosses the boundary.
+//! Runs a node's algorithm in its sandbox. A [`Plugin`] is a component that has been compiled and checked
+//! against the contract, which is the WIT interface in `wit/node.wit`. A [`Guest`] is one running instance of
+//! a plugin. Events enter through [`Guest`] and effects leave through [`Host`]; nothing else crosses the
+//! boundary.
 
 pub mod anatomy;
 mod contract;
@@ -27,6 +28,6 @@ pub use crate::sandbox::{
     Cache, LastWords, Level, Limits, Origin, Rejected, Sandbox, Surroundings, Trap, TrapCause,
 };
 
-// The location of these items in the first release.
+// The first release exported `cache` from this module, so the path must keep working.
 #[doc(hidden)]
 pub use crate::sandbox::cache;

@@ -1,4 +1,5 @@
-//! From bytes to a [`Plugin`]: compiled, checked against the contract, linked. That is done once for all instances.
+//! Compiles a [`Plugin`], checks it against `wit/node.wit` and links it. This happens once for all of its
+//! instances.
 
 use std::sync::Arc;
 
@@ -12,7 +13,8 @@ use crate::sandbox::{Cache, Rejected, Sandbox, State, Tiers, Toolchain, wasi};
 /// A linked component. Only a [draft](super::draft) in a simulation has two tiers.
 pub(super) type Code = Arc<Tiers<InstancePre<State<dyn Host>>>>;
 
-/// A component, compiled, checked and linked: everything instances share, whatever [`Host`] each of them runs on.
+/// A compiled, checked and linked component. All instances of the plugin share it, whichever [`Host`] they
+/// use.
 #[derive(Clone)]
 pub struct Plugin {
     pub(super) code: Code,
@@ -23,7 +25,8 @@ pub struct Plugin {
 }
 
 impl Plugin {
-    /// Compiles a component or a core module, or takes it from the cache, and checks that it fits the contract.
+    /// Compiles a component or a core module, or takes it from the cache, and checks that it fits the
+    /// contract.
     pub fn load(sandbox: &Sandbox, cache: &Cache, wasm: &[u8]) -> Result<Plugin, Rejected> {
         let (engine, bytes) = (sandbox.engine(), module::to_component(wasm)?);
         let component = CONTRACT.compile(sandbox, cache, &bytes)?;
@@ -53,19 +56,20 @@ impl Plugin {
         self.exports.handover.is_some()
     }
 
-    /// Whether its runtime has timers of its own, which it checks in every event.
+    /// Whether the plugin's language runtime keeps its own timers and checks them in every event, as Go's
+    /// does.
     pub(crate) fn polls_timers(&self) -> bool {
         self.toolchain == Toolchain::Go
     }
 
-    /// Whether it imports a disk.
+    /// Whether the plugin imports the `disk` interface.
     pub fn has_disk(&self) -> bool {
         let component = self.code.current().component();
         let kind = component.component_type();
         kind.imports(component.engine()).any(|(name, _)| name.starts_with("glomers:node/disk@"))
     }
 
-    /// Whether its instances can hand over and take over a state.
+    /// Whether the plugin exports `migrate`, so that its instances can save and load their state.
     pub fn can_migrate(&self) -> bool {
         self.exports.migrate.is_some()
     }

@@ -7,7 +7,8 @@ use crate::sandbox::Toolchain;
 
 pub(super) fn of(component: &[u8]) -> Toolchain {
     let Anatomy { wasi, producers, .. } = Anatomy::of(component);
-    // Rust and other languages link a C library, and Zig labels its code as C.
+    // Clang or a C label alone does not identify C: Rust and other languages link a C library, and Zig labels
+    // its code as C.
     let mut languages = producers.iter().filter(|producer| producer.role == "language");
     let has_clang = producers.iter().any(|producer| producer.name.to_lowercase().contains("clang"));
     if wasi.is_empty() && has_module_that_needs_wasi(component) {
@@ -21,7 +22,8 @@ pub(super) fn of(component: &[u8]) -> Toolchain {
     }
 }
 
-/// Whether an inner module prints or draws random numbers, which no adapter can do without the host.
+/// Whether an inner module imports WASI's output or random numbers. If the component itself imports no WASI,
+/// those functions must be stubs.
 fn has_module_that_needs_wasi(component: &[u8]) -> bool {
     Parser::new(0).parse_all(component).map_while(Result::ok).any(|payload| {
         let Payload::ImportSection(imports) = payload else { return false };

@@ -1,5 +1,5 @@
-//! The types of `wit/node.wit`, as they cross between host and guest. Arguments to the guest are borrowed, so they are
-//! copied only once, into the guest's memory.
+//! The types of `wit/node.wit`, as they cross between host and guest. Arguments to the guest are borrowed, so
+//! they are copied only once, into the guest's memory.
 
 use wasmtime::component::{ComponentType, Lift, Lower};
 
@@ -81,9 +81,9 @@ pub struct Answer {
 #[derive(Clone, Debug, Default, ComponentType, Lift)]
 #[component(record)]
 pub struct Answers {
-    /// Their bodies, concatenated.
+    /// The bodies of the replies, concatenated.
     pub text: String,
-    /// All of them, in order.
+    /// The request and the body length of each reply, in the order of `text`.
     pub answers: Vec<Answer>,
 }
 
@@ -91,7 +91,7 @@ pub struct Answers {
 #[derive(Clone, Copy, Debug, ComponentType, Lower)]
 #[component(record)]
 pub struct Context<'a> {
-    /// Its name.
+    /// The node's own ID.
     #[component(name = "node-id")]
     pub node_id: &'a str,
     /// All nodes of the cluster.
@@ -116,7 +116,7 @@ pub struct Saved {
 #[component(record)]
 pub(crate) struct Task {
     pub name: String,
-    /// Whether it belongs to the start hook.
+    /// Whether the task belongs to the start hook.
     #[component(name = "is-from-start")]
     pub is_from_start: bool,
 }

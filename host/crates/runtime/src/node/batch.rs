@@ -1,5 +1,5 @@
-//! Delivers messages that arrive together in one call, because a call into the guest costs as much as handling a small
-//! message.
+//! Delivers messages that arrive together in one call, because a call into the guest costs as much as
+//! handling a small message.
 
 use glomers_protocol::Envelope;
 use wasmtime::Result;
@@ -12,10 +12,11 @@ use crate::guest::{Answer, Answers, Entry, Host, Message, Trap};
 /// Larger batches would save no time, and a whole batch must finish within the time limit of one event.
 const MAX_MESSAGES: usize = 16;
 
-/// Batching does not help with long messages: the call overhead is negligible next to the cost of handling them.
+/// Batching does not help with long messages: the call overhead is negligible next to the cost of handling
+/// them.
 const MAX_BYTES: usize = 16 << 10;
 
-/// Messages for one call.
+/// The messages that one call into the guest delivers.
 #[derive(Default)]
 pub(super) struct Batch {
     /// Each message's sender and body, concatenated.
@@ -52,7 +53,7 @@ impl<E: Environment> Node<E> {
     /// [`Node::receive_gathered`] and then pass the message to [`Node::receive`].
     pub fn gather(&mut self, now_ns: u64, message: &Envelope<'_>) -> bool {
         let Envelope { src, body, fields, .. } = message;
-        // A recording needs single events, so that a rollback repeats only the one that crashed.
+        // Do not batch while recording: a rollback must redeliver only the message that crashed.
         let is_ordinary =
             matches!(self.phase, Phase::Running) && !self.swapper.has_wait() && !self.runner.is_recording();
         if !is_ordinary
@@ -91,7 +92,8 @@ impl<E: Environment> Node<E> {
         Ok(())
     }
 
-    /// After a trap in [`Node::receive_gathered`], the sender of the fatal message, if the batch held only one.
+    /// After a trap in [`Node::receive_gathered`], the sender of the fatal message, if the batch held only
+    /// one.
     pub fn fatal_sender(&self) -> Option<&str> {
         self.batch.only().map(|message| message.src)
     }

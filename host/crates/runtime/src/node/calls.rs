@@ -10,13 +10,15 @@ use rustc_hash::FxBuildHasher;
 use self::links::Link;
 use crate::guest::Failure;
 
-/// The limit on outstanding calls, and separately on timers. It far exceeds what an algorithm needs, at little memory.
+/// The limit on outstanding calls, and separately on timers. It far exceeds what an algorithm needs, at
+/// little memory.
 const MAX_OUTSTANDING: usize = 1 << 20;
 
 /// The limit on interned destination names. A timeout message does not name a destination beyond this limit.
 const MAX_NAMES: usize = u16::MAX as usize;
 
-/// The opening time of a call that has not left the node.
+/// The placeholder for the opening time of a withheld call. It is so far in the future that the call cannot
+/// time out.
 pub(super) const UNSENT_NS: u64 = u64::MAX / 2;
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
@@ -39,7 +41,7 @@ pub(super) enum Wakeup {
     Timer(u64),
 }
 
-/// A call's destination and arguments.
+/// Identifies a call by its content: the index of its destination's name, and the hash of its arguments.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Identity {
     pub dest: u32,
@@ -59,15 +61,15 @@ pub(super) enum Due {
 /// What kind of answer a call expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum CallKind {
-    /// Any body.
+    /// Any reply. The guest gets its whole body.
     Message,
-    /// `read_ok`, of which the guest gets `value`.
+    /// A `read_ok` reply. The guest gets its `value` field.
     KvRead,
-    /// `write_ok`.
+    /// A `write_ok` reply.
     KvWrite,
-    /// `cas_ok`.
+    /// A `cas_ok` reply.
     KvCas,
-    /// `ts_ok`, of which the guest gets `ts`.
+    /// A `ts_ok` reply. The guest gets its `ts` field.
     Timestamp,
     /// A disk sync, which the disk completes instead of a reply.
     Sync,
@@ -81,7 +83,7 @@ struct Open {
     kind: CallKind,
     /// The index of the destination's interned name; see [`MAX_NAMES`].
     dest: u16,
-    /// The hash of its arguments.
+    /// The hash of the call's arguments.
     digest: u64,
 }
 
@@ -100,7 +102,7 @@ impl Open {
 pub(super) struct Calls {
     calls: HashMap<u64, Open, FxBuildHasher>,
     names: Names,
-    /// By the index of the name.
+    /// The reachability of each destination, indexed like `names`.
     links: Vec<Link>,
     timers: HashMap<u64, u64, FxBuildHasher>,
     alarms: BTreeSet<(u64, Alarm)>,
@@ -108,14 +110,15 @@ pub(super) struct Calls {
     timers_given: u64,
 }
 
-/// How many call IDs an incarnation of a node can use before they could collide with those of the next incarnation.
+/// How many call IDs an incarnation of a node can use before they could collide with those of the next
+/// incarnation.
 const CALLS_PER_INCARNATION: u64 = 1 << 20;
 
 impl Calls {
-    /// Chooses the first call ID for a new incarnation of the node, that is, a start or restart. Replies to an earlier
-    /// incarnation may still be in flight, so its IDs must not be reused. Each `init` comes from a new client
-    /// (spec §3.3), so the client's number identifies the incarnation. For both c0 and c1, IDs start at 1: transcript
-    /// tests use these two clients, and they never both initialise the same node.
+    /// Chooses the first call ID for a new incarnation of the node, that is, a start or restart. Replies to
+    /// an earlier incarnation may still be in flight, so its IDs must not be reused. Each `init` comes from a
+    /// new client (spec §3.3), so the client's number identifies the incarnation. For both c0 and c1, IDs
+    /// start at 1: transcript tests use these two clients, and they never both initialise the same node.
     pub fn begin_life(&mut self, client: &str) {
         let number = client.strip_prefix('c').and_then(|number| number.parse::<u32>().ok());
         self.calls_given = u64::from(number.unwrap_or_default().saturating_sub(1)) * CALLS_PER_INCARNATION;
@@ -163,7 +166,7 @@ impl Calls {
         self.calls.get(&call).map(|open| (open.kind, open.digest))
     }
 
-    /// Changes the times of a call. Returns false if it is not open.
+    /// Sets a call's opening time and timeout, and moves its alarm. Returns false if the call is not open.
     pub fn reschedule(&mut self, call: u64, opened_ns: u64, timeout_ms: u32) -> bool {
         let Some(open) = self.calls.get_mut(&call) else { return false };
         self.alarms.remove(&(open.deadline_ns, Alarm::Call(call)));
@@ -195,7 +198,7 @@ impl Calls {
         }
     }
 
-    /// Closes a call because its answer is here; `None` if there is no such call (any more).
+    /// Closes a call whose reply has arrived. Returns `None` if the call is not open.
     pub fn close(&mut self, call: u64, now_ns: u64) -> Option<(CallKind, Identity)> {
         // A message cannot complete a disk sync, even if its `in_reply_to` matches the sync's ID.
         if self.calls.get(&call).is_none_or(|open| open.kind == CallKind::Sync) {
@@ -267,7 +270,8 @@ impl Calls {
         self.alarms = alarms.into_iter().map(|(deadline_ns, alarm)| (later(deadline_ns), alarm)).collect();
     }
 
-    /// Opens a call again whose outcome the guest has not handled. It times out at `at_ns`; a sync completes then.
+    /// Reopens a call whose outcome the guest has not handled. At `at_ns`, the call times out or, if it is a
+    /// sync, completes.
     pub fn reopen(&mut self, call: u64, kind: CallKind, at_ns: u64) {
         self.calls.insert(call, Open { timeout_ms: 0, deadline_ns: at_ns, kind, dest: u16::MAX, digest: 0 });
         self.alarms
@@ -321,7 +325,8 @@ impl Calls {
         self.timers.values().copied().max()
     }
 
-    /// Names what the oldest of the selected calls waits for, if there is one.
+    /// Describes the oldest selected call for the log, such as "a reply from n2". Returns `None` if no call
+    /// is selected.
     pub fn describe(&self, is_selected: impl Fn(u64) -> bool) -> Option<String> {
         let (_, oldest) =
             self.calls.iter().filter(|(call, _)| is_selected(**call)).min_by_key(|(call, _)| **call)?;
@@ -395,7 +400,7 @@ impl CallKind {
             CallKind::KvWrite => expect_kind(body, fields, "write_ok").map(|()| "null"),
             CallKind::KvCas => expect_kind(body, fields, "cas_ok").map(|()| "null"),
             CallKind::Timestamp => field_of(body, fields, "ts_ok", "ts"),
-            // No message is a real reply to a sync: its sender would have invented the ID.
+            // `Calls::close` never matches a reply to a sync, so this arm is only for completeness.
             CallKind::Sync => Ok("null"),
         }
     }

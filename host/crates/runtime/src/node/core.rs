@@ -1,4 +1,5 @@
-//! The part of a node that the guest's [`imports`] can access: the outbox, and pending calls, timers and requests.
+//! The part of a node that the guest's [`imports`] can access: the outbox, and pending calls, timers and
+//! requests.
 
 mod gate;
 mod imports;
@@ -21,20 +22,21 @@ use super::requests::{Request, Requests};
 use super::{DropCause, DroppedReply};
 use crate::guest::{Level, Origin};
 
-/// The limit on pending requests. Beyond it the oldest is dropped, because its sender has long since timed out.
+/// The limit on pending requests. Beyond it the oldest is dropped, because its sender has long since timed
+/// out.
 const MAX_REQUESTS: usize = 1 << 20;
 
-/// How many expired request IDs are kept, to distinguish a late reply from a duplicate. This affects only the wording
-/// of a warning.
+/// How many expired request IDs are kept, to distinguish a late reply from a duplicate. This affects only the
+/// wording of a warning.
 const MAX_FORGOTTEN: usize = 1 << 12;
 
 /// The state that the guest's imports can access.
 pub(super) struct Core<E> {
     pub(super) environment: E,
-    /// Empty before `init`.
+    /// The node's ID. It is empty before `init`.
     pub(super) id: SmolStr,
-    /// The time of the current event, on the driver's clock. While the node holds its messages, the time at which
-    /// holding began.
+    /// The time of the current event, on the driver's clock. While the node holds its messages, the time at
+    /// which holding began.
     pub(super) now_ns: u64,
     pub(super) outbox: Outbox,
     pub(super) calls: Calls,
@@ -63,9 +65,9 @@ pub(super) struct Core<E> {
     pub(super) gate: Gate,
     /// Whether the hash of a key-value call includes its service. The swap model decides that.
     pub(super) hashes_service: bool,
-    /// While it is present, disk writes go only here.
+    /// If set, disk writes go to this overlay instead of the real disk.
     pub(super) scratch_disk: Option<ScratchDisk>,
-    /// Present while a temporary instance runs.
+    /// Replaces the real clocks and random numbers while a temporary instance runs.
     pub(super) world: Option<VirtualWorld>,
     /// The requests that the host has failed because their handlers crashed.
     pub(super) abandoned: BTreeSet<u64>,
@@ -167,7 +169,8 @@ impl<E: Environment> Core<E> {
         self.event
     }
 
-    /// After a trap, discards the messages of the fatal event and replies with error 13 to every pending request.
+    /// After a trap, discards the messages of the fatal event and replies with error 13 to every pending
+    /// request.
     pub(super) fn fail_pending(&mut self, event: Mark, reason: &str) {
         self.undo_messages(event);
         let requests = std::mem::take(&mut self.requests);
@@ -196,7 +199,7 @@ impl<E: Environment> Core<E> {
         debug_assert!(posted.is_ok(), "an error body is an object");
     }
 
-    /// The node's clocks, stopped.
+    /// Returns a virtual world whose clocks are frozen at the node's current time.
     pub(super) fn present(&mut self) -> VirtualWorld {
         let now_ns = self.environment.now_ns();
         VirtualWorld { now_ns, wall_clock_ns: self.environment.wall_clock_ns(), seed: now_ns }
@@ -211,13 +214,15 @@ impl<E: Environment> Core<E> {
         self.interrupt_request(request, "the plugin crashed before it finished this request");
     }
 
-    /// Replies with an indefinite error. A peer gets error 0, because many plugins retry only after a timeout.
+    /// Replies with an indefinite error. A peer gets error 0, because many plugins retry only after a
+    /// timeout.
     pub(super) fn interrupt_request(&mut self, request: u64, text: &str) {
         let is_of_client = self.requests.get(request).is_some_and(|it| is_client(&it.src));
         self.fail_request(request, if is_of_client { ErrorCode::CRASH } else { ErrorCode::TIMEOUT }, text);
     }
 
-    /// Whether the guest has not replied to a request. The host may have done so.
+    /// Whether the guest still owes a reply to a request. That includes one that has expired, or that the
+    /// host has failed after a crash.
     pub(super) fn is_unanswered(&self, request: u64) -> bool {
         self.requests.get(request).is_some()
             || self.forgotten.contains(&request)
@@ -234,8 +239,8 @@ impl<E: Environment> Core<E> {
         Outstanding { calls: self.calls.take(), requests: std::mem::take(&mut self.requests) }
     }
 
-    /// After a new guest has failed to take over, restores the earlier calls, timers and requests, and rewinds the
-    /// outbox.
+    /// After a new guest has failed to take over, restores the earlier calls, timers and requests, and
+    /// rewinds the outbox.
     pub(super) fn restore(&mut self, event: Mark, outstanding: Outstanding) {
         self.outbox.rewind(event);
         self.answered.clear();

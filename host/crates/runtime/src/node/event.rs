@@ -22,7 +22,8 @@ pub(super) enum Event<'a> {
     Synced(u64),
     Timer(u64),
     Expired(u64),
-    /// The others must not change the state, but they can change the guest's memory, so a replay repeats them.
+    /// This variant and the following ones must not change the guest's state. They can change its memory, so
+    /// a replay repeats them.
     Inspect,
     Save,
     ListTasks,
@@ -32,7 +33,7 @@ pub(super) enum Event<'a> {
 }
 
 impl Event<'_> {
-    /// The outcome of a call in a temporary instance, which has no network.
+    /// A timeout of `call`. A temporary instance has no network, so its calls end in this way.
     pub fn timeout(call: u64) -> Event<'static> {
         Event::Reply { call, outcome: Err(failure(ErrorCode::TIMEOUT, "no answer in time")) }
     }
@@ -56,17 +57,17 @@ impl Event<'_> {
         }
     }
 
-    /// Whether it can change the guest's state.
+    /// Whether the event can change the guest's state.
     pub fn is_input(&self) -> bool {
         matches!(self, Event::Message { .. } | Event::Expired(_)) || self.wakeup().is_some()
     }
 
-    /// The request that it opens.
+    /// The ID of the request, if the event delivers one.
     pub fn request(&self) -> Option<u64> {
         if let Event::Message { request, .. } = self { *request } else { None }
     }
 
-    /// The call or timer whose outcome it is.
+    /// The call or the timer that this event completes, if any.
     pub fn wakeup(&self) -> Option<Wakeup> {
         match self {
             Event::Reply { call, .. } | Event::Synced(call) => Some(Wakeup::Call(*call)),

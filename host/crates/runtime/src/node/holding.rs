@@ -1,13 +1,14 @@
-//! From `init` until the cluster is known to be up, a node holds back its messages to other nodes and services.
+//! From `init` until the cluster is known to be up, a node holds back its messages to other nodes and
+//! services.
 //!
-//! Maelstrom starts nodes concurrently. If a node writes to a peer that does not exist yet, Maelstrom stops reading
-//! that node's output for good (spec §19.1). Clients send no request until all nodes have replied to `init`, and if
-//! every node holds its messages, no node sends one earlier either. So the first message other than `init` proves that
-//! all nodes are up.
+//! Maelstrom starts nodes concurrently. If a node writes to a peer that does not exist yet, Maelstrom stops
+//! reading that node's output for good (spec §19.1). Clients send no request until all nodes have replied to
+//! `init`, and if every node holds its messages, no node sends one earlier either. So the first message other
+//! than `init` proves that all nodes are up.
 //!
-//! Maelstrom's Go library replies to `init` only when the handler has returned, and programs rely on that to prepare a
-//! service before any node serves a client. So while such a handler waits for a service, the node sends its calls to
-//! services and postpones `init_ok`. The services' replies prove nothing about the peers.
+//! Maelstrom's Go library replies to `init` only when the handler has returned, and programs rely on that to
+//! prepare a service before any node serves a client. So while such a handler waits for a service, the node
+//! sends its calls to services and postpones `init_ok`. The services' replies prove nothing about the peers.
 
 use glomers_protocol::{Envelope, MsgId, is_client};
 
@@ -18,17 +19,19 @@ use super::outbox::Outbox;
 use super::{Node, Phase, swap};
 use crate::guest::Trap;
 
-/// Maelstrom starts its services before the first node, but at the same time as the others, which therefore wait this long.
+/// How long every node but the first waits before it calls a service. Maelstrom starts its services before
+/// the first node, but concurrently with the other nodes.
 const SERVICE_WAIT_NS: u64 = 1_000_000_000;
 
 /// How long `init_ok` can be postponed. Maelstrom waits 10 s, which includes loading the plugin.
 const MAX_POSTPONEMENT_NS: u64 = 3_000_000_000;
 
-/// The limit on held bytes. It equals the output limit of one event, so the messages that `init` sends always fit. Only
-/// a node that is swapped repeatedly while it waits can lose messages.
+/// The limit on held bytes. It equals the output limit of one event, so the messages that `init` sends always
+/// fit. Only a node that is swapped repeatedly while it waits can lose messages.
 const MAX_HELD_BYTES: usize = 64 << 20;
 
-/// The messages that are held until the cluster is up. The guest's timers and call timeouts are paused meanwhile.
+/// The messages that are held until the cluster is up. The guest's timers and call timeouts are paused
+/// meanwhile.
 pub(super) struct Holding {
     /// When holding began. The guest's timers and calls see this as the current time.
     pub since_ns: u64,
@@ -36,7 +39,7 @@ pub(super) struct Holding {
     pub until_ns: u64,
     messages: Outbox,
     postponed: Option<Postponed>,
-    /// The calls that have been sent to services, and have no reply yet.
+    /// The number of calls that have been sent to services and have no reply yet.
     service_calls: usize,
 }
 
@@ -50,7 +53,7 @@ pub(super) struct InitRequest {
 /// An `init` whose handler waits for a service.
 struct Postponed {
     init: InitRequest,
-    /// When the services are assumed to be up, unless that time has passed.
+    /// When the services are assumed to be up. `None` once they are.
     services_ns: Option<u64>,
     deadline_ns: u64,
 }
@@ -75,7 +78,7 @@ impl Holding {
         postponed_ns.map_or(self.until_ns, |it| it.min(self.until_ns))
     }
 
-    /// Whether a message from `src` may answer a call that was sent early.
+    /// Whether a message from `src` may be the reply to a service call that was sent during the hold.
     pub fn expects(&self, src: &str) -> bool {
         self.service_calls > 0 && is_service(src)
     }
@@ -96,7 +99,8 @@ impl Holding {
         self.messages.append(&held, |dest| !is_service(dest));
     }
 
-    /// Sends the messages to clients and holds the others. Returns false if those did not fit and were dropped.
+    /// Sends the messages to clients and holds the others. Returns false if those did not fit and were
+    /// dropped.
     pub fn send_or_keep(&mut self, sent: &Outbox, outbox: &mut Outbox) -> bool {
         outbox.append(sent, is_client);
         let has_room = self.messages.bytes().len() + sent.bytes().len() <= MAX_HELD_BYTES;
@@ -140,7 +144,8 @@ impl<E: Environment> Node<E> {
         self.end_input(now_ns)
     }
 
-    /// Sends the calls of a postponed `init` once the services are up, and replies to it when it no longer waits for them.
+    /// Sends the service calls of a postponed `init` once the services are up. Sends `init_ok` when the
+    /// handler stops waiting for them, or at the deadline.
     pub(super) fn continue_init(&mut self, now_ns: u64) -> Result<(), Trap> {
         let Phase::Holding(holding) = &mut self.phase else { return Ok(()) };
         let Some(postponed) = &mut holding.postponed else { return Ok(()) };
@@ -162,7 +167,7 @@ impl<E: Environment> Node<E> {
     pub(super) fn finish_postponed_init(&mut self) {
         let Phase::Holding(holding) = &mut self.phase else { return };
         let Some(Postponed { init, .. }) = holding.postponed.take() else { return };
-        // A swap without the state fails all open requests.
+        // Do not reply twice: a swap that discarded the state has already failed this request.
         if init.request.is_none_or(|request| self.core().requests.get(request).is_some()) {
             self.finish_init(init);
         }

@@ -1,26 +1,26 @@
-//! A queue for messages that arrive before `init`, or while a swap waits for the guest. They are delivered in order,
-//! each with its original arrival time.
+//! A queue for messages that arrive before `init`, or while a swap waits for the guest. They are delivered in
+//! order, each with its original arrival time.
 
 /// The limit on the total size of the queued bodies.
 const MAX_BYTES: usize = 64 << 20;
 
-/// Messages in the order in which they came.
+/// Queued messages, in order of arrival.
 #[derive(Default)]
 pub(super) struct Inbox {
     messages: Vec<Waiting>,
     bytes: usize,
 }
 
-/// A message that waits.
+/// A message that has not been delivered to the guest yet.
 pub(super) struct Waiting {
     pub src: String,
     pub body: String,
-    /// When it came.
+    /// The arrival time, on the driver's clock.
     pub arrived_ns: u64,
 }
 
 impl Inbox {
-    /// Keeps a message, or returns false if too much is waiting already.
+    /// Queues a message. Returns false if the queue is full.
     pub fn keep(&mut self, src: &str, body: &str, arrived_ns: u64) -> bool {
         let bytes = self.bytes + body.len();
         if bytes > MAX_BYTES {

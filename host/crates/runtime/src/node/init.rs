@@ -23,7 +23,8 @@ pub(super) struct Names<'m>(#[serde(borrow)] pub Vec<Name<'m>>);
 #[derive(Deserialize)]
 pub(super) struct Name<'m>(#[serde(borrow)] pub Cow<'m, str>);
 
-/// Interns the list of node IDs. All nodes of a simulated cluster receive the same list, so they share one copy.
+/// Interns the list of node IDs. All nodes of a simulated cluster receive the same list, so they share one
+/// copy.
 pub(super) fn intern_node_ids(names: &str) -> Arc<str> {
     thread_local! {
         static LAST: RefCell<Arc<str>> = RefCell::new("".into());

@@ -1,7 +1,7 @@
-//! One node, sans I/O: `(now, message or alarm) → messages`. The node numbers requests, matches replies to calls, times
-//! out calls, runs timers and key-value operations, and passes everything else to the guest. It has no thread, clock or
-//! random source. A driver supplies the clock and the randomness as an [`Environment`], so the same code runs under
-//! `stdio` in real time and in the simulator in virtual time.
+//! One node, sans I/O: `(now, message or alarm) → messages`. The node numbers requests, matches replies to
+//! calls, times out calls, runs timers and key-value operations, and passes everything else to the guest. It
+//! has no thread, clock or random source. A driver supplies the clock and the randomness as an
+//! [`Environment`], so the same code runs under `stdio` in real time and in the simulator in virtual time.
 
 mod batch;
 mod calls;
@@ -51,7 +51,8 @@ pub struct Node<E: Environment> {
     /// Messages to deliver to the guest in one call.
     batch: Batch,
     swapper: Swapper,
-    /// Whether the guest's state exceeded the size limit of `inspect`. Finding that out is slow, so it is not retried.
+    /// Whether the guest's state exceeded the size limit of `inspect`. Finding that out is slow, so it is not
+    /// retried.
     is_too_large: bool,
     has_trapped_in_inspect: bool,
 }
@@ -59,12 +60,14 @@ pub struct Node<E: Environment> {
 enum Phase {
     /// The node has not received `init`. Earlier messages are queued here.
     Waiting(Inbox),
-    /// The node is initialised. Its messages to other nodes and services are held here until the cluster is up.
+    /// The node is initialised. Its messages to other nodes and services are held here until the cluster is
+    /// up.
     Holding(Box<Holding>),
     Running,
 }
 
-/// [`Node::new`] with a choice of the rules and the protection of swaps, for the simulator and the drivers.
+/// Like [`Node::new`], but the caller chooses the swap model and how the node survives a crash in `save`. The
+/// simulator and the drivers use it.
 pub fn new_node<E: Environment>(
     plugin: &Plugin,
     environment: E,
@@ -98,7 +101,8 @@ impl<E: Environment> Node<E> {
         timeouts: Timeouts,
         settings: Vec<(String, String)>,
     ) -> Result<Node<E>, Trap> {
-        // A swap compares a copy of the running instance, and a library must not fork its caller to get one.
+        // A swap needs a copy of the running instance. A library must not fork its caller's process, so the
+        // node makes that copy by replay.
         new_node(plugin, environment, limits, timeouts, settings, (SwapModel::CURRENT, Protection::Replay))
     }
 
@@ -148,7 +152,7 @@ impl<E: Environment> Node<E> {
         self.core().log_line(level, Origin::Host, text);
     }
 
-    /// Why the plugin has trapped, if it has and the cause has a name.
+    /// The cause of the plugin's trap, if it exceeded a limit or trapped during inspection.
     pub fn trap_cause(&mut self) -> Option<TrapCause> {
         let limit = self.runner.guest.exceeded_limit();
         if self.has_trapped_in_inspect && limit != Some(TrapCause::MemoryLimit) {
@@ -163,7 +167,7 @@ impl<E: Environment> Node<E> {
         self.core().last_dropped.as_ref()
     }
 
-    /// How many messages wait for an `init` that has not come.
+    /// The number of messages that are queued because `init` has not arrived.
     pub fn uninitialised(&self) -> usize {
         match &self.phase {
             Phase::Waiting(inbox) => inbox.len(),
@@ -182,8 +186,8 @@ impl<E: Environment> Node<E> {
         swap::next_alarm_ns(self).into_iter().chain(alarm_ns).min()
     }
 
-    /// Handles one message. After a trap, the outbox holds an error 13 for every pending request, and the node must not
-    /// be used again.
+    /// Handles one message. After a trap, the outbox holds an error 13 for every pending request, and the
+    /// node must not be used again.
     pub fn receive(&mut self, now_ns: u64, message: &Envelope<'_>) -> Result<(), Trap> {
         self.set_now(now_ns);
         let fields = message.fields.clone();
@@ -215,7 +219,7 @@ impl<E: Environment> Node<E> {
         self.fire(now_ns)
     }
 
-    /// Fires every timer, times out every call, and forgets every request that is due at `now_ns`.
+    /// Fires the timers, times out the calls and expires the requests that are due at `now_ns`.
     pub fn fire(&mut self, now_ns: u64) -> Result<(), Trap> {
         if let Phase::Holding(holding) = &self.phase
             && holding.until_ns <= now_ns
@@ -248,7 +252,8 @@ impl<E: Environment> Node<E> {
         swap::invariants::check(self);
     }
 
-    /// `ends_window` also fires the timers that a swap has deferred.
+    /// Delivers the timers, syncs, timeouts and expiries that are due. With `ends_window`, that includes the
+    /// timers that a swap has deferred.
     fn fire_alarms(&mut self, now_ns: u64, ends_window: bool) -> Result<(), Trap> {
         loop {
             let with_timers = ends_window || !swap::defers_timers(self);
@@ -269,7 +274,7 @@ impl<E: Environment> Node<E> {
         Ok(())
     }
 
-    /// Takes a message before the node is initialised.
+    /// Handles `init`, or queues any other message until `init` arrives.
     fn receive_early(&mut self, message: &Envelope<'_>, fields: Body<'_>) -> Result<(), Trap> {
         if fields.is("init") {
             return self.init(message, fields);
@@ -349,7 +354,8 @@ impl<E: Environment> Node<E> {
         let mut waiting = inbox.iter();
         while let Some(Waiting { src, body, arrived_ns }) = waiting.next() {
             let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
-            // An earlier message may have started a rollback.
+            // An earlier message may have crashed the guest and started a rollback, which holds the remaining
+            // requests.
             if fields.in_reply_to.is_none() && self.swapper.hold(src, body, *arrived_ns) {
                 continue;
             }
@@ -434,7 +440,8 @@ impl<E: Environment> Node<E> {
         }
     }
 
-    /// Sends the held messages and resumes the guest's timers, because the cluster is up or the wait has timed out.
+    /// Sends the held messages and resumes the guest's timers, because the cluster is up or the wait has
+    /// timed out.
     fn end_holding(&mut self, now_ns: u64) {
         self.finish_postponed_init();
         let Phase::Holding(holding) = std::mem::replace(&mut self.phase, Phase::Running) else { return };

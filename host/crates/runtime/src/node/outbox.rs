@@ -7,7 +7,8 @@ use glomers_protocol::{Stamp, write_message};
 #[derive(Debug, Default)]
 pub struct Outbox {
     bytes: Vec<u8>,
-    /// The destination names, concatenated. They are stored separately because in `bytes` they may be escaped.
+    /// The destination names, concatenated. They are stored separately because in `bytes` they may be
+    /// escaped.
     names: String,
     sent: Vec<Sent>,
 }
@@ -15,10 +16,11 @@ pub struct Outbox {
 /// The bytes that follow the body in each line.
 const LINE_END: &[u8] = b"}\n";
 
-/// The lengths of one message's parts, in bytes. One event may send a million messages, so this is kept small.
+/// The lengths of one message's parts, in bytes. One event may send a million messages, so this is kept
+/// small.
 #[derive(Clone, Copy, Debug)]
 struct Sent {
-    /// The destination in `names`.
+    /// The length of the destination in `Outbox::names`.
     dest: u32,
     /// The part of the line that precedes the body.
     header: u32,
@@ -39,7 +41,7 @@ impl Outbox {
         &self.bytes
     }
 
-    /// All messages, with their bodies as text.
+    /// The destination and the body of each message.
     pub fn messages(&self) -> impl Iterator<Item = (&str, &str)> {
         self.lines().map(|(sent, dest, line)| {
             let body = std::str::from_utf8(&line[sent.header as usize..][..sent.body as usize]);
@@ -102,7 +104,7 @@ impl Outbox {
         self.sent.len() - mark.sent
     }
 
-    /// Each message in an outbox of its own.
+    /// Splits the outbox into one outbox per message.
     pub(super) fn separate(&self) -> impl Iterator<Item = Outbox> {
         self.lines().map(|(sent, dest, line)| Outbox {
             bytes: line.into(),

@@ -1,7 +1,8 @@
-//! The layer between a guest and its [`Core`]. It passes imports through, records their results, or replays them.
+//! The layer between a guest and its [`Core`]. It passes imports through, records their results, or replays
+//! them.
 //!
-//! A guest is a function of its events and of these results, so a replay rebuilds an instance that has trapped. A replay has no
-//! effects: it sends, stores and logs nothing.
+//! A guest is a function of its events and of these results, so a replay rebuilds an instance that has
+//! trapped. A replay has no effects: it sends, stores and logs nothing.
 
 use std::hash::{BuildHasher, Hash};
 use std::ops::Range;
@@ -22,7 +23,7 @@ pub(super) const MAX_BYTES: usize = 64 << 20;
 /// The host of a node's guest.
 pub(super) struct Recorder<E> {
     pub core: Core<E>,
-    /// Without a tape, imports pass through.
+    /// Records or replays the results of imports. If it is `None`, imports go straight to the core.
     pub tape: Option<Box<Tape>>,
 }
 
@@ -32,22 +33,24 @@ pub(super) struct Tape {
     pub imports: Vec<Import>,
     /// The approximate memory that the imports take.
     pub bytes: usize,
-    /// The current event's part of that.
+    /// The part of `bytes` that the current event has added.
     event_bytes: usize,
     /// The position of the next import during a replay.
     position: Option<usize>,
     has_diverged: bool,
-    /// How to take back the effects of the current event, in the order in which they happened.
+    /// The undo log of the current event, oldest effect first.
     pub undo: Vec<Undo>,
-    /// The keys whose values from before the event are in `undo`. Later values are not needed.
+    /// The disk keys whose original values are already in `undo`. A second write to such a key needs no
+    /// entry.
     undo_keys: FxHashSet<Vec<u8>>,
-    /// Whether an event that ran to its end has written to the disk.
+    /// Whether any completed event has written to the disk.
     pub has_written: bool,
-    /// The length of `imports` after the last event that ran to its end.
+    /// The length of `imports` after the last completed event.
     committed: usize,
     /// Whether the instance is temporary, so that its log and its assertions are dropped.
     pub is_muted: bool,
-    /// How far the clocks of a temporary instance are ahead. If they are, its writes do not reach the disk.
+    /// The offset that is added to the clocks of a temporary instance. If it is not zero, disk writes are
+    /// discarded.
     pub ahead_ns: u64,
     /// Whether a temporary instance sees an empty disk.
     pub hides_disk: bool,
@@ -57,7 +60,7 @@ pub(super) struct Tape {
 #[derive(Clone)]
 pub(super) struct Import {
     pub kind: Kind,
-    /// The hash of its name and arguments.
+    /// The hash of the import's name and arguments.
     pub arguments: u64,
     result: Value,
 }
@@ -82,10 +85,12 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// The Go SDK cancels this unassigned ID just before it sets a timer that only lets the runtime check its own timers.
+    /// The Go SDK cancels this unassigned ID just before it sets a timer that only lets the runtime check its
+    /// own timers.
     pub const WAKEUP_MARK: Kind = Kind::CancelTimer(u64::MAX);
 
-    /// Whether it would do harm to repeat it, or to forget that it happened.
+    /// Whether the import may change something outside the guest, so that repeating or forgetting it is
+    /// unsafe.
     pub fn is_effect(self) -> bool {
         matches!(self, Kind::Call | Kind::ServiceWrite | Kind::Reply | Kind::Output)
     }
@@ -100,7 +105,7 @@ impl Import {
         self.arguments == FxBuildHasher.hash_one(("set-timer", after_ms))
     }
 
-    /// The call or timer that it has started.
+    /// The call or the timer that this import started, if any.
     pub fn wakeup(&self) -> Option<Wakeup> {
         match (self.kind, &self.result) {
             (Kind::SetTimer, Value::Number(timer)) => Some(Wakeup::Timer(*timer)),
@@ -110,7 +115,7 @@ impl Import {
     }
 }
 
-/// An effect that is not in the outbox.
+/// An entry of the undo log. Messages need none, because rewinding the outbox undoes them.
 pub(super) enum Undo {
     OpenedCall(u64),
     SetTimer(u64),
@@ -133,7 +138,8 @@ enum Value {
 
 impl Value {
     fn bytes(&self) -> usize {
-        // Stored schedules depend on when a recording is full, so this leaves out the kind.
+        // Do not count `Import::kind`. That would change when a recording is full, and stored schedules
+        // depend on it.
         size_of::<(u64, Value)>()
             + match self {
                 Value::Read(Ok(Some(value))) => value.len(),
@@ -183,7 +189,8 @@ import_results!(
 );
 
 impl Tape {
-    /// Keeps the imports and the effects of the current event. Returns the position of its imports.
+    /// Marks the current event as completed, and clears its undo log. Returns the range of its imports on the
+    /// tape.
     pub fn commit(&mut self) -> Range<usize> {
         self.has_written |= self.undo.iter().any(|undo| matches!(undo, Undo::Wrote(_)));
         self.undo.clear();
@@ -191,7 +198,8 @@ impl Tape {
         std::mem::replace(&mut self.committed, self.imports.len())..self.committed
     }
 
-    /// A copy of the completed events, without the imports at these ascending positions.
+    /// Copies the imports of the completed events, except those in the `omitted` ranges, which must be
+    /// sorted.
     pub fn without(&self, omitted: &[Range<usize>]) -> Tape {
         let (mut imports, mut next) = (Vec::new(), 0);
         for range in omitted.iter().chain([&(self.committed..self.committed)]) {
@@ -214,19 +222,20 @@ impl Tape {
         self.position = Some(position);
     }
 
-    /// Goes back to recording. Returns the position that the replay has reached, unless it has called other imports.
+    /// Switches back to recording. Returns the position that the replay reached, or `None` if the replay
+    /// diverged from the tape.
     pub fn end_replay(&mut self) -> Option<usize> {
         let has_diverged = std::mem::take(&mut self.has_diverged);
         self.position.take().filter(|_| !has_diverged)
     }
 
-    /// Whether a replay that has reached this position has called all imports that matter.
+    /// Whether only clock readings follow `position`, so that a replay that stops there is complete.
     pub fn ends_at(&self, position: usize) -> bool {
         self.imports.iter().skip(position).all(|import| import.kind == Kind::ReadClock)
     }
 
-    /// The recorded result of an import. If a replay omits events, a language's runtime may read the clock at other times, so an
-    /// additional reading repeats the last one, and a missing one is skipped.
+    /// The recorded result of an import. If a replay omits events, a language's runtime may read the clock at
+    /// other times, so an additional reading repeats the last one, and a missing one is skipped.
     fn recorded(&mut self, position: usize, kind: Kind, arguments: u64) -> Option<&Import> {
         let (earlier, later) = self.imports.split_at_checked(position)?;
         let is_same = |import: &Import| import.arguments == arguments;
@@ -251,7 +260,8 @@ impl Tape {
             let value = result.to_value();
             self.bytes += value.bytes();
             self.event_bytes += value.bytes();
-            // A larger event is never replayed: it either traps or ends the recording.
+            // To bound memory, stop storing reads once one event exceeds the limit. Such an event is never
+            // replayed: it either traps or ends the recording.
             if self.event_bytes <= MAX_BYTES || !matches!(kind, Kind::Read | Kind::ReadClock) {
                 self.imports.push(Import { kind, arguments, result: value });
             }
@@ -331,7 +341,8 @@ impl<E: Environment> Recorder<E> {
         Ok(call)
     }
 
-    /// These imports cannot trap. A replay that has diverged is discarded when it ends.
+    /// Reads a clock or a random number. These imports cannot trap, so a replay that has diverged gets a
+    /// dummy value, and is discarded when it ends.
     fn read_number(&mut self, kind: Kind, name: &str, read: impl FnOnce(&mut Core<E>) -> u64) -> u64 {
         self.import(kind, name, |core| Ok(read(core))).unwrap_or(1)
     }
@@ -427,7 +438,7 @@ impl<E: Environment> Host for Recorder<E> {
             if core.scratch_disk.is_some() {
                 return Vec::new();
             }
-            // Without a disk, the write traps and has no effect.
+            // If the node has no disk, there is nothing to undo, because the write below traps.
             let previous = |Change { key, .. }: &Change| {
                 let value = core.disk_read(key).ok()?;
                 Some(Undo::Wrote(value.map(|value| Change { key: key.clone(), value })))

@@ -1,4 +1,4 @@
-//! Requests that wait for this node's answer.
+//! The requests that this node has received and not yet replied to.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,7 +10,7 @@ use smol_str::SmolStr;
 pub(super) struct Request {
     pub src: SmolStr,
     pub msg_id: MsgId,
-    /// When it came, on the driver's clock.
+    /// The arrival time, on the driver's clock.
     pub arrived_ns: u64,
 }
 
@@ -21,12 +21,12 @@ impl Request {
     }
 }
 
-/// How many of the latest requests stay out of the trees. A batch of messages fits.
+/// The capacity of [`Requests::recent`]. It is large enough for a whole batch of messages.
 const RECENT: usize = 32;
 
-/// Pending requests by ID. IDs and arrival times only increase, so the newest request is the last. Most requests get
-/// their reply while they are in `recent`, and never reach a tree. Only client requests expire, so they have their own
-/// tree, where the oldest is quick to find.
+/// Pending requests by ID. IDs and arrival times only increase, so the newest request is the last. Most
+/// requests get their reply while they are in `recent`, and never reach a tree. Only client requests expire,
+/// so they have their own tree, where the oldest is quick to find.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Requests {
     recent: VecDeque<(u64, Request)>,
@@ -39,7 +39,7 @@ impl Requests {
         self.of_clients.len() + self.of_nodes.len() + self.recent.len()
     }
 
-    /// Adds a request with a number above all others.
+    /// Adds a request, whose ID must be higher than all earlier ones.
     pub fn push(&mut self, number: u64, request: Request) {
         if self.recent.len() >= RECENT
             && let Some((number, request)) = self.recent.pop_front()
@@ -89,7 +89,7 @@ impl Requests {
         }
     }
 
-    /// When the oldest request of a client came.
+    /// The arrival time of the oldest client request.
     pub fn oldest_of_clients_ns(&self) -> Option<u64> {
         match self.of_clients.first_key_value() {
             Some((_, request)) => Some(request.arrived_ns),
@@ -100,7 +100,7 @@ impl Requests {
         }
     }
 
-    /// Takes out the oldest request of a client that came no later than `until_ns`.
+    /// Removes and returns the oldest client request, if it arrived no later than `until_ns`.
     pub fn pop_of_clients_until(&mut self, until_ns: u64) -> Option<(u64, Request)> {
         if let Some(oldest) = self.of_clients.first_entry() {
             let is_due = oldest.get().arrived_ns <= until_ns;

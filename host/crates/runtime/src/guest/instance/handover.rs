@@ -1,4 +1,5 @@
-//! The exports of the interface `handover`. Where `migrate` or `tasks` can stand in for one, a guest without it gets that call.
+//! Calls the exports of the `handover` interface. For a guest without that interface, `snapshot` falls back
+//! to `migrate.save`, and `pending` to `tasks.pending`.
 
 use wasmtime::component::{Instance, TypedFunc};
 use wasmtime::{Result, Store};
@@ -8,10 +9,11 @@ use super::super::types::{Context, ListedWork, Saved, Work};
 use super::Guest;
 use crate::sandbox::{State, Trap, function};
 
-/// The error is the guest's own refusal.
+/// The result of a start-up export. The error is the guest's reason for refusing to start.
 type Started = Result<(), String>;
 
-/// Begins an error of `start` that the operator may overrule. `wit/node.wit` defines it.
+/// The prefix with which `start` reports a loss of state, which the operator may accept. `wit/node.wit`
+/// defines it.
 const LOSS: &str = "loss: ";
 
 #[derive(Clone, Copy)]

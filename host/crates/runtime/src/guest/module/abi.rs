@@ -1,4 +1,5 @@
-//! The core names and signatures of a plugin, derived from `wit/node.wit`, and those that a module actually has.
+//! The core names and signatures of a plugin, derived from `wit/node.wit`, and those that a module actually
+//! has.
 
 use std::collections::BTreeMap;
 
@@ -21,13 +22,14 @@ pub(super) fn is_compatible(version: &str) -> bool {
     version.strip_prefix(CONTRACT.track).is_some_and(|patch| patch.parse::<u32>().is_ok())
 }
 
-/// The imports and exports of a module. Types are in the text format, in which errors show them.
+/// The imports and exports of a module. Types are stored in the WebAssembly text format, because error
+/// messages quote them.
 pub(super) struct Items {
-    /// Module, name and type.
+    /// The module name, the item name and the type of each import.
     pub imports: Vec<(String, String, String)>,
-    /// Types by name.
+    /// The type of each export, by its name.
     pub exports: BTreeMap<String, String>,
-    /// Whether it defines a struct or array type of WasmGC.
+    /// Whether the module defines a struct or array type of WasmGC.
     pub is_managed: bool,
 }
 

@@ -1,8 +1,8 @@
 //! Lets Go's collector run while the host passes arguments and frees results.
 //!
-//! The component model forbids calls of imports from `cabi_realloc` and `cabi_post_*`. Generated Go bindings use Go's heap there, and
-//! a collection reads the clocks and polls. In those exports, the rewritten module therefore gets the time that it last read, and an
-//! empty poll.
+//! The component model forbids calls of imports from `cabi_realloc` and `cabi_post_*`. Generated Go bindings
+//! use Go's heap there, and a collection reads the clocks and polls. In those exports, the rewritten module
+//! therefore gets the time that it last read, and an empty poll.
 
 use std::borrow::Cow;
 use std::convert::Infallible;
@@ -22,7 +22,8 @@ type Result<T> = std::result::Result<T, reencode::Error<Infallible>>;
 const CALL_OPCODE: u8 = 0x10;
 const MEMORY: MemArg = MemArg { offset: 0, align: 0, memory_index: 0 };
 
-/// Returns any module that is not from Go's compiler unchanged.
+/// Rewrites a Go module so that its allocator exports call no imports. Any other module is returned
+/// unchanged.
 pub(super) fn shield(wasm: &[u8]) -> Result<Cow<'_, [u8]>> {
     if go_version(wasm).is_none() {
         return Ok(Cow::Borrowed(wasm));
@@ -48,11 +49,13 @@ struct Wrapper {
 
 #[derive(Default)]
 struct Rewriter {
-    /// The number of parameters, by type.
+    /// The number of parameters of each function type, by type index.
     parameters: Vec<u32>,
-    /// The type of each function of the original module. The wrappers follow these.
+    /// The type index of each function of the original module. The wrappers get the function indices after
+    /// these.
     functions: Vec<u32>,
-    /// The first new global. It counts the wrapped exports that are running, and the last wall and monotonic times follow it.
+    /// The index of the first added global, which counts the wrapped exports that are running. The next two
+    /// globals cache the last readings of the wall clock and the monotonic clock.
     depth: u32,
     wrappers: Vec<Wrapper>,
 }
@@ -173,7 +176,8 @@ impl Reencode for Rewriter {
         Ok(())
     }
 
-    /// Every Go module has this section, for its registers.
+    /// Appends the three new globals. Every Go module has a global section, because Go keeps its registers
+    /// there.
     fn parse_global_section(
         &mut self,
         globals: &mut GlobalSection,
@@ -205,7 +209,8 @@ impl Reencode for Rewriter {
         Ok(())
     }
 
-    /// Copies a function that cannot contain a call of a wrapped import, which saves most of the time.
+    /// Re-encodes a function only if its bytes may contain a call to a wrapped import. Copying all others
+    /// saves most of the rewriting time.
     fn parse_function_body(&mut self, code: &mut CodeSection, body: FunctionBody<'_>) -> Result<()> {
         let bytes = body.as_bytes();
         let is_wrapped = |first_byte: &u8| {
@@ -219,7 +224,8 @@ impl Reencode for Rewriter {
         Ok(())
     }
 
-    /// The names keep their indices. Sections that refer to code offsets are dropped.
+    /// Drops the sections that refer to code offsets, which have changed. The name section stays valid,
+    /// because existing functions keep their indices.
     fn parse_custom_section(
         &mut self,
         module: &mut Module,

@@ -12,7 +12,7 @@ use super::{Embedded, lists};
 use crate::guest::contract::CONTRACT;
 use crate::sandbox::contract::split;
 
-/// The number of problems that an error lists.
+/// The maximum number of problems that an error message lists.
 const MAX_PROBLEMS: usize = 20;
 
 /// The prefix of the component model's newer naming scheme, which `wasm-tools` also accepts.
@@ -21,7 +21,7 @@ const STANDARD: &str = "cm32p2|";
 const FOR_JAVASCRIPT: &str =
     "; it needs a JavaScript engine, so build the module for WASI (Kotlin: wasm-wasi)";
 
-/// What a matching module uses of the interface.
+/// The WIT interfaces that a valid module imports and exports.
 #[derive(Default)]
 pub(super) struct Usage {
     /// Names of interfaces, such as `host`.
@@ -35,7 +35,7 @@ pub(super) struct Usage {
 pub(super) struct Mismatch {
     export_problems: Vec<String>,
     import_problems: Vec<String>,
-    /// Whether it exports any function of the interface.
+    /// Whether the module exports any function of the plugin interface.
     pub has_plugin_exports: bool,
 }
 
@@ -121,7 +121,8 @@ fn check_exports(abi: &Abi, items: &Items, embedded: &Embedded, usage: &mut Usag
     problems
 }
 
-/// Reports an unknown export that seems meant for the host. If it were ignored, its events would be lost silently.
+/// Reports an unknown export that seems meant for the host. If it were ignored, its events would be lost
+/// silently.
 fn misnamed(abi: &Abi, absent: &[&Function], name: &str, has_plain_names: bool) -> Option<String> {
     let letters = |text: &str| text.to_lowercase().replace(|letter: char| !letter.is_alphanumeric(), "");
     let last_part = letters(name.rsplit(['#', '|', '/', '.']).next().unwrap_or(name));
@@ -129,7 +130,7 @@ fn misnamed(abi: &Abi, absent: &[&Function], name: &str, has_plain_names: bool) 
     let is_reserved = name.contains("glomers:")
         || has_plain_names && abi.exports.iter().any(|function| has_prefix(&function));
     let is_meant = |function: &&&Function| {
-        // A module may well export a `state` or a `load` of its own.
+        // A generic name such as `state` or `load` may be an unrelated export, so it is not enough.
         let is_distinctive = is_reserved || function.interface == "node" || function.name.starts_with("on-");
         letters(name) == letters(&function.plain_name())
             || is_distinctive && last_part == letters(&function.name)

@@ -1,8 +1,9 @@
-//! Turns a core WebAssembly module into a plugin component, so that any toolchain that emits WebAssembly can write a plugin.
+//! Turns a core WebAssembly module into a plugin component, so that any toolchain that emits WebAssembly can
+//! write a plugin.
 //!
-//! The module's world is derived from what it imports and exports. `abi` lists the names and signatures that `wit/node.wit`
-//! allows, and `check` compares a module with them. `startup` makes its start-up code run, `allocator` lets Go collect garbage, and
-//! `wasi` adapts a managed module.
+//! The module's world is derived from what it imports and exports. `abi` lists the names and signatures that
+//! `wit/node.wit` allows, and `check` compares a module with them. `startup` makes its start-up code run,
+//! `allocator` lets Go collect garbage, and `wasi` adapts a managed module.
 
 mod abi;
 mod allocator;
@@ -31,18 +32,21 @@ use crate::sandbox::contract::{WASI_COMMAND, WORKLOAD, split};
 /// The text of `wit/node.wit`.
 pub const WIT: &str = include_str!("../../../../../../wit/node.wit");
 
-/// The features that cannot be the reason why a module is no plugin. The interface needs an unshared 32-bit memory.
+/// The WebAssembly features that a convertible module may use. Threads and memory64 are excluded, because the
+/// interface needs an unshared 32-bit memory.
 const CONVERTIBLE: WasmFeatures =
     WasmFeatures::WASM3.difference(WasmFeatures::THREADS).difference(WasmFeatures::MEMORY64);
 
-/// [`WIT`] under another version. A component keeps the version that its SDK names, and within 0.1 the interface only grows.
+/// Returns [`WIT`] with another package version, so that a component keeps the version that its SDK names.
+/// This is safe because the interface only grows within 0.1.
 pub fn wit_at(version: &str) -> String {
     let (before, package) = WIT.split_once("package glomers:node@").expect("the contract has a package");
     let (_, after) = package.split_once(';').expect("a package is declared by a statement");
     format!("{before}package glomers:node@{version};{after}")
 }
 
-/// Makes a component of a module with `component-type` sections. Imports of WASI preview 1 are adapted to WASI 0.2.
+/// Makes a component of a module with `component-type` sections. Imports of WASI preview 1 are adapted to
+/// WASI 0.2.
 pub fn wrap(module: &[u8]) -> Result<Vec<u8>> {
     wrap_with(module, WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER)
 }
@@ -83,7 +87,8 @@ pub fn to_component(wasm: &[u8]) -> Result<Cow<'_, [u8]>, Rejected> {
     convert(wasm, &items, version, &usage, &embedded).map(Cow::Owned).map_err(unusable)
 }
 
-/// The world in a module's `component-type` sections, which binding generators write. It is empty if there are none.
+/// The world in a module's `component-type` sections, which binding generators write. It is empty if there
+/// are none.
 struct Embedded {
     /// Full names of interfaces.
     imports: Vec<String>,
@@ -105,13 +110,14 @@ impl Embedded {
     }
 }
 
-/// Whether one of these full names is that of an interface of the node's package.
+/// Whether `names`, which are fully qualified, include this interface of `glomers:node`.
 fn lists(names: &[String], interface: &str) -> bool {
     let mut parts = names.iter().filter_map(|name| split(name));
     parts.any(|(package, name, _)| package == CONTRACT.package && name == interface)
 }
 
-/// The version of the interface that the module names. Plain names have none, and then it is the current one.
+/// Returns the interface version in the module's import and export names. If it has only unversioned names,
+/// returns the current version.
 fn version<'a>(items: &'a Items, embedded: &'a Embedded) -> Result<&'a str, Rejected> {
     let exported = items.exports.keys().filter_map(|name| Some(name.split_once('#')?.0));
     let imported = items.imports.iter().map(|(module, ..)| module.as_str());

@@ -1,8 +1,9 @@
 //! Gathers a module's start-up code in `_initialize`, which a component calls once the module's imports work.
 //!
-//! The start function comes first; left in place, it would trap in any import that takes a pointer. The module's own `_initialize`
-//! follows or, if there is none, its `_start`. A `_start` may end with `proc_exit(0)`, which would stop the node. Until it has
-//! ended, that call therefore throws an exception, which the new `_initialize` catches.
+//! The start function comes first; left in place, it would trap in any import that takes a pointer. The
+//! module's own `_initialize` follows or, if there is none, its `_start`. A `_start` may end with
+//! `proc_exit(0)`, which would stop the node. Until it has ended, that call therefore throws an exception,
+//! which the new `_initialize` catches.
 
 use std::borrow::Cow;
 use std::convert::Infallible;
@@ -20,7 +21,8 @@ type Result<T> = std::result::Result<T, reencode::Error<Infallible>>;
 /// The names of a reactor's initializer, in the old and the standard naming scheme.
 pub(super) const INITIALIZERS: [&str; 2] = ["_initialize", "cm32p2_initialize"];
 
-/// Returns the module unchanged if `_initialize` is all of its start-up code.
+/// Rewrites a module so that `_initialize` runs all of its start-up code. If that is already so, returns it
+/// unchanged.
 pub(super) fn gather(wasm: &[u8]) -> Result<Cow<'_, [u8]>> {
     let Some(mut rewriter) = Rewriter::survey(wasm)? else { return Ok(Cow::Borrowed(wasm)) };
     let mut original = wasm[..8].to_vec();
@@ -40,7 +42,8 @@ pub(super) fn gather(wasm: &[u8]) -> Result<Cow<'_, [u8]>> {
     Ok(Cow::Owned(module.finish()))
 }
 
-/// The counts are those of the original module, so each is also the index of the first item that is added.
+/// Adds the new `_initialize` to a module. The four counts describe the original module, so each is also the
+/// index of the first added item of its kind.
 #[derive(Default)]
 struct Rewriter {
     types: u32,
@@ -49,7 +52,7 @@ struct Rewriter {
     tags: u32,
     /// The functions that the new `_initialize` calls.
     steps: Vec<u32>,
-    /// The import `proc_exit`, if `_start` is among the steps.
+    /// The function index of the `proc_exit` import, if `_start` is among the steps.
     exit: Option<u32>,
     has_written_tags: bool,
     has_written_globals: bool,
@@ -73,7 +76,8 @@ impl Rewriter {
                         {
                             module.exit = Some(module.functions);
                         }
-                        // A plugin can import nothing else.
+                        // A plugin imports only functions, so imports do not shift the indices of globals or
+                        // tags.
                         module.functions += u32::from(matches!(import.ty, TypeRef::Func(_)));
                     }
                 }
@@ -248,7 +252,8 @@ impl Reencode for Rewriter {
         Ok(())
     }
 
-    /// Drops the sections that refer to code offsets, which change. No index changes, so the others are copied.
+    /// Drops the sections that refer to code offsets, which change. No index changes, so the others are
+    /// copied.
     fn parse_custom_section(
         &mut self,
         module: &mut Module,

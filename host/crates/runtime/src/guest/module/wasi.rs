@@ -1,7 +1,8 @@
 //! A stateless adapter from WASI preview 1 to WASI 0.2, for modules that use WasmGC.
 //!
-//! The standard adapter keeps its stack and state in the guest's linear memory. Kotlin and similar runtimes treat all of that memory
-//! as scratch space, and would overwrite them. A plugin has no files and no arguments, so its adapter needs no state.
+//! The standard adapter keeps its stack and state in the guest's linear memory. Kotlin and similar runtimes
+//! treat all of that memory as scratch space, and would overwrite them. A plugin has no files and no
+//! arguments, so its adapter needs no state.
 
 use anyhow::{Context, Result};
 use wasi_preview1_component_adapter_provider::{
@@ -14,10 +15,11 @@ use super::abi::Items;
 
 const BODY: &str = include_str!("wasi.wat");
 
-/// The error code of all functions that [`BODY`] lacks. They work on files and sockets.
+/// The WASI error that every function missing from [`BODY`] returns. Those functions operate on files and
+/// sockets, which a plugin does not have.
 const BAD_DESCRIPTOR: i32 = 8;
 
-/// The adapter for a module with these items, which have been checked.
+/// Builds the adapter for a module. The module's imports must have passed the ABI check.
 pub(super) fn stateless_adapter(items: &Items) -> Result<Vec<u8>> {
     let standard = Items::of(STANDARD).expect("the adapter is a valid module");
     let version = standard.imports.iter().find_map(|(module, ..)| module.strip_prefix("wasi:io/streams@"));
@@ -30,7 +32,7 @@ pub(super) fn stateless_adapter(items: &Items) -> Result<Vec<u8>> {
         }
     }
     let mut adapter = wat::parse_str(format!("(module {text})"))?;
-    // The standard adapter's world describes the imports.
+    // Copy the standard adapter's WIT metadata, which also describes this adapter's imports.
     for payload in Parser::new(0).parse_all(STANDARD) {
         if let Payload::CustomSection(section) = payload?
             && section.name().starts_with("component-type")

@@ -7,10 +7,11 @@ use super::{CallKind, Calls, Open, UNSENT_NS, is_service};
 /// A reply counts as lost after this time, or after two round trips if that is longer.
 const LOST_AFTER_NS: u64 = 1_000_000_000;
 
-/// How long an observation of a destination holds.
+/// How long a destination counts as lossy after a timeout, or as unreachable after the last call to it.
 const MEMORY_NS: u64 = 5_000_000_000;
 
-/// A timeout that is further away than this only bounds memory, as that of Go's `RPC` does.
+/// A call with a longer timeout than this effectively has none. Go's `RPC`, for example, sets such a timeout
+/// only to bound memory.
 const NO_DEADLINE_NS: u64 = 120_000_000_000;
 
 #[derive(Clone, Debug, Default)]
@@ -62,9 +63,9 @@ impl Calls {
         self.links.iter().map(|link| link.round_trip_ns).max().unwrap_or(0)
     }
 
-    /// The oldest call for which a swap must wait, and when it was opened. A write or a sync always counts, because the next version
-    /// might repeat it. With `skips_lossy`, other calls do not count if their destination has lost one recently: the plugin has to
-    /// cope with that anyway.
+    /// Returns the ID and the opening time of the oldest call that a swap must wait for. A write or a sync is
+    /// always awaited, because the next version might repeat it. With `skips_lossy`, other calls are ignored
+    /// if their destination has lost a call recently, because the plugin must tolerate such losses anyway.
     pub fn oldest_awaited(&self, now_ns: u64, skips_lossy: bool) -> Option<(u64, u64)> {
         let is_lossy = |open: &&Open| {
             self.is_lost(open, now_ns)
@@ -89,7 +90,7 @@ impl Calls {
         sent.map(|open| self.destination(open.identity()))
     }
 
-    /// Stops the clock of an open call that is withheld after all. Returns its timeout.
+    /// Suspends the timeout of a call that has been taken back out of the outbox. Returns that timeout.
     pub fn mark_unsent(&mut self, call: u64) -> u32 {
         let open = self.calls[&call].clone();
         if let Some(link) = self.links.get_mut(open.dest as usize) {
@@ -99,7 +100,7 @@ impl Calls {
         open.timeout_ms
     }
 
-    /// Makes the lost calls time out that would otherwise stay open for minutes.
+    /// Times out the calls whose replies are presumed lost, if they would otherwise stay open for minutes.
     pub fn expire_lost(&mut self, now_ns: u64) {
         for (call, _) in self.open_calls() {
             let open = &self.calls[&call];

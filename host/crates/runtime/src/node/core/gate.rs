@@ -1,4 +1,4 @@
-//! Delays or drops the guest's messages, for a swap that waits and for a node that has crashed.
+//! Delays the guest's calls while a swap is pending, and drops some of its messages after a crash.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -13,18 +13,22 @@ use super::Core;
 
 #[derive(Clone, Default)]
 pub(in crate::node) struct Gate {
-    /// While it is present, calls wait here. A swap can drop them without a trace.
+    /// The calls that are kept back instead of sent, or `None` if the node is not withholding. A swap can
+    /// safely drop them, because no receiver has seen them.
     pub withheld: Option<Vec<Unsent>>,
-    /// Whether new calls pass meanwhile, so that only [`Core::withhold_sent`] adds to them.
+    /// Whether new calls are sent although `withheld` is set. Only [`Core::withhold_sent`] then withholds
+    /// calls.
     pub passes_calls: bool,
     pub clock: Option<StoppedClock>,
-    /// The peers to which the node does not talk.
+    /// The peers whose messages a degraded node drops, in both directions.
     pub silenced: FxHashSet<String>,
-    /// Whether it still sends to them, so that its work can end.
+    /// Whether the node sends to silenced peers anyway, so that its work can finish before a swap.
     pub is_draining: bool,
-    /// The hashes of the calls whose outcomes crashed. Another task must not repeat them.
+    /// The hashes of the calls on whose outcomes the guest crashed. Equal calls are dropped, so that no other
+    /// task repeats their effects.
     pub crashed_calls: FxHashSet<u64>,
-    /// Whether writes to services are dropped, because the state does not show one that has happened.
+    /// Whether writes to services are dropped, because a task crashed before it could record a successful
+    /// write in the state.
     pub drops_writes: bool,
 }
 
@@ -32,15 +36,16 @@ pub(in crate::node) struct Gate {
 /// those timers only by stopping this clock. It still runs within an event, so that a busy wait ends.
 #[derive(Clone, Copy)]
 pub(in crate::node) struct StoppedClock {
-    /// When it stopped and when it runs again, on the driver's clock.
+    /// The interval during which the clock is stopped, on the driver's clock.
     pub since_ns: u64,
     pub until_ns: u64,
-    /// The latest time that it has shown.
+    /// The latest time that the guest has read. Later readings are never lower.
     pub reading_ns: u64,
 }
 
 impl StoppedClock {
-    /// The clock when the real one shows `real_ns`, in the event that began at `event_ns`.
+    /// Returns this clock with its reading updated. `real_ns` is the reading of the real clock, and
+    /// `event_ns` is the start of the current event.
     pub fn at(self, event_ns: u64, real_ns: u64) -> StoppedClock {
         let lag_ns = event_ns.min(self.until_ns).saturating_sub(self.since_ns);
         StoppedClock { reading_ns: self.reading_ns.max(real_ns.saturating_sub(lag_ns)), ..self }
@@ -55,7 +60,8 @@ pub(in crate::node) struct Unsent {
 }
 
 impl Unsent {
-    /// Whether it sets a key of a service unconditionally, through `kv` or as a plain call.
+    /// Whether the call is an unconditional write to a key-value service, made through `kv` or as a plain
+    /// call.
     pub fn is_write(&self) -> bool {
         self.message
             .messages()

@@ -1,4 +1,5 @@
-//! What the guest's imports do: every effect goes into the outbox or the table of outstanding calls.
+//! Implements the guest's imports. Messages go into the outbox, and calls and timers into the table of
+//! outstanding calls.
 
 use std::fmt::Write;
 
@@ -14,13 +15,14 @@ use crate::guest::{
     Assertion, Change, DiskError, Entries, Failure, Host, Level, Origin, Store, Surroundings,
 };
 
-/// Bytes one event may send.
+/// The maximum number of bytes that one event may send.
 const MAX_EVENT_OUTPUT: usize = 64 << 20;
 
-/// Bytes one event may log; the rest is dropped.
+/// The maximum number of bytes that one event may log. Further lines are dropped.
 const MAX_EVENT_LOG: usize = 1 << 20;
 
-/// Bytes of assertions that one event may make; the rest is dropped. Drivers store assertions, or log those that fail.
+/// The maximum size of one event's assertions; further ones are dropped. A limit is needed because drivers
+/// store or log them.
 const MAX_EVENT_ASSERTIONS: usize = 1 << 20;
 
 impl<E: Environment> Host for Core<E> {
@@ -167,8 +169,8 @@ impl<E: Environment> Surroundings for Core<E> {
 
     fn random(&mut self) -> u64 {
         if self.is_inspecting {
-            // Language runtimes draw random numbers to seed hash tables. A separate sequence keeps inspection from
-            // advancing the node's own.
+            // Language runtimes draw random numbers to seed hash tables. A separate sequence keeps inspection
+            // from advancing the node's own.
             self.inspection_random = self.inspection_random.wrapping_add(0x9e37_79b9_7f4a_7c15);
             return self.inspection_random;
         }
@@ -179,7 +181,8 @@ impl<E: Environment> Surroundings for Core<E> {
         if self.event_log_bytes > MAX_EVENT_LOG {
             return;
         }
-        // Drivers escape control characters, which makes a line up to six times as long.
+        // Count the escaped length. Drivers escape control characters, which makes a line up to six times as
+        // long.
         self.event_log_bytes += glomers_protocol::printable(text).len() + 1;
         self.log_line(level, origin, text);
         if self.event_log_bytes > MAX_EVENT_LOG {
@@ -246,8 +249,8 @@ impl<E: Environment> Core<E> {
         posted
     }
 
-    /// Records a dropped reply. Logs only the 1st, 2nd, 4th, 8th and so on for each cause, because there can be
-    /// thousands under load.
+    /// Records a dropped reply. Logs only the 1st, 2nd, 4th, 8th and so on for each cause, because there can
+    /// be thousands under load.
     fn drop_answer(&mut self, cause: DropCause, body: &str) {
         let reply = DroppedReply::new(cause, body);
         let count = self.dropped.entry(cause).or_default();

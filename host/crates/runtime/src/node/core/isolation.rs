@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use crate::guest::{Change, Entries};
 
-/// Writes that lie over the real disk.
+/// An in-memory overlay on the real disk. It receives all writes, and reads consult it first.
 #[derive(Default)]
 pub(in crate::node) struct ScratchDisk {
     pub values: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
-    /// The writes that have not been taken yet, in order.
+    /// The writes in order, until a forecast collects them.
     pub log: Vec<Change>,
 }
 
@@ -18,7 +18,8 @@ impl ScratchDisk {
         self.log.extend(changes);
     }
 
-    /// Applies the writes to a scan of the real disk, whose limit must be higher by their number.
+    /// Merges the overlay into `real`, a scan of the real disk. That scan's limit must exceed `limit` by the
+    /// size of the overlay, because each entry of the overlay may delete a key.
     pub fn scan(&self, real: Entries, start: &[u8], end: Option<&[u8]>, limit: usize) -> Entries {
         let mut entries: BTreeMap<_, _> = real.into_iter().map(|(key, value)| (key, Some(value))).collect();
         let is_in_range = |key: &[u8]| start <= key && end.is_none_or(|end| key < end);
@@ -27,7 +28,8 @@ impl ScratchDisk {
     }
 }
 
-/// Clocks that advance only on request, and a random sequence of its own.
+/// The clocks and the random number generator of a temporary instance. The clocks advance only when the host
+/// moves them.
 #[derive(Clone, Copy)]
 pub(in crate::node) struct VirtualWorld {
     pub now_ns: u64,
@@ -36,7 +38,7 @@ pub(in crate::node) struct VirtualWorld {
 }
 
 impl VirtualWorld {
-    /// The same at a later time, with other random numbers.
+    /// Returns a world whose clocks are `by_ns` later, with a different random seed.
     pub fn after(self, by_ns: u64) -> VirtualWorld {
         let [now_ns, wall_clock_ns] = [self.now_ns, self.wall_clock_ns].map(|it| it.saturating_add(by_ns));
         VirtualWorld { now_ns, wall_clock_ns, seed: now_ns }

@@ -1,4 +1,5 @@
-//! Takes back the effects of an event that did not run to its end. None of them has left the node yet.
+//! Undoes the effects of an event that trapped. This is possible because messages leave the node only after
+//! their event ends.
 
 use super::super::Environment;
 use super::super::outbox::Mark;
@@ -7,7 +8,7 @@ use super::Core;
 use crate::guest::Change;
 
 impl<E: Environment> Core<E> {
-    /// Takes back the messages since `mark`, and reopens the requests that the current event has answered.
+    /// Discards the messages since `mark`, and reopens the requests that the current event has replied to.
     pub(in crate::node) fn undo_messages(&mut self, mark: Mark) {
         self.outbox.rewind(mark);
         for (number, request) in self.answered.drain(..) {
@@ -15,7 +16,7 @@ impl<E: Environment> Core<E> {
         }
     }
 
-    /// Takes back calls, timers and disk writes. Fails if the disk cannot be restored.
+    /// Undoes calls, timers and disk writes. Fails if the disk cannot be restored.
     pub(in crate::node) fn undo(&mut self, effects: Vec<Undo>) -> Result<(), String> {
         let (mut previous, mut is_complete) = (Vec::new(), true);
         for effect in effects.into_iter().rev() {
@@ -35,7 +36,8 @@ impl<E: Environment> Core<E> {
         if previous.is_empty() {
             return Ok(());
         }
-        // The event may have synced its writes, so the restored values need a sync too. No guest waits for it.
+        // The event may have synced its writes, so the restored values need a sync too. No guest waits for
+        // it.
         let call = self.calls.open_sync().map_err(|error| error.to_string())?;
         self.calls.withdraw(call);
         let disk = self.environment.disk(&self.id)?;

@@ -39,7 +39,7 @@ impl<E: Environment> Node<E> {
         self.end_input(now_ns)
     }
 
-    /// Logs and reports a refusal like the node's own. Use it for a new file that does not load.
+    /// Logs and reports a refused swap on behalf of the driver. Use it if a new plugin file does not load.
     pub fn refuse_swap(&mut self, reason: String) {
         self.log(Level::Error, &format!("hot swap failed, so the old plugin keeps running: {reason}"));
         self.swapper.reports.push(SwapEvent::Refused(reason.clone()));

@@ -1,4 +1,5 @@
-//! The loop of a wait: attempts its goal whenever that is due, and passes each obstacle to `hold`.
+//! The main loop of a pending swap, rollback or reload. It makes each attempt that is due, and passes any
+//! obstacle to `hold`.
 
 use super::super::Node;
 use super::super::environment::Environment;
@@ -11,7 +12,7 @@ use crate::guest::Trap;
 
 /// The result of an attempt.
 pub(super) enum Attempt {
-    /// The goal was reached or given up.
+    /// The swap, rollback or reload has succeeded or was given up.
     Ended,
     Obstructed(Obstacle),
 }
@@ -19,9 +20,9 @@ pub(super) enum Attempt {
 /// When the next attempt may be due.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Next {
-    /// The goal, the deadline or the guest's work has changed.
+    /// Check again immediately, because the goal, the deadline or the guest's work has changed.
     Now,
-    /// After an event or an alarm.
+    /// Check again after the next event or alarm.
     Later,
 }
 
@@ -36,7 +37,7 @@ pub(super) fn next_alarm_ns<E: Environment>(node: &Node<E>) -> Option<u64> {
     attempt_ns.into_iter().chain(abandon_ns).min()
 }
 
-/// The goal, unless it is a reload that would gain nothing yet.
+/// Returns the current goal, or `None` if that is a reload that the node does not need yet.
 fn active_goal<E: Environment>(node: &Node<E>) -> Option<Goal> {
     node.swapper.goal().filter(|goal| *goal != Goal::Reload || degraded::needs_reload(node))
 }
@@ -47,7 +48,8 @@ fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Nex
         hold::end(node, now_ns)?;
         return Ok(Next::Later);
     };
-    // Until the deadline of a swap, even a silent node sends to its peers, so that its work can end.
+    // A degraded node that has silenced its peers still sends to them until a swap's deadline, so that its
+    // work can finish.
     node.core().gate.is_draining =
         matches!((goal, node.swapper.request_state()), (Goal::Swap, RequestState::Waiting(_)));
     let Some(occasion) = take_occasion(node.swapper.wait_mut(), &node.runner.core().outbox, now_ns) else {
@@ -65,7 +67,8 @@ fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Nex
     }
 }
 
-/// An attempt is due when the drain says so, and when the guest has just sent the batch of a finding.
+/// Returns why an attempt is due, if one is. Besides the scheduled attempts, one is due as soon as the guest
+/// sends the message that a swap would have lost.
 fn take_occasion(wait: &mut Wait, outbox: &Outbox, now_ns: u64) -> Option<Occasion> {
     let has_sent = wait.comparison.finding.as_mut().is_some_and(|finding| finding.note_output(outbox));
     wait.drain.take_occasion(now_ns).or(has_sent.then_some(Occasion::Event))

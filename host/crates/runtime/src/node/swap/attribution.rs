@@ -15,17 +15,20 @@ use super::state::Health;
 use super::{dispatch, probation, reports};
 use crate::guest::{Plugin, Saved, Trap};
 
-/// Each old exception costs a replay. After this many, a guest handles its exceptions as it does outside a
-/// probation.
+/// The limit on exceptions that the previous version raises too, each of which costs a replay. After this
+/// many, the guest handles exceptions as it does outside a probation.
 pub(super) const MAX_OLD_EXCEPTIONS: usize = 8;
 
-/// A crash after an `await` needs whole replays, so it is examined only if they take less than this.
+/// Reproducing a crash after an `await` replays the whole recording, so the node tries it only if a replay
+/// takes less than this.
 const MAX_REPLAY_NS: u64 = 250_000_000;
 
-/// A task with more events since its message is taken for a loop.
+/// How many events the node follows back from a crash to find the task's message. A longer chain is treated
+/// as a background loop.
 const MAX_EVENTS: usize = 32;
 
-/// Whose fault a crash is. Unless that is `Unknown`, the instance has been rebuilt.
+/// Which version is to blame for a crash. For every result but `Unknown`, the crashed instance has already
+/// been rebuilt.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Attribution {
     Unknown,
@@ -37,18 +40,20 @@ pub(super) enum Attribution {
     OldException,
 }
 
-/// What another version needs to reach the place of a crash.
+/// The state and the inputs with which another version can try to reproduce a crash.
 struct Reproduction<'a> {
     /// The state before the task began, or before it last woke from a sleep.
     state: Saved,
     message: Option<Event<'static>>,
-    /// The outcomes of calls since then, each with the hash of its call.
+    /// The outcomes of the calls that completed between that state and the crash.
     outcomes: RecordedOutcomes,
-    /// The crash, if it followed an `await`. Other tasks run meanwhile, and their crashes must not count.
+    /// The original trap, if it followed an `await`. Other tasks also run during such a reproduction, so only
+    /// a similar trap counts.
     later_trap: Option<&'a Trap>,
 }
 
-/// Examines the first crash of a version, after its effects were taken back.
+/// Tests whether the earlier versions also fail on the event that crashed the new one. The event's effects
+/// must have been undone.
 pub(super) fn attribute<E: Environment>(
     node: &mut Node<E>,
     trap: &Trap,
@@ -83,7 +88,7 @@ pub(super) fn attribute<E: Environment>(
     Ok(attribution)
 }
 
-/// There is none if the guest does not save its state.
+/// Collects the inputs that reproduce a crash. Returns `None` if the state before the crash is not available.
 fn reproduction<'a, E: Environment>(
     node: &mut Node<E>,
     trap: &'a Trap,
@@ -148,7 +153,8 @@ impl Reproduction<'_> {
     }
 }
 
-/// Closes the newest call of a copy that has a recorded outcome. Older ones may be those of the running guest.
+/// Answers the copy's newest call that has a recorded outcome. The newest comes first, because the copy may
+/// have inherited older calls from the running guest.
 fn take_reply<E: Environment>(
     copy: &mut Instance<E>,
     outcomes: &mut RecordedOutcomes,
@@ -157,7 +163,7 @@ fn take_reply<E: Environment>(
     calls.open_calls().into_iter().rev().find_map(|(call, _)| outcomes.answer(calls, call))
 }
 
-/// An edit moves lines, so numbers do not count.
+/// Whether two traps have the same reason. Digits are ignored, because an edit changes line numbers.
 fn is_alike(one: &Trap, other: &Trap) -> bool {
     let [one, other] = [one, other].map(|trap| trap.reason.chars().filter(|it| !it.is_ascii_digit()));
     one.eq(other)

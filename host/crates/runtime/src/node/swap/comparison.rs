@@ -12,14 +12,13 @@ use glomers_protocol::quote;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde_json::value::RawValue;
 
-/// The first character of a field that changes on purpose, and is not compared.
+/// The prefix that marks a field's name as changing on purpose. Such a field is not compared.
 pub(super) const CHANGES: char = '~';
 
-/// Deeper values must be equal as text. This bounds the recursion.
+/// The recursion limit. Values that are nested more deeply are compared as text.
 const MAX_DEPTH: usize = 128;
 
-/// The number of comparisons for which one array searches the counterparts of elements that have changed and
-/// moved.
+/// The limit on comparisons per array, in the search for elements that have both changed and moved.
 const MAX_SEARCH: usize = 1 << 18;
 
 /// A part of the first state that the second one lacks.
@@ -30,7 +29,7 @@ pub(super) struct Loss {
     pub is_rounding: bool,
     /// Whether the value is gone, or has become empty or zero.
     pub is_erasure: bool,
-    /// Whether its key or its element is gone.
+    /// Whether the object key or the array element is missing altogether.
     pub is_dropped: bool,
     pub was_list: bool,
     /// Whether a number has become `null`, or a flag has become false.
@@ -40,7 +39,7 @@ pub(super) struct Loss {
 }
 
 impl Loss {
-    /// Whether another value has taken its place.
+    /// Whether the value was replaced by another, as opposed to erased or rounded.
     pub fn is_replacement(&self) -> bool {
         !self.is_erasure && !self.is_rounding
     }
@@ -55,9 +54,10 @@ impl fmt::Display for Loss {
     }
 }
 
-/// What `after` lacks of `before`, or `None` if one of them is not JSON. `uses_shapes` is false only for
-/// stored schedules of swap model 2, which compares every field, and cannot match more than about a thousand
-/// records that have both moved and gained one.
+/// Returns the parts of `before` that `after` lacks, or `None` if either is not JSON.
+///
+/// `uses_shapes` is false only for stored schedules of swap model 2. That model ignores the [`CHANGES`]
+/// prefix, and can match only about a thousand records that have both moved and gained a field.
 pub(super) fn losses(before: &[u8], after: &[u8], uses_shapes: bool) -> Option<Vec<Loss>> {
     let parse = |bytes| serde_json::from_slice::<&RawValue>(bytes).ok().map(RawValue::get);
     Some(Comparison::of(parse(before)?, parse(after)?, 0, uses_shapes))
@@ -92,7 +92,7 @@ impl<'a> Json<'a> {
     }
 }
 
-/// A spelling that is the same for equal scalars, such as `7`, `7.0` and `"7"`.
+/// Normalizes a scalar, so that `7`, `7.0` and `"7"` compare as equal.
 fn canonical(scalar: &str) -> String {
     if scalar.starts_with('"') {
         return serde_json::from_str(scalar).unwrap_or_else(|_| scalar.to_owned());
@@ -105,7 +105,7 @@ fn canonical(scalar: &str) -> String {
     }
 }
 
-/// The keys that occur in some values, at each level.
+/// The union of the object keys in a set of JSON values, at each level of nesting.
 #[derive(Default)]
 struct Shape {
     fields: FxHashMap<String, Shape>,
@@ -154,8 +154,8 @@ fn fingerprint(text: &str, depth: usize, shape: Option<&Shape>) -> blake3::Hash 
     blake3::keyed_hash(&[if parts.is_empty() { 0 } else { tag }; 32], parts.as_flattened())
 }
 
-/// Removes the pairs with equal fingerprints from two sets of indexes, which select from `items` and from
-/// `others`.
+/// Pairs elements of `items` with elements of `others` that have the same fingerprint, and removes their
+/// indices from `unmatched` and `unused`.
 fn remove_pairs<'a, F: Eq + Hash>(
     (items, unmatched): (&[&'a str], &mut Vec<usize>),
     (others, unused): (&[&'a str], &mut BTreeSet<usize>),
@@ -237,7 +237,8 @@ impl<'a> Comparison<'a> {
         };
         match (Json::parse(before, depth), Json::parse(after, depth)) {
             (Json::Empty, Json::Empty) => {}
-            // A container may gain members, but `null` in place of a scalar is a value.
+            // An empty container may gain members. A `null` that becomes a scalar is a change, which the last
+            // arm handles.
             (Json::Empty, Json::Array(_) | Json::Object(_)) => self.added.push(after),
             (Json::Scalar(one), Json::Scalar(other)) if canonical(one) == canonical(other) => {}
             (Json::Scalar(one), Json::Scalar(other)) => {
@@ -265,7 +266,7 @@ impl<'a> Comparison<'a> {
             match others.remove(&key) {
                 Some(other) if other == value => {}
                 _ if self.uses_shapes && key.starts_with(CHANGES) => {}
-                // The new version may be the first to declare it.
+                // The new version may have added the prefix that exempts this field.
                 None if self.uses_shapes && others.remove(&format!("{CHANGES}{key}")).is_some() => {}
                 Some(other) => self.compare(&format!("{path}.{key}"), value, other, depth + 1),
                 None => self.displaced.push((dropped(format!("{path}.{key}"), value), value)),
@@ -283,10 +284,11 @@ impl<'a> Comparison<'a> {
         let mut unmatched: Vec<usize> = (0..items.len()).filter(|index| !is_in_place(*index)).collect();
         let mut unused: BTreeSet<usize> = (0..others.len()).filter(|index| !is_in_place(*index)).collect();
         if uses_shapes {
-            // The elements of a hash set have only moved.
+            // First pair the elements with identical text. That is cheap, and handles a reordered hash set.
             remove_pairs((items, &mut unmatched), (others, &mut unused), |text| text);
         }
-        // Ignoring the keys that only the second array has also pairs the elements that have gained a field.
+        // Then pair by fingerprint. It ignores the keys that only the second array has, so elements that have
+        // gained a field still match.
         let mut shape = Shape::default();
         unmatched.iter().filter(|_| uses_shapes).for_each(|index| shape.add(items[*index], depth + 1));
         let shape = uses_shapes.then_some(&shape);

@@ -1,5 +1,5 @@
-//! Temporary instances: a copy of the running one, or a new one with a given state. Nothing that they do
-//! leaves a trace in the node.
+//! Runs temporary instances: a copy of the running one, or a new one with a given state. All of their effects
+//! on the node are discarded.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -16,8 +16,8 @@ use super::saving::Protection;
 use super::startup::{Startup, Step};
 use crate::guest::{Guest, Plugin, Saved};
 
-/// How far the clocks of a temporary instance that runs `init` are ahead, so that its values from a clock
-/// match no others.
+/// The clock offset of a temporary instance that runs `init`. It makes the values that come from a clock
+/// differ from those of other instances.
 pub(super) const INIT_AHEAD_NS: u64 = 3_723_456_789_012;
 
 pub(super) type Instance<E> = Guest<Recorder<E>>;
@@ -93,8 +93,8 @@ impl<E: Environment> Runner<E> {
         })
     }
 
-    /// What an instance of `plugin` saves as soon as it can, after it has started with a state or without
-    /// one.
+    /// Starts a temporary instance of `plugin` from `saved`, or else with `init`, and returns the first state
+    /// that it saves.
     pub(super) fn started_state(&mut self, plugin: &Plugin, saved: Option<&Saved>) -> Option<Saved> {
         let Some(saved) = saved else { return self.with_fresh(plugin, snapshot) };
         let world = self.core().present();
@@ -109,7 +109,7 @@ impl<E: Environment> Runner<E> {
         })?
     }
 
-    /// What an instance of `plugin` saves before its start hook runs.
+    /// Loads `saved` into a temporary instance of `plugin`, and returns its state before the start hook runs.
     pub(super) fn restored_state(
         &mut self,
         plugin: &Plugin,
@@ -125,7 +125,8 @@ impl<E: Environment> Runner<E> {
         })
     }
 
-    /// Lends the host to an instance that has none, and returns that instance with the result.
+    /// Runs `inspect` on a replica in isolation, lending it the node's host meanwhile. Returns the result and
+    /// the replica.
     pub(super) fn with_replica<T>(
         &mut self,
         replica: Instance<E>,
@@ -143,8 +144,8 @@ impl<E: Environment> Runner<E> {
         self.with_replica(replica, world, snapshot)
     }
 
-    /// The last resort of force, for a guest that declines to save while a crashed task waits: its calls fail
-    /// in a copy, which has no effects.
+    /// Times out all calls in a copy of the guest, and returns the copy's state. This is the last resort of a
+    /// forced swap, for a guest that declines to save while a crashed task waits.
     pub(super) fn state_without_calls(&mut self, crashed: &[CrashedTask]) -> Option<Saved> {
         let mut calls: Vec<_> = crashed.iter().flat_map(CrashedTask::undelivered_calls).collect();
         calls.first()?;
@@ -163,7 +164,8 @@ impl<E: Environment> Runner<E> {
         self.with_running_copy(world, |copy| Forecast::of_running(&plugin, copy, saved))
     }
 
-    /// Passes `run` a copy of the running instance. There is none if the node can neither fork nor replay.
+    /// Calls `run` with a copy of the running instance. Returns `None` if the node can neither fork nor
+    /// replay.
     pub(super) fn with_running_copy<T: Serialize + DeserializeOwned>(
         &mut self,
         world: VirtualWorld,
@@ -172,7 +174,7 @@ impl<E: Environment> Runner<E> {
         let Protection::Subprocess(subprocess) = self.protection else {
             return self.replica().ok().map(|replica| self.with_replica(replica, world, run).0);
         };
-        // One share is for the events, and one for `save`.
+        // Allow one event timeout for the copy's events, and one for `save`.
         let timeout = self.guest.limits().event_timeout.saturating_mul(2);
         let mut task =
             || serde_json::to_vec(&self.isolated(world, |runner| run(&mut runner.guest))).unwrap_or_default();

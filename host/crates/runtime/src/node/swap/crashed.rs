@@ -1,8 +1,7 @@
-//! Stops a task that has crashed on the outcome of a call or on a timer, and judges what dropping it would
-//! risk.
+//! Stops a task that has crashed on a call's outcome or on a timer, and assesses the risk of dropping it.
 //!
-//! The rebuilt instance still waits for that event, but never gets it, nor a substitute: retry code would
-//! repeat what has happened.
+//! In the rebuilt instance, the task still waits for that event. The node never delivers it, nor a timeout in
+//! its place, because retry code would then repeat a call that has taken effect.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -20,23 +19,24 @@ use super::runner::Runner;
 use super::standby::{Replica, Standby};
 use crate::guest::{Plugin, Work};
 
-/// The timer with which older Go SDKs let the runtime check its own timers. Newer ones use
-/// [`Kind::WAKEUP_MARK`].
+/// The duration of the timer that older Go SDKs set to let the Go runtime check its own timers. Newer SDKs
+/// use [`Kind::WAKEUP_MARK`].
 const POLL_MS: u32 = 10;
 
-/// The number of a task's events around which the state is saved. With more, it is assumed to have changed.
+/// The limit on the groups of a task's events that are checked for a change of state. Each check saves the
+/// state twice, so a task with more is assumed to have changed it.
 const MAX_EVENTS: usize = 32;
 
 /// What dropping a crashed task would risk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Risk {
-    /// It has done nothing that matters, or only what its failed request may have done.
+    /// The task has had no effects, or only effects that the indefinite error of its request allows for.
     None,
-    /// It may hold unsent data, or the next version may repeat its call to a peer. The node drops it only for
-    /// a new file.
+    /// The task may hold unsent data, or the next version may repeat its call to a peer. The node drops it
+    /// only in a swap to a new file.
     LostWork,
-    /// It has changed the state without replying, or has written to a service without noting that. Dropping
-    /// it needs force.
+    /// The task has changed the state without replying, or has written to a service without recording that.
+    /// Only a forced swap drops it.
     HalfUpdate,
 }
 
@@ -49,7 +49,8 @@ impl Risk {
 
 #[derive(Clone, Copy)]
 enum Role {
-    /// The task has not replied to its request. That request fails, so its sender allows for any effect.
+    /// The task has not replied to its request. The request gets an indefinite error, so its sender must
+    /// assume that it may have taken effect.
     Handler,
     Background,
 }
@@ -59,7 +60,7 @@ enum Role {
 enum Evidence {
     ChangedState,
     WroteToService,
-    /// It has called a peer, sent a message or written to the disk.
+    /// The task has called a peer, sent a message or written to the disk.
     HadEffect,
     /// A call has failed, so the task may hold its data for a retry.
     MayRetry,
@@ -80,16 +81,16 @@ impl Evidence {
 }
 
 pub(super) struct CrashedTask {
-    /// The event on which it crashed.
+    /// The event on which the task crashed.
     pub event: Event<'static>,
-    /// Its other timers, such as its own timeout, with their deadlines.
+    /// The ID and the deadline of each other timer of the task, such as its own timeout.
     timers: Vec<(u64, u64)>,
-    /// Its other calls, and the outcomes that they have had since.
+    /// The task's other open calls. `outcomes` collects their outcomes instead of delivering them.
     calls: Vec<u64>,
     outcomes: Vec<Event<'static>>,
-    /// The request that it had not answered.
+    /// The request that the task had not replied to, if any.
     pub request: Option<u64>,
-    /// Whether a client's message started it.
+    /// Whether a client's message started the task.
     pub is_of_client: bool,
     pub risk: Risk,
     has_changed_state: bool,
@@ -105,7 +106,7 @@ impl CrashedTask {
         is_own
     }
 
-    /// Its calls whose outcomes the instance has not seen.
+    /// The task's calls whose outcomes have arrived, but which the rebuilt instance has not seen.
     pub fn undelivered_calls(&self) -> impl Iterator<Item = u64> {
         let call_of =
             |event: &Event<'_>| if let Event::Reply { call, .. } = event { Some(*call) } else { None };
@@ -125,7 +126,7 @@ impl<'a> Causes<'a> {
     fn new(plugin: &Plugin, rules: Rules, recording: &'a Recording, imports: &'a [Import]) -> Causes<'a> {
         let mut of_wakeups = HashMap::new();
         for (index, range) in recording.imports.iter().enumerate() {
-            // A timer for the runtime belongs to no task, whichever event has set it.
+            // A timer that only wakes Go's runtime belongs to no task, whichever event set it.
             let is_for_runtime = |at: usize| {
                 let is_marked = at > range.start && imports[at - 1].kind == Kind::WAKEUP_MARK;
                 plugin.polls_timers() && (is_marked || imports[at].sets_timer_of(POLL_MS))
@@ -143,7 +144,7 @@ impl<'a> Causes<'a> {
         self.of_wakeups.get(&wakeup).map(|(index, _)| *index)
     }
 
-    /// The hash of the call whose outcome this is, unless that call changes nothing.
+    /// Returns the hash of the call that `outcome` completes, unless that call is a read or a sync.
     fn effect(&self, outcome: &Event<'_>) -> Option<u64> {
         let import = self.import(outcome)?;
         (import.kind != Kind::Query).then_some(import.arguments)
@@ -165,7 +166,7 @@ impl<'a> Causes<'a> {
         self.of_wakeups.get(&event.wakeup()?).copied()
     }
 
-    /// Nearest first.
+    /// Returns the indices of the chain of events that led to `event`, starting with its direct cause.
     pub fn ancestors(&self, event: &Event<'_>) -> Vec<usize> {
         let parent = |event: &Event<'_>| self.of(event).map(|(parent, _)| parent);
         std::iter::successors(parent(event), |index| parent(&self.events[*index])).collect()
@@ -201,7 +202,8 @@ impl<E: Environment> Runner<E> {
             chain().take_while(|it| matches!(it, Event::Reply { .. } | Event::Synced(_))).collect();
         let (role, own): (_, BTreeSet<_>) = match request {
             Some(_) => (Role::Handler, ancestors.iter().copied().collect()),
-            // A loop has finished an update when it sleeps, so only its events since then count.
+            // A loop is assumed to finish each update before it sleeps, so only the events since its last
+            // sleep count.
             None => (Role::Background, ancestors.iter().copied().take(outcomes.len()).collect()),
         };
         let related = causes.with_descendants(own.clone());
@@ -212,7 +214,7 @@ impl<E: Environment> Runner<E> {
 
         let effects: Vec<_> = outcomes.iter().filter_map(|outcome| causes.effect(outcome)).collect();
         let has_written = outcomes.iter().any(|outcome| causes.confirms_write(outcome));
-        // The start hook is a part of the job if the task has not slept since.
+        // If the task has not slept since the start hook spawned it, the hook's effects count as the task's.
         let is_first_job = outcomes.len() > ancestors.len();
         let mut own_imports = own
             .iter()
@@ -222,7 +224,8 @@ impl<E: Environment> Runner<E> {
         core.gate.crashed_calls.extend(&effects);
         core.gate.drops_writes |= has_written && request.is_none();
 
-        // A loop that a handler wakes makes its calls in the handler's event.
+        // If a handler wakes a background loop, the loop's calls appear in the handler's event. Calls that
+        // seem to be the handler's may therefore be the loop's.
         let may_be_loop = request.is_none() || work.iter().any(|work| work.is_from_start && work.is_calling);
         let has_failed = chain().take(2).any(is_failure);
         let may_have_failed = ancestors.is_empty() && core.calls.has_unreachable(core.now_ns);
@@ -258,7 +261,8 @@ impl<E: Environment> Runner<E> {
         let events = causes.events.iter().enumerate().skip_while(|(_, event)| !is_request(event));
         let events = events.filter(|(_, event)| is_request(event) || is_poll(event)).map(|(index, _)| index);
         let events = causes.with_descendants(events.collect());
-        // A handler that has waited for a lock continues in the event of another task.
+        // A handler that waited for a lock resumes in another task's event, so a change by a crashed task may
+        // be that handler's.
         tasks.iter().any(|task| task.has_changed_state) || self.may_change_state(&events)
     }
 
@@ -268,7 +272,8 @@ impl<E: Environment> Runner<E> {
         started.is_some_and(|it| changes(&loaded, &it).values().any(|change| !change.description.is_empty()))
     }
 
-    /// Replays the recording, and compares the state before and after each run of these events.
+    /// Whether these events may have changed the state. Replays the recording, and compares the state before
+    /// and after each consecutive group of them.
     fn may_change_state(&mut self, events: &BTreeSet<usize>) -> bool {
         let Some(recording) = &self.recording else { return true };
         let (events, world) = (Vec::from_iter(events.iter().copied()), self.guest.host().core.present());
@@ -288,8 +293,8 @@ impl<E: Environment> Runner<E> {
         may_change
     }
 
-    /// Sets the timers of crashed tasks again, and returns their events, for another version. It ignores the
-    /// IDs that it does not know.
+    /// Restores the timers of crashed tasks, and returns their undelivered events for the next version. That
+    /// version ignores any IDs that it does not know.
     pub(super) fn pass_on(&mut self, tasks: Vec<CrashedTask>) -> Vec<Event<'static>> {
         for (timer, deadline_ns) in tasks.iter().flat_map(|task| &task.timers) {
             self.core().calls.put_timer(*timer, *deadline_ns);

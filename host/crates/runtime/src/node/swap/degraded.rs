@@ -19,12 +19,13 @@ use crate::guest::{Level, Plugin, Saved, Trap};
 #[derive(Clone, Copy, Debug)]
 enum Loops {
     Running,
-    /// One has stopped, and a reload will start it again.
+    /// A loop has stopped, and a reload will restart it.
     Restartable,
     Lost,
 }
 
-/// If a node's background work is broken, its heartbeats would only keep its peers from replacing it.
+/// Decides whether a degraded node keeps communicating with its peers. If its background work is broken, its
+/// heartbeats would only prevent a failover.
 fn choose_contact(background_crashes: usize, loops: Loops) -> Contact {
     match (background_crashes, loops) {
         (0 | 1, Loops::Running | Loops::Restartable) => Contact::Talking,
@@ -32,7 +33,8 @@ fn choose_contact(background_crashes: usize, loops: Loops) -> Contact {
     }
 }
 
-/// Gives up the rollback for this reason, and serves again. A requested swap becomes the goal.
+/// Gives up the rollback, marks the node as degraded and resumes serving. If a swap has been requested, the
+/// node attempts that next.
 pub(super) fn begin<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
@@ -48,7 +50,7 @@ pub(super) fn begin<E: Environment>(
     Ok(())
 }
 
-/// Makes the transition, and reports it unless the node is degraded already.
+/// Marks the node as degraded, and reports that unless it was degraded already.
 pub(super) fn declare<E: Environment>(node: &mut Node<E>, reason: &str, retry: Retry) {
     let trap = node.swapper.recovery_mut().failure(reason);
     if let Health::RollingBack(recovery) = node.swapper.health() {
@@ -82,7 +84,8 @@ fn loops<E: Environment>(node: &mut Node<E>) -> Result<Loops, Trap> {
     if node.swapper.crashed_tasks().iter().all(|task| task.request.is_some()) {
         return Ok(Loops::Running);
     }
-    // A task that a client's message started is not taken for a loop, unless the guest lists only loops.
+    // A task that a client's message started is assumed not to be a loop, unless all tasks that the guest
+    // lists come from the start hook.
     let has_other_work = saving::list_work(node)?.iter().any(|work| !work.is_from_start);
     let mut in_background = node.swapper.crashed_tasks().iter().filter(|task| task.request.is_none());
     if has_other_work && in_background.all(|task| task.is_of_client) {
@@ -91,8 +94,11 @@ fn loops<E: Environment>(node: &mut Node<E>) -> Result<Loops, Trap> {
     Ok(if needs_reload(node) { Loops::Restartable } else { Loops::Lost })
 }
 
-/// A reload frees what harmless crashed tasks hold. It also restarts the recording: each further crash would
-/// replay more events, and one after the recording is full would end the node.
+/// Whether a degraded node should replace its guest with a new instance of the same version.
+///
+/// A reload drops harmless crashed tasks, which releases their locks. It also restarts the recording.
+/// Otherwise each further crash would replay more events, and a crash after the recording is full would end
+/// the node.
 pub(super) fn needs_reload<E: Environment>(node: &Node<E>) -> bool {
     let (Some(degradation), Some(size)) = (node.swapper.degradation(), node.runner.recording_size()) else {
         return false;
@@ -109,7 +115,7 @@ pub(super) fn needs_reload<E: Environment>(node: &Node<E>) -> bool {
     has_new_task || size > degradation.size_at_reload
 }
 
-/// Reloads, gives that up until it is needed again, or returns the obstacle. It waits for one hold at most.
+/// Attempts a reload. If an obstacle outlasts one hold, gives up until [`needs_reload`] is true again.
 pub(super) fn attempt_reload<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
@@ -129,7 +135,7 @@ pub(super) fn attempt_reload<E: Environment>(
     Ok(Attempt::Ended)
 }
 
-/// Replaces the guest with a new instance of its version, if that is safe. A silent node stays silent.
+/// Replaces the guest with a new instance of the same version, if that is safe. Silenced peers stay silenced.
 fn reload<E: Environment>(node: &mut Node<E>, running: &Plugin, saved: Saved) -> Result<(), Trap> {
     let (silenced, before) = (node.core().gate.silenced.clone(), node.core().outbox.mark());
     if recovery::has_half_update(node)? {
@@ -143,7 +149,8 @@ fn reload<E: Environment>(node: &mut Node<E>, running: &Plugin, saved: Saved) ->
     let sent = core.outbox.split_off(before);
     core.outbox.append(&sent, |dest| !silenced.contains(dest));
     core.gate.silenced = silenced;
-    // The new recording does not start from a state of the previous version.
+    // The new recording starts from a state that this version saved, so a rollback cannot treat it as the
+    // previous version's own.
     node.runner.baseline = None;
     probation::announce(node);
     node.swapper.recovery_mut().tasks.clear();

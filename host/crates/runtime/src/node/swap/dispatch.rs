@@ -1,6 +1,8 @@
-//! The entry points that depend on the model's [`Procedure`]. No other step calls into `compat`.
+//! Dispatches to the current swap code or to `compat`, according to the model's [`Procedure`]. No other step
+//! calls into `compat`.
 //!
-//! The node calls the inlined ones for every event, so they must cost almost nothing while there is no wait.
+//! The node calls the inlined functions for every event, so they must cost almost nothing while no swap or
+//! rollback is pending.
 
 use super::super::Node;
 use super::super::calls::Identity;
@@ -14,7 +16,7 @@ use super::state::Request;
 use super::{attempt, compat, polls, recovery, request, saving};
 use crate::guest::{Failure, Guest, Plugin, Trap};
 
-/// Starts to wait for a requested version.
+/// Registers a swap request, and starts to wait for the guest to become idle.
 pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, request: Request) {
     match node.runner.rules.procedure {
         Procedure::Current => request::begin(node, now_ns, request),
@@ -22,7 +24,7 @@ pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, reques
     }
 }
 
-/// Makes the attempts that are due.
+/// Makes any attempts at a swap, a rollback or a reload that are due.
 #[inline]
 pub(in crate::node) fn advance<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     if !node.swapper.has_wait() {
@@ -34,7 +36,7 @@ pub(in crate::node) fn advance<E: Environment>(node: &mut Node<E>, now_ns: u64) 
     }
 }
 
-/// When [`advance`] has something to do without an event.
+/// The next time at which [`advance`] must run, even if no event arrives.
 #[inline]
 pub(in crate::node) fn next_alarm_ns<E: Environment>(node: &Node<E>) -> Option<u64> {
     if !node.swapper.has_wait() {
@@ -46,7 +48,8 @@ pub(in crate::node) fn next_alarm_ns<E: Environment>(node: &Node<E>) -> Option<u
     }
 }
 
-/// Whether timers wait for the end of a window, so that they start no new calls while the open ones end.
+/// Whether the guest's timers are deferred, so that they start no new calls while a swap waits for the open
+/// ones.
 #[inline]
 pub(in crate::node) fn defers_timers<E: Environment>(node: &mut Node<E>) -> bool {
     if !node.swapper.is_holding() {
@@ -84,7 +87,7 @@ pub(in crate::node) fn run_outcome<E: Environment>(
     Ok(())
 }
 
-/// Continues after `event` has crashed during a probation, and its effects were taken back.
+/// Starts the recovery from a crash on `event` during a probation. The event's effects must have been undone.
 pub(super) fn contain_crash<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
@@ -105,7 +108,7 @@ pub(super) fn save<E: Environment>(node: &mut Node<E>) -> Result<Readiness, Trap
     }
 }
 
-/// Replaces the guest with an instance of `plugin`. The caller makes the transition that follows from it.
+/// Replaces the guest with an instance of `plugin`. The caller must then update the swapper's state.
 pub(super) fn hand_over<E: Environment>(
     node: &mut Node<E>,
     plugin: &Plugin,

@@ -1,8 +1,9 @@
-//! The times of a wait's holds, windows and pauses. `hold` applies them to the node.
+//! Schedules when a pending swap queues requests (a hold) and when it serves them (a pause). The `hold`
+//! module applies this schedule to the node.
 //!
-//! Clients wait for a whole hold. Peers wait only for a window, because neighbours that swap together need
-//! each other's replies. Each node has windows of other lengths, so that one finishes first. If that fails,
-//! neighbours take turns by their indexes.
+//! Client requests wait for a whole hold. Peer requests wait only for a part of it, a window, because nodes
+//! that swap at the same time need each other's replies. Window lengths differ between nodes, so that one
+//! node finishes first. If that fails, the nodes take turns according to their indices.
 
 #[cfg(test)]
 mod tests;
@@ -14,23 +15,24 @@ use rand_chacha::ChaCha8Rng;
 
 const MS: u64 = 1_000_000;
 
-/// The time after which the operator gets an outcome. It is less than a client's timeout of 5 s.
+/// How long a swap waits before it reports an outcome. This is less than a client's timeout of 5 s.
 pub(super) const PATIENCE_NS: u64 = 4000 * MS;
 
-/// A hold outlasts the second after which a reply counts as lost.
+/// How long requests are queued in one hold. It exceeds the second after which a reply counts as lost.
 const HOLD_NS: u64 = 1200 * MS;
 
-/// Peers usually give up a call after a second.
+/// The longest time that a peer's request is queued. Peers usually time out after a second.
 pub(super) const MAX_WINDOW_NS: u64 = 700 * MS;
 
-/// Turns are aligned on the wall clock. The number of groups varies, so that any two neighbours get different
-/// turns. One more turn belongs to no group, so that a handler that calls all peers can finish.
+/// The length of a turn: a time slot on the wall clock in which one group of nodes holds requests. The number
+/// of groups cycles through [`GROUPS`], so that two neighbours eventually get different turns. Each cycle has
+/// one extra slot in which no group holds, so that a handler that calls all peers can finish.
 const TURN_NS: u64 = 450 * MS;
 const GROUPS: [u64; 6] = [3, 3, 4, 5, 7, 11];
 
 const MAX_PAUSE_NS: u64 = 60_000 * MS;
 
-/// Why an attempt is due. Each occasion includes the earlier ones.
+/// Why an attempt is due. The variants are ordered: the end of a hold is also the end of a window, and so on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Occasion {
     Event,
@@ -39,11 +41,11 @@ pub(super) enum Occasion {
     Deadline,
 }
 
-/// Whether the peers in question answer calls.
+/// Whether the peers that some work depends on reply to calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Peers {
     Reachable,
-    /// At least one of them does not.
+    /// At least one of the peers does not reply.
     Unreachable,
 }
 
@@ -51,7 +53,7 @@ pub(super) enum Peers {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Polling {
     AtIntervals,
-    /// After each event too, because the obstacle is cheap to check.
+    /// Attempt after each event as well as at intervals, because the obstacle is cheap to check.
     AfterEachEvent,
 }
 
@@ -59,19 +61,20 @@ pub(super) enum Polling {
 pub(super) enum HoldKind {
     Ordinary,
     Turn,
-    /// Handlers that outlast an ordinary hold would never all end under load, so they get one long hold.
+    /// A single longer hold for slow handlers. Under load, ordinary holds would never let all of them finish.
     Long,
 }
 
-/// The schedule of one wait. It starts with a hold, and then alternates between pauses and holds.
+/// The schedule of one pending swap or rollback. It starts with a hold, and then alternates between pauses
+/// and holds.
 pub(super) struct Drain {
     began_ns: u64,
-    /// `None` after the attempt at the deadline has begun.
+    /// When the wait must report an outcome. `None` once the attempt at that time has begun.
     deadline_ns: Option<u64>,
     stage: Stage,
     /// The number of holds that have run to their end.
     completed_holds: u32,
-    /// The number of open requests early in the last hold.
+    /// The number of requests that were open at the last hold's first call of [`Drain::begin_window`].
     requests: usize,
     /// Whether a peer's request has been held, so that this node may be delaying that peer's swap.
     is_contended: bool,
@@ -134,7 +137,8 @@ impl Drain {
         self.is_contended = true;
     }
 
-    /// Every fourth hold is not a turn, because handlers and batches may need more time.
+    /// Whether the node holds only in its own time slot, because it may be delaying a peer's swap. Every
+    /// fourth hold is an ordinary one, because handlers and batches may need more time than a slot.
     fn takes_turns(&self) -> bool {
         self.is_contended && !self.completed_holds.is_multiple_of(4)
     }
@@ -170,8 +174,8 @@ impl Drain {
         }
     }
 
-    /// Starts a window that outlasts a round trip. Those of the first hold are as short as possible, so that
-    /// they cause no election.
+    /// Starts a window that is longer than a round trip. The first hold's windows are as short as possible,
+    /// so that delayed heartbeats cause no leader election.
     pub fn begin_window(&mut self, now_ns: u64, round_trip_ns: u64, requests: usize) {
         let floor_ns = if self.completed_holds == 0 { 80 * MS } else { 250 * MS };
         let shortest_ns = (round_trip_ns * 5 / 4).clamp(floor_ns, MAX_WINDOW_NS / 2);
@@ -190,7 +194,8 @@ impl Drain {
         matches!(&self.stage, Stage::Holding(hold) if hold.windows > 0 && opened_ns > hold.window.start)
     }
 
-    /// Ends the hold, if there is one. The pauses grow, unless a hold was given up early and so cost little.
+    /// Ends the current hold, if any, and starts a pause. Pauses back off exponentially with the number of
+    /// completed holds. A hold that ended early does not count, because it delayed few requests.
     pub fn pause(&mut self, now_ns: u64, wall_clock_ns: u64, requests: usize) {
         let Stage::Holding(hold) = &self.stage else { return };
         let is_complete = now_ns >= hold.end_ns;
@@ -198,7 +203,7 @@ impl Drain {
         let doublings = self.completed_holds.saturating_sub(3).clamp(u32::from(!is_complete), 8);
         let longest_ns = (300 * MS) << doublings;
         let mut pause_ns = self.random.random_range(longest_ns / 3..=longest_ns).min(MAX_PAUSE_NS);
-        // Some requests have ended in this hold, but not all.
+        // If some requests finished during this hold but not all, a longer hold may let the rest finish.
         let has_slow_handlers = is_complete && (1..self.requests).contains(&requests);
         let next_hold = if self.takes_turns() {
             pause_ns += self.time_until_turn_ns(wall_clock_ns.wrapping_add(pause_ns));

@@ -1,7 +1,8 @@
-//! Decides for how long the result of a comparison stays valid.
+//! Decides when to check again for work that a swap would lose.
 //!
-//! A comparison is expensive, and listing the guest's tasks is cheap. A finding therefore holds until that
-//! list or the guest's output gives a sign that the work has ended, or until an interval has passed.
+//! Comparing copies of the guest is expensive, but listing its tasks is cheap. The result of a comparison, a
+//! finding, therefore stays valid until the task list or the guest's output suggests that the work has ended,
+//! or until an interval has passed.
 
 #[cfg(test)]
 mod tests;
@@ -14,8 +15,8 @@ use super::drain::{Occasion, Peers};
 use super::forecast::{Counts, Forecast, number};
 use super::obstacle::{LostWork, Obstacle, summarize};
 
-/// The first interval between comparisons: after a sign that the work has ended, without such a sign, and if
-/// the list of tasks is expected to give one.
+/// The initial intervals between comparisons. The short one applies after weak evidence that the work has
+/// ended. The long one applies if the task list is expected to show when it ends.
 const SHORT_INTERVAL_NS: u64 = 50_000_000;
 const INTERVAL_NS: u64 = 1_000_000_000;
 const LONG_INTERVAL_NS: u64 = 8_000_000_000;
@@ -29,7 +30,7 @@ struct Backoff {
 
 impl Backoff {
     const MAX_DOUBLINGS: u32 = 5;
-    /// Bounds the delay of a swap whose work has ended without any sign.
+    /// The longest interval. It bounds the delay of a swap if the blocking work ends unnoticed.
     const MAX_INTERVAL_NS: u64 = 32_000_000_000;
 
     fn new(since_ns: u64) -> Backoff {
@@ -52,11 +53,13 @@ pub(super) struct Finding {
     pub work: LostWork,
     /// The tasks that may hold the work, for the log.
     names: Option<String>,
-    /// The name of each suspect, with the number of such tasks in the reloaded copy.
+    /// The names of the tasks that may hold the work, each with the number of such tasks in the reloaded
+    /// copy.
     suspects: Counts,
-    /// How many more of these tasks the running instance had at the comparison.
+    /// How many more suspect tasks the running instance had than the reloaded copy, at the time of the
+    /// comparison.
     surplus: usize,
-    /// The same number when the tasks were last listed.
+    /// The surplus of suspect tasks when the guest last listed its tasks.
     last_surplus: usize,
     retries: Retries,
     prospect: Prospect,
@@ -77,7 +80,7 @@ enum Retries {
     Confirmed,
 }
 
-/// Whether holding requests can let some work end.
+/// Whether queueing new requests can help the blocking work to finish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Prospect {
     MayEnd,
@@ -100,7 +103,8 @@ pub(super) enum Validity {
 }
 
 impl LostWork {
-    /// Whether the destination of a missing message answers. Other work needs no peer.
+    /// Whether the destination of a missing message is reachable. Other kinds of work need no peer, and count
+    /// as reachable.
     pub fn peers<E>(&self, core: &Core<E>) -> Peers {
         match self {
             LostWork::Message { dest, .. } if core.calls.is_unreachable(dest, core.now_ns) => {
@@ -112,7 +116,8 @@ impl LostWork {
 }
 
 impl Finding {
-    /// `tasks` are those of the running instance, and `running` is the forecast of its copy.
+    /// Creates a finding. `tasks` are those of the running instance, and `running` is the forecast of its
+    /// copy.
     pub fn new(
         work: LostWork,
         suspects: Counts,
@@ -156,17 +161,18 @@ impl Finding {
         self.retries != Retries::None
     }
 
-    /// Whether a hold can help, after an attempt has met `obstacle`.
+    /// Whether queueing requests can help, after an attempt was blocked by `obstacle`.
     pub fn prospect(&self, obstacle: &Obstacle, peers: Peers, now_ns: u64) -> Prospect {
         match (obstacle, peers) {
-            // While calls are open, only a hold leads to the next comparison.
+            // Another comparison is due, but it cannot run until a hold has let the open calls finish.
             (Obstacle::Calls(_), _) if self.has_expired(peers, now_ns) => Prospect::MayEnd,
             (_, Peers::Reachable) => self.prospect,
             (_, Peers::Unreachable) => Prospect::Futile,
         }
     }
 
-    /// Returns true when the guest first sends a message like the missing one. Its batch is empty then.
+    /// Returns true the first time that the guest sends a message with the missing one's type and
+    /// destination. It has probably just flushed its buffer, so this is a good moment to swap.
     pub fn note_output(&mut self, outbox: &Outbox) -> bool {
         let LostWork::Message { dest, body } = &self.work else { return false };
         let is_alike =
@@ -176,25 +182,28 @@ impl Finding {
         is_new
     }
 
-    /// Whether even listing the tasks would be wasted, because their peer is still unreachable.
+    /// Whether the tasks were listed recently and their peer is still unreachable, so that listing them again
+    /// would show nothing new.
     pub fn is_recent(&self, peers: Peers, now_ns: u64) -> bool {
         peers == Peers::Unreachable && self.unreachable_ns.is_some_and(|at_ns| now_ns < at_ns + INTERVAL_NS)
     }
 
-    /// Takes account of a new list of the guest's tasks.
+    /// Updates the finding with a new list of the guest's tasks.
     pub fn note_tasks(&mut self, tasks: &Counts, peers: Peers, now_ns: u64) {
         let surplus = surplus(&self.suspects, tasks);
-        // Retries never end in a copy, which has no network. A varying number shows that the real ones do.
+        // Retries never finish in a copy, which has no network. If the number of real tasks varies, they do
+        // finish.
         if surplus != self.surplus && matches!(self.work, LostWork::Message { .. }) {
             self.prospect = Prospect::MayEnd;
         }
         if peers == Peers::Unreachable {
             self.unreachable_ns = Some(now_ns);
         } else if self.unreachable_ns.take().is_some() {
-            // The retries need a moment after their peer is back.
+            // The peer is reachable again. Restart the interval, so that the retries have time to succeed.
             self.backoff = Backoff::new(now_ns);
         } else if self.is_retried() && surplus != self.last_surplus {
-            // During an outage, the callbacks of lost calls would change the number too.
+            // A varying number confirms retries only while the peer is reachable. During an outage, the
+            // callbacks of lost calls would change it too.
             self.retries = Retries::Confirmed;
         }
         self.last_surplus = surplus;
@@ -210,7 +219,8 @@ impl Finding {
     }
 
     fn sign(&self, tasks: &Counts, peers: Peers, occasion: Occasion) -> Sign {
-        // Without a surplus of tasks, the work is a batch in a loop that both copies have.
+        // If the running copy has no extra tasks, the work must be data that is buffered in a loop that both
+        // copies run.
         let is_batch = self.surplus == 0;
         if !is_batch && surplus(&self.suspects, tasks) == 0 {
             return Sign::Strong;
@@ -224,7 +234,8 @@ impl Finding {
         if is_batch && self.has_sent {
             return Sign::Weak;
         }
-        // Some suspects may be harmless and last, such as the callbacks of lost calls.
+        // Do not wait for all suspects to end. Some may be harmless and long-lived, such as the callbacks of
+        // lost calls.
         let has_one_ended = self.suspects.keys().any(|name| !tasks.contains_key(name));
         if has_one_ended { Sign::Weak } else { Sign::None }
     }

@@ -1,5 +1,6 @@
-//! Tells a start hook that works on saved values from one that resets them. Both remove those values from
-//! the state, because a loop that drains a queue before it sleeps has its first tick during the start.
+//! Distinguishes a start hook that processes saved values from one that resets them. Both remove the values
+//! from the state: a loop that drains a queue before it sleeps runs its first iteration, or tick, during the
+//! start.
 
 use rustc_hash::FxHashSet;
 
@@ -14,15 +15,15 @@ use super::runner::Runner;
 use super::start_checks::{lost, lost_paths};
 use crate::guest::{Plugin, Saved};
 
-/// The number of attempts after which a sender must have put its batch back.
+/// How many times a copy's calls are timed out, to see whether it puts its unsent values back into the state.
 const FAILED_ROUNDS: usize = 8;
 
 /// What a new version does with the values that its start removes from the state.
 pub(super) struct FirstTick {
-    /// Whether its output depends on them, or it starts as the running version would. The comparison of
-    /// copies has shown that such a start loses no work.
+    /// Whether the new version processes the values: its output depends on them, or it starts just as the
+    /// running version would. The comparison of copies has already shown that the latter loses no work.
     pub is_working: bool,
-    /// What its state lacks each time that its calls have failed.
+    /// The saved values that the new version's state lacks after each round of timeouts.
     after_failures: Vec<Vec<Loss>>,
 }
 
@@ -34,14 +35,15 @@ impl FirstTick {
 
 #[derive(PartialEq)]
 struct Start {
-    /// The paths that it removes or changes.
+    /// The paths in the state that the start removes or changes.
     taken: FxHashSet<String>,
-    /// Whether it has output, and would behave differently without those values.
+    /// Whether the start sends or writes something, and would behave differently without the removed values.
     uses_values: bool,
 }
 
 impl<E: Environment> Runner<E> {
-    /// `incoming` has loaded `saved`, and then saved `started`.
+    /// Examines how `incoming` starts. `saved` is the state that it loaded, and `started` is its state after
+    /// the start hook.
     pub(super) fn first_tick(&mut self, incoming: &Plugin, saved: &Saved, started: &Saved) -> FirstTick {
         let (outgoing, world) = (self.plugin.clone(), self.core().present());
         let newest = self.core().calls.newest_call();
@@ -86,8 +88,8 @@ fn is_restored(missing: &Loss, later: &[Loss]) -> bool {
     related.all(|loss| loss.path != missing.path && loss.is_replacement() && loss.path.contains("]."))
 }
 
-/// Fails the calls of a copy whose IDs follow `newest`, and returns its state if there were any. No timer
-/// fires, because one could refill a value that the start hook has reset.
+/// Times out the copy's calls with IDs above `newest`, and returns its state, or `None` if it has no such
+/// calls. No timer fires, because one could refill a value that the start hook has reset.
 fn state_after_timeouts<E: Environment>(copy: &mut Instance<E>, newest: u64) -> Option<Saved> {
     let mut calls = copy.host().core.calls.open_calls();
     calls.retain(|(call, _)| *call > newest);

@@ -15,8 +15,8 @@ use super::traffic::Traffic;
 use super::verification::is_permutation;
 use crate::guest::{Plugin, Saved, Trap, Work};
 
-/// The number of steps of the running copy. They grow fourfold, so that short deadlines and long leases both
-/// show.
+/// The number of time steps for which the running copy is simulated. Each is four times as long as the last,
+/// up to an hour, so that both short deadlines and long leases expire.
 pub(super) const STEPS: u32 = 12;
 const FIRST_STEP_NS: u64 = 250_000_000;
 const MAX_STEP_NS: u64 = 3_600_000_000_000;
@@ -24,11 +24,12 @@ const MAX_STEP_NS: u64 = 3_600_000_000_000;
 /// After this step, about as much time has passed as clients can wait.
 const SHORT_STEPS: u32 = 2;
 
-/// The running copy stops after the step in which it exceeds these. The others may do four times as much.
+/// The budget of the running copy, which stops after the step that exceeds either limit. Other copies get
+/// four times as much.
 const MAX_EVENTS: usize = 2048;
 const MAX_BYTES: usize = 2 << 20;
 
-/// An ID that no timer has, and that every language can hold.
+/// A timer ID that is never assigned. It is small enough for JavaScript's numbers.
 const UNKNOWN_TIMER: u64 = 1 << 52;
 
 /// How a state has changed, by path.
@@ -37,7 +38,8 @@ pub(super) type Changes = BTreeMap<String, Change>;
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Change {
     pub is_erasure: bool,
-    /// It has the old and the new value.
+    /// Describes the old and the new value. It is empty if values were only added, or if the state is not
+    /// JSON.
     pub description: String,
 }
 
@@ -48,7 +50,7 @@ pub(super) type Counts = BTreeMap<String, usize>;
 pub(super) struct Forecast {
     pub traffic: Traffic,
     pub changes: Changes,
-    /// Its tasks at first, after a short time, and after [`STEPS`].
+    /// The copy's tasks at the start, after [`SHORT_STEPS`], and after [`STEPS`].
     pub tasks: [Counts; 3],
     /// The names of the tasks that have waited for a call.
     pub callers: BTreeSet<String>,
@@ -80,7 +82,8 @@ impl Forecast {
         forecast
     }
 
-    /// What is known without a copy: the work is assumed to last.
+    /// Builds a forecast from the task list alone, for when no copy is run. It assumes that the tasks never
+    /// end.
     pub fn of_work(work: &[Work], has_timers: bool) -> Forecast {
         let mut forecast = Forecast { keeps_timers: has_timers, has_trapped: true, ..Forecast::default() };
         forecast.note_work(0, work);
@@ -91,7 +94,7 @@ impl Forecast {
         !self.has_trapped && self.step >= STEPS
     }
 
-    /// Names the work that this forecast of the running copy does not show.
+    /// Describes, for the log, the work that this forecast could not observe.
     pub fn unchecked(&self) -> Option<String> {
         let replies = summarize(self.unanswered.iter().map(String::as_str));
         let replies = replies.map(|names| format!("the work that follows a reply from {names}"));
@@ -127,7 +130,7 @@ impl Forecast {
         (core.now_ns, core.world) =
             (core.now_ns.saturating_add(step_ns), core.world.map(|it| it.after(step_ns)));
         let mut poll = self.polls_timers.then_some(Event::Timer(UNKNOWN_TIMER));
-        // A loop of syncs would never let the step end.
+        // Limit the number of events. Syncs complete at once, so a loop of them would never let the step end.
         for _ in 0..core.calls.wakeups().len() + MAX_EVENTS {
             let core = &mut instance.host().core;
             let due = core.calls.pop_due(core.now_ns, true).map(|due| match due {
@@ -164,7 +167,8 @@ impl Forecast {
         }
     }
 
-    /// The sample also stands for the later ones, in case the copy stops before them.
+    /// Stores a sample of the task list. It also fills the later samples, in case the copy stops before they
+    /// are taken.
     fn note_work(&mut self, sample: usize, work: &[Work]) {
         self.tasks[sample..].fill(count_tasks(work));
         self.callers.extend(work.iter().filter(|work| work.is_calling).map(|work| work.name.clone()));
@@ -185,7 +189,8 @@ pub(super) fn number(counts: &Counts, name: &str) -> usize {
     counts.get(name).copied().unwrap_or(0)
 }
 
-/// A change inside an array counts as a change of the array, and a new entry as a change of its map.
+/// Returns the differences between two states, by path. A change inside an array counts as a change of the
+/// array, and a new entry as a change of its map.
 pub(super) fn changes(before: &Saved, after: &Saved) -> Changes {
     let (before, after, mut changes) = (&before.bytes, &after.bytes, Changes::new());
     if before == after {
@@ -208,7 +213,7 @@ pub(super) fn changes(before: &Saved, after: &Saved) -> Changes {
     changes
 }
 
-/// The path up to its first array.
+/// Cuts a path off before its first array index: `.log[3].id` becomes `.log`.
 pub(super) fn container(path: &str) -> &str {
     path.split_once('[').map_or(path, |(array, _)| array)
 }

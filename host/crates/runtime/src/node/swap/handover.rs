@@ -1,4 +1,5 @@
-//! Starts a new instance in the guest's place. If it cannot take over, everything that it did is taken back.
+//! Replaces the guest with a new instance. If the new instance cannot take over, all of its effects are
+//! undone.
 
 use std::sync::Arc;
 
@@ -24,7 +25,7 @@ pub(super) const REPEATED_WRITE: &str = "the new plugin repeats a write of its `
 pub(super) enum Direction {
     /// A new version loads the state of the old one.
     Forward,
-    /// The same, but the new instance is discarded afterwards.
+    /// Like `Forward`, but as a dry run: the new instance is discarded afterwards.
     Check,
     /// The old version loads the state of a new one that has crashed.
     Back,
@@ -34,9 +35,9 @@ pub(super) enum Direction {
 
 /// What a new instance starts with.
 pub(super) enum InitialState {
-    /// Nothing, because the node has not received `init`.
+    /// The instance gets no state, because the node has not received `init`.
     BeforeInit,
-    /// What `init` gives it. The state and the open requests, calls and timers are discarded.
+    /// The instance runs `init`. The old state and the open requests, calls and timers are discarded.
     Fresh,
     Saved(Arc<Saved>),
 }
@@ -45,7 +46,7 @@ pub(super) enum InitialState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OnLoss {
     Refuse,
-    /// The operator has accepted the loss.
+    /// Swap with a warning, because the operator has accepted the loss.
     Warn,
 }
 
@@ -56,11 +57,12 @@ pub(super) struct Criteria<'a> {
     pub on_loss: OnLoss,
     /// A return to one of these versions may drop new fields that still have their defaults.
     pub fallbacks: &'a [Plugin],
-    /// What the running instance is about to change in its state anyway.
+    /// The changes that the running instance would soon make to its state even without a swap.
     pub due_changes: &'a Changes,
 }
 
-/// A harm that a swap would do. Force overrides it, but a loss of state only after a refusal has named it.
+/// The damage that a swap would do. A forced swap accepts it, but accepts a loss of state only after a
+/// refusal has reported that loss.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Harm {
     AbandonedWork,
@@ -70,7 +72,7 @@ pub(super) enum Harm {
 /// Why a new instance did not take over.
 pub(super) struct Refusal {
     pub reason: String,
-    /// `None` if it cannot take over at all.
+    /// The damage that forcing the swap would do, or `None` if the instance cannot take over even with force.
     pub harm: Option<Harm>,
 }
 
@@ -83,14 +85,14 @@ impl Refusal {
 /// A completed handover.
 pub(super) struct Installation {
     pub state: Handover,
-    /// The harm that the operator has accepted, or a doubt about the state.
+    /// Describes damage that the operator has accepted, or a reason to doubt that the state is complete.
     pub warning: Option<String>,
-    /// A part of the start that was left out.
+    /// Explains why `init` was skipped, if it was.
     pub remark: Option<String>,
 }
 
-/// Present if the running instance loaded a state and sent nothing while it did, so that this state was still
-/// current afterwards.
+/// Lets a rollback detect that the state has not changed since the swap. It exists only if the running
+/// instance sent nothing while it loaded its state.
 pub(super) struct Baseline {
     /// The hash of what the instance saved directly after `load`.
     pub hash: Option<blake3::Hash>,
@@ -123,8 +125,8 @@ impl<E: Environment> Runner<E> {
                 .restore(&mut successor, saved, &mut startup)
                 .and_then(|()| self.start(&mut successor, saved, &mut startup))
                 .and_then(|()| save_again(&mut successor, Guest::snapshot));
-            // The checks start further instances, which need the host. The old guest's instance holds it
-            // meanwhile.
+            // Return the host to the old guest, because the checks below borrow it from there for their
+            // temporary instances.
             let successor = successor.lend_host(&mut self.guest);
             if let (true, Ok(Some(resaved))) = (startup.with_init, &resaved) {
                 startup.init_problem = self.revived_by_init(plugin, saved, resaved);
@@ -181,7 +183,7 @@ impl<E: Environment> Runner<E> {
         Ok(Installation { state, warning: None, remark: None })
     }
 
-    /// Makes an instance that has started the node's guest.
+    /// Replaces the node's guest with `successor`, which has already started, and begins a new recording.
     pub(super) fn install(
         &mut self,
         plugin: &Plugin,
@@ -220,7 +222,7 @@ impl<E: Environment> Runner<E> {
         std::mem::replace(&mut self.plugin, plugin.clone())
     }
 
-    /// Creates an instance that takes the guest's host, with a tape of its own. A cold one inherits no
+    /// Creates an instance with a new tape, and moves the guest's host to it. With `is_cold`, it inherits no
     /// requests, calls or timers.
     pub(super) fn begin_instance(
         &mut self,
@@ -239,14 +241,14 @@ impl<E: Environment> Runner<E> {
         match self.guest.successor(plugin) {
             Ok(instance) => Ok((instance, checkpoint)),
             Err(trap) => {
-                // An instance that was never created has written nothing.
+                // The undo cannot fail, because the instance has not written to the disk.
                 let _ = self.discard_instance(checkpoint);
                 Err(format!("the new plugin cannot start: {trap}"))
             }
         }
     }
 
-    /// Takes back the effects since the checkpoint. Fails if the disk cannot be restored.
+    /// Undoes the effects since the checkpoint. Fails if the disk cannot be restored.
     pub(super) fn discard_instance(&mut self, checkpoint: Checkpoint) -> Result<(), String> {
         let host = self.guest.host();
         let effects = std::mem::replace(&mut host.tape, checkpoint.tape).map(|tape| tape.undo);

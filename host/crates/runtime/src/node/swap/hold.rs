@@ -1,4 +1,5 @@
-//! Holds requests and withholds calls, so that an obstacle can end. `drain` supplies the times.
+//! Queues new requests and withholds calls, so that the work that blocks a swap can finish. `drain` decides
+//! when.
 
 use glomers_protocol::{Body, Envelope, is_client};
 
@@ -45,7 +46,8 @@ fn choose_action(drain: &Drain, obstacle: &Obstacle, occasion: Occasion, prospec
     }
 }
 
-/// Whether a hold can end an obstacle. `found` is the prospect of the last finding, if there is one.
+/// Whether queueing requests can remove an obstacle. `found` is the prospect of the last finding, if there is
+/// one.
 fn prospect(obstacle: &Obstacle, occasion: Occasion, peers: Peers, found: Option<Prospect>) -> Prospect {
     match (obstacle, occasion, peers) {
         // A handler that outlasts a window is probably waiting for the unreachable peer.
@@ -97,15 +99,17 @@ fn begin_if_due<E: Environment>(
         return Ok(());
     };
     drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
-    // A turn has no second window in which to withhold.
+    // Withholding normally begins with a hold's second window. A turn has only one, so begin now.
     if matches!((kind, obstacle), (HoldKind::Turn, Obstacle::Calls(_))) && may_withhold(node)? {
         withhold(node);
     }
     Ok(())
 }
 
-/// Serves the peers, and starts the next window. That one withholds if loops keep opening new calls, or if
-/// the open calls may be lost: each new one could be lost too before they are overdue.
+/// Delivers the queued requests of peers, and starts the next window.
+///
+/// The next window withholds calls if loops keep opening new ones. It also does so if all open calls go to
+/// lossy peers, because a new call could be lost before the old ones become overdue.
 fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     let awaits_lossy = node.runner.rules.awaits_lossy_calls;
     let (core, drain) = (node.runner.core(), &mut node.swapper.wait_mut().drain);
@@ -116,7 +120,8 @@ fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tra
     drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
     let clock = core.gate.clock;
     core.send_withheld();
-    // Timers stay deferred from one window to the next.
+    // Keep the clock stopped while the peers are served, so that timers stay deferred if the next window
+    // withholds too.
     core.gate.clock = clock;
     let withholds = (are_all_new || are_all_lossy) && may_withhold(node)?;
     node.core().gate.clock.take_if(|_| !withholds);
@@ -127,7 +132,8 @@ fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tra
     Ok(())
 }
 
-/// Handlers need their calls. So does the work of a finding, which gets to make them in every other hold.
+/// Whether the node may withhold calls. It must not while a handler is open, because the handler needs its
+/// calls to finish. Work that a swap would lose may need them too, so every other hold lets them through.
 fn may_withhold<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
     let work = saving::list_work(node)?;
     if node.swapper.finding().is_some() && !node.swapper.wait().drain.completed_holds().is_multiple_of(2) {
@@ -147,13 +153,15 @@ fn withhold<E: Environment>(node: &mut Node<E>) {
     let (has_own_timers, core) = (node.runner.plugin.polls_timers(), node.core());
     core.gate.passes_calls = true;
     if has_own_timers && core.gate.clock.is_none() {
-        // The clock jumps when the window ends, which shortens the guest's timeouts as a peer's window does.
+        // The clock jumps forward when it resumes, which shortens the guest's timeouts. Limit the jump to one
+        // window, the delay that a swapping peer can cause anyway.
         let (since_ns, reading_ns) = (core.now_ns, core.environment.now_ns());
         core.gate.clock = Some(StoppedClock { since_ns, until_ns: since_ns + MAX_WINDOW_NS, reading_ns });
     }
 }
 
-/// Ends the hold, if there is one, and delivers its requests. A wait without a goal ends too.
+/// Ends the current hold, if any, and delivers the queued requests. Also ends the wait if no swap or recovery
+/// is pending.
 pub(super) fn end<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     if !node.swapper.has_wait() {
         return Ok(());
@@ -166,7 +174,7 @@ pub(super) fn end<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(),
     node.deliver(&held)
 }
 
-/// Queues a request during a hold, and drops a peer's message on a silent node. Returns false if the message
+/// Queues a request during a hold, and drops a message from a silenced peer. Returns false if the message
 /// must be delivered now.
 #[inline]
 pub(in crate::node) fn intercept<E: Environment>(node: &mut Node<E>, message: &Envelope<'_>) -> bool {

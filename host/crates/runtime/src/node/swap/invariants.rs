@@ -1,4 +1,5 @@
-//! What holds between two events. In this crate's tests, a node checks it after each input that it survives.
+//! The invariants of the swap's state between two events. In this crate's tests, a node checks them after
+//! each input that it survives.
 
 use super::super::core::Gate;
 use super::super::environment::Environment;

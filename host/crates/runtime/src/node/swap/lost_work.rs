@@ -12,8 +12,8 @@ use super::obstacle::LostWork;
 use super::runner::Runner;
 use crate::guest::{Plugin, Saved, Work};
 
-/// A reloaded copy may be in another phase of its loops, so it runs longer. Its control runs longer still,
-/// which shows counters.
+/// A reloaded copy runs for more steps than the running copy, because its loops may be in another phase. The
+/// control copy runs longer still, which reveals the message fields that are counters.
 const RELOADED_STEPS: u32 = 32;
 const CONTROL_STEPS: u32 = 40;
 
@@ -29,13 +29,13 @@ pub(super) struct Comparison {
 
 /// How a reloaded copy of one version compares with the running copy.
 enum Reload {
-    /// That version cannot load the state.
+    /// The version cannot load the state.
     Fails,
     KeepsAllWork,
     Loses(Finding),
 }
 
-/// The running instance, and its copy.
+/// The state and the tasks of the running instance, and the forecast of its copy.
 struct Running<'a> {
     saved: &'a Saved,
     work: &'a [Work],
@@ -55,15 +55,16 @@ impl<E: Environment> Runner<E> {
         earlier: Option<&Finding>,
     ) -> Comparison {
         let (outgoing, world) = (self.plugin.clone(), self.core().present());
-        // A handler whose request has failed or expired is judged only by what its copy does.
+        // Ignore the handlers whose requests have failed or expired. They block the swap only if they have
+        // effects in the copy.
         let core = self.core();
         work.retain(|work| {
             work.request.is_none_or(|it| core.requests.get(it).is_some() || !core.is_unanswered(it))
         });
         let work = &work[..];
         let has_timers = self.core().calls.has_timers();
-        // Without `handover`, a runtime's own timers are not listed, and `load` may repeat `init` with its
-        // calls.
+        // A plugin without `handover` may have hidden work: it does not list its runtime's timers, and its
+        // `load` may repeat the calls of `init`.
         let is_opaque = !outgoing.has_handover();
         let can_act = has_timers
             || self.core().calls.has_calls()
@@ -73,7 +74,7 @@ impl<E: Environment> Runner<E> {
             Some(forecast) => forecast.unchecked(),
             None => can_act.then(|| "the plugin's tasks, because it could not run a copy of them".to_owned()),
         };
-        // Without a copy, nothing shows what an open call holds.
+        // If no copy could run, assume that an open call belongs to work that would be lost.
         let is_unknown = copy.is_none() && self.core().calls.has_calls();
         let forecast = copy.unwrap_or_else(|| Forecast::of_work(work, has_timers));
         let needs_reload = forecast.traffic.bytes > 0
@@ -94,7 +95,8 @@ impl<E: Environment> Runner<E> {
         };
         let finding = finding
             .or_else(|| is_unknown.then(|| running.finding(LostWork::Tasks, &running.forecast, self.core())));
-        // The node does not serve during a comparison, so it spends at most a tenth of its time on them.
+        // The node does not serve during a comparison. Delay the next one, so that comparisons take at most a
+        // tenth of its time.
         let rest_ns = 10 * self.core().environment.now_ns().saturating_sub(world.now_ns);
         let since_ns = self.core().now_ns + rest_ns;
         let finding = finding.map(|finding| finding.valid_from(since_ns, earlier));
@@ -113,8 +115,9 @@ impl<E: Environment> Runner<E> {
         if !erased.is_empty()
             && let Some(started) = self.started_state(plugin, Some(running.saved))
         {
-            // The verification judges what `load` and the start hook change at once. A task that has crashed
-            // changes nothing any more.
+            // Ignore the changes that `load` and the start hook make immediately, because the verification
+            // checks those. After a crash, ignore all erasures: the running copy may lack them only because
+            // its task has stopped.
             let at_once = changes(running.saved, &started);
             erased.retain(|path, _| !at_once.contains_key(path) && running.crashed.is_empty());
         }
@@ -146,20 +149,22 @@ impl<E: Environment> Runner<E> {
         Some(LostWork::Message { dest: dest.to_owned(), body: body.to_owned() })
     }
 
-    /// The tasks whose loss does not show in messages or in the state.
+    /// Finds tasks that a swap would lose, although neither the messages nor the state show a difference.
     fn lost_tasks(&self, running: &Running<'_>, reloaded: &Forecast) -> Option<LostWork> {
         let (own, crashed) = (&running.forecast, running.crashed);
         if !self.guest.lists_tasks() {
             return (own.keeps_timers && !reloaded.keeps_timers).then_some(LostWork::EndlessTasks);
         }
-        // The calls and timers of a handler that has crashed stay on the list, but its request has failed.
+        // The guest still lists the calls and timers of a crashed handler. They are not lost work, because
+        // its request has failed.
         if !crashed.is_empty() && crashed.iter().all(|task| task.request.is_some()) {
             return None;
         }
         let most = |forecast: &Forecast, name: &str| {
             forecast.tasks.iter().map(|it| number(it, name)).max().unwrap_or(0)
         };
-        // A task that calls is judged by its messages, unless it has crashed before it could send them.
+        // Skip the tasks that make calls, because the comparison of messages covers them. That does not apply
+        // after a crash, which may have kept a task from sending.
         let is_caller = |name: &&String| {
             crashed.is_empty() && (own.callers.contains(*name) || reloaded.callers.contains(*name))
         };
@@ -183,7 +188,8 @@ impl<E: Environment> Runner<E> {
         }) {
             return Some(if own.is_complete() { LostWork::EndlessTasks } else { LostWork::Tasks });
         }
-        // A loop that changes the same values would hide what such a task changes.
+        // A short-lived task matters only if the state changes. A loop that changes the same values would
+        // hide the task's changes.
         let may_hide = !own.changes.is_empty();
         (may_hide
             && has_more(&|one, other, name| {
@@ -194,13 +200,13 @@ impl<E: Environment> Runner<E> {
 }
 
 impl Running<'_> {
-    /// The tasks that no start begins by itself.
+    /// Counts the tasks that do not come from the start hook, so that a new instance may lack them.
     fn own_tasks(&self) -> Counts {
         count(self.work.iter().filter(|work| !work.is_from_start).map(|work| &*work.name))
     }
 
-    /// Runs a reloaded copy for as long as that may explain something. Also returns the values that only it
-    /// erases after a call.
+    /// Runs a reloaded copy until it has matched the running copy's changes and messages, or reaches its
+    /// limit. If it makes calls, also returns the values that it erases and the running copy does not.
     fn run_reloaded<E: Environment>(
         &self,
         plugin: &Plugin,
@@ -234,7 +240,8 @@ impl Running<'_> {
 
     fn finding<E>(&self, work: LostWork, reloaded: &Forecast, core: &Core<E>) -> Finding {
         let (first, peers) = (&self.forecast.tasks[0], work.peers(core));
-        // A loop of the start hook may spawn the tasks that retry.
+        // During an outage, also suspect the start hook's tasks, because one of its loops may have spawned
+        // the retries.
         let candidates = if peers == Peers::Unreachable { first.clone() } else { self.own_tasks() };
         let restarted = candidates.into_keys().map(|name| (number(&reloaded.tasks[0], &name), name));
         let suspects: Counts = restarted

@@ -6,7 +6,8 @@
 
 use super::saving::Protection;
 
-/// The rules of a swap. A schedule records their number.
+/// A version of the swap rules. A schedule records the model's number, so that it replays with the same
+/// rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SwapModel {
     /// Model 1: nothing is verified or rolled back.
@@ -27,14 +28,15 @@ pub(super) struct Rules {
     /// Whether a new instance is verified and recorded. A rollback needs both.
     pub is_verified: bool,
     pub withholding: Withholding,
-    /// Whether a call is awaited even after a whole hold, if its destination has lost another one recently.
+    /// Whether a swap keeps waiting for a call after a full hold, even though the call's destination has
+    /// recently lost another call.
     pub awaits_lossy_calls: bool,
     /// Whether equal calls to two key-value services count as different calls.
     pub distinguishes_services: bool,
-    /// Whether copies show what a start does with the values that it removes. Otherwise any message counts
-    /// as their use.
+    /// Whether the node runs copies to check that a start hook processes the values that it removes from the
+    /// state. If not, any message from the start hook counts as processing them.
     pub examines_first_tick: bool,
-    /// Whether a crash is tried in the earlier versions before it is rolled back.
+    /// Whether the node tries to reproduce a crash in the earlier versions before it rolls back.
     pub attributes_crashes: bool,
     /// Whether the risk of a crashed task includes its one-way messages, its disk writes, and the calls that
     /// it made in the start hook.

@@ -9,7 +9,7 @@ use super::forecast::count;
 use super::traffic::without_id;
 use crate::guest::Work;
 
-/// The number of tasks that a message names.
+/// The maximum number of task names in a log message.
 const MAX_NAMED: usize = 3;
 
 const START_HOOK: &str = "start that work in the start hook, which also runs after a swap";
@@ -22,7 +22,7 @@ pub(super) enum Obstacle {
     Handlers(String),
     /// A guest without `handover` declines to save.
     Busy,
-    /// A reloaded instance lacks this work, which these tasks may hold.
+    /// A swap would lose this work. The text names the tasks that may hold it.
     Lost(LostWork, Option<String>),
     /// A task has crashed, and the state may show only a part of its update.
     HalfUpdate,
@@ -30,7 +30,7 @@ pub(super) enum Obstacle {
 
 #[derive(Clone)]
 pub(super) enum LostWork {
-    /// Only the running copy sends or writes this.
+    /// Only the running copy sends this message or makes this disk write.
     Message { dest: String, body: String },
     /// Only the running copy changes the state at this path.
     Change(String),
@@ -47,7 +47,8 @@ impl Obstacle {
         matches!(self, Obstacle::Lost(LostWork::EndlessTasks, _))
     }
 
-    /// Only open calls can be checked without running the guest.
+    /// How often to check whether the obstacle has ended. Only open calls are cheap enough to check after
+    /// each event, because that does not run the guest.
     pub fn polling(&self) -> Polling {
         if matches!(self, Obstacle::Calls(_)) { Polling::AfterEachEvent } else { Polling::AtIntervals }
     }
@@ -63,7 +64,7 @@ impl Obstacle {
         }
     }
 
-    /// What the plugin's author can do about it.
+    /// Advice for the plugin's author, to append to the refusal. It may be empty.
     pub fn remedy(&self) -> String {
         match self {
             Obstacle::Calls(_) => {

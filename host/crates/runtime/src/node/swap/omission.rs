@@ -20,13 +20,14 @@ use crate::guest::Saved;
 
 type Recorded = (Option<Box<Recording>>, Option<Box<Tape>>);
 
-/// Assigns the recorded events to handlers. A handler is named by the index of its message.
+/// Assigns the recorded events to handlers. A handler is identified by the index of the message that started
+/// it.
 struct Handlers<'a> {
     recording: &'a Recording,
     tape: &'a Tape,
     /// The index of the first event that is assigned.
     first: usize,
-    /// The handler of each event from there on. Background work that `init` or `load` started has none.
+    /// The handler of each event from `first` on. Background work that `init` or `load` started has none.
     of_events: Vec<Option<usize>>,
     of_wakeups: HashMap<Wakeup, usize>,
 }
@@ -74,7 +75,7 @@ impl<'a> Handlers<'a> {
         handlers
     }
 
-    /// It needs the handlers of all events.
+    /// Lists the events, calls and timers to omit with these handlers. Requires `first` to be 0.
     fn omission(&self, handlers: &BTreeSet<usize>) -> Omission {
         let wakeups = self.of_wakeups.iter().filter(|(_, handler)| handlers.contains(handler));
         Omission {
@@ -90,11 +91,11 @@ impl<'a> Handlers<'a> {
 }
 
 struct Omission {
-    /// For each recorded event, whether the replay has it.
+    /// For each recorded event, whether the replay includes it.
     is_kept: Vec<bool>,
     /// The calls and timers of the omitted handlers.
     wakeups: Vec<Wakeup>,
-    /// The messages that started them.
+    /// The messages that started the omitted handlers.
     messages: Vec<Event<'static>>,
 }
 
@@ -103,7 +104,8 @@ impl<E: Environment> Runner<E> {
         Some(Handlers::new(self.recording.as_ref()?, self.guest.host().tape.as_ref()?, first))
     }
 
-    /// The first event from the index `first` on whose handler [`Runner::omit_handler`] could omit.
+    /// Returns the index of the earliest message, at or after `first`, whose handler [`Runner::omit_handler`]
+    /// could omit.
     pub(super) fn first_omissible(&mut self, first: usize) -> Option<usize> {
         let open = self.core().calls.wakeups();
         self.handlers(first)?.without_effects(&open).pop_first()
@@ -118,8 +120,9 @@ impl<E: Environment> Runner<E> {
         self.omit(omission)?.pop()
     }
 
-    /// Every handler that is waiting or has crashed, and has not replied, whatever its effects.
-    /// `with_blocked` adds those of clients that wait for no call or timer, but perhaps for a lock.
+    /// Plans the omission of every waiting or crashed handler that has not replied, even if it has had
+    /// effects. `with_blocked` adds the handlers of client requests that wait for no call or timer, and so
+    /// may be blocked on a lock.
     fn unanswered_handlers(&mut self, crashed: &[CrashedTask], with_blocked: bool) -> Option<Omission> {
         let mut open = self.core().calls.wakeups();
         open.extend(crashed.iter().filter_map(|task| task.event.wakeup()));
@@ -137,7 +140,8 @@ impl<E: Environment> Runner<E> {
         (!waiting.is_empty()).then(|| handlers.omission(&waiting))
     }
 
-    /// The state without those handlers, and their requests. Using it needs the operator's consent.
+    /// Returns the state as if the unanswered requests had never arrived, and the IDs of those requests. Only
+    /// a forced swap may use it, because their handlers may have had effects.
     pub(super) fn state_without_handlers(&mut self, crashed: &[CrashedTask]) -> Option<(Saved, Vec<u64>)> {
         [false, true].into_iter().find_map(|with_blocked| {
             let omission = self.unanswered_handlers(crashed, with_blocked)?;
@@ -149,7 +153,8 @@ impl<E: Environment> Runner<E> {
         })
     }
 
-    /// Replaces the instance and the recording, or changes nothing. Returns the omitted messages.
+    /// Rebuilds the instance without the omitted events, and returns their messages. If the replay fails,
+    /// changes nothing and returns `None`.
     fn omit(&mut self, omission: Omission) -> Option<Vec<Event<'static>>> {
         let earlier = self.remove_events(&omission)?;
         if self.replay().is_err() {
@@ -160,7 +165,8 @@ impl<E: Environment> Runner<E> {
         Some(omission.messages)
     }
 
-    /// Returns the recording and the tape as they were before.
+    /// Removes the omitted events from the recording and the tape. Returns the originals, so that the caller
+    /// can restore them.
     fn remove_events(&mut self, omission: &Omission) -> Option<Recorded> {
         let (recording, tape) =
             self.recording.as_ref()?.without(self.guest.host().tape.as_ref()?, &omission.is_kept);

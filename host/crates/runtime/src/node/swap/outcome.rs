@@ -47,7 +47,7 @@ impl SwapOptions {
     }
 }
 
-/// A step in the history of a node's versions.
+/// The outcome of a swap, a check or a crash during probation.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum SwapEvent {
@@ -56,7 +56,7 @@ pub enum SwapEvent {
     Swapped {
         /// The log's description of the swap.
         text: String,
-        /// The harm that the operator has accepted, or a doubt about the state.
+        /// Describes damage that the operator has accepted, or a reason to doubt that the state is complete.
         warning: Option<String>,
     },
     /// The old version keeps running, for this reason. A swap that waits for work stays pending, and can
@@ -73,7 +73,7 @@ pub enum SwapEvent {
     RolledBack {
         /// The crash.
         trap: Trap,
-        /// The limit that caused it, if one did.
+        /// The limit that caused the crash, if one did.
         cause: Option<TrapCause>,
     },
     /// A new version crashed during its probation, and keeps serving because there is no safe way back.
@@ -81,7 +81,7 @@ pub enum SwapEvent {
     Degraded {
         /// The crash, with the reason why the node cannot roll back.
         trap: Trap,
-        /// The limit that caused it, if one did.
+        /// The limit that caused the crash, if one did.
         cause: Option<TrapCause>,
     },
 }
@@ -89,29 +89,29 @@ pub enum SwapEvent {
 /// A swap that has been carried out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Swapped {
-    /// How long the guest took until it was ready.
+    /// How long the swap waited for the guest to become ready.
     pub waited_ns: u64,
-    /// How many messages waited meanwhile.
+    /// The number of messages that were queued when the swap happened.
     pub held: usize,
-    /// What became of the state.
+    /// Whether the state was migrated or discarded.
     pub state: Handover,
 }
 
-/// What became of the state in a swap.
+/// What a swap did with the plugin's state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Handover {
     /// There was no state, because the node had not been initialised.
     Nothing,
-    /// It went to the successor.
+    /// The new version loaded the state.
     Migrated {
         /// The version of the state's format.
         version: u32,
         /// The size of the state.
         bytes: usize,
     },
-    /// It is gone, and open requests were answered with error 13.
+    /// The state was discarded, and the open requests failed with error 13.
     Lost {
-        /// The number of those requests.
+        /// The number of requests that were open.
         requests: usize,
     },
 }

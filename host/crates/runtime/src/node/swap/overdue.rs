@@ -1,5 +1,6 @@
-//! Decides about an obstacle for which a swap waits no longer. Force or a cure overrules it. Otherwise the
-//! swap is refused, for good or until the obstacle ends.
+//! Decides what happens when a swap can wait no longer for an obstacle. A forced swap overrules the obstacle,
+//! and so may a swap that repairs a degraded node (a cure). Any other swap is refused, permanently or until
+//! the obstacle ends.
 
 use std::sync::Arc;
 
@@ -29,13 +30,13 @@ pub(super) struct Abandoned {
     pub requests: Vec<u64>,
 }
 
-/// What follows a refusal.
+/// Whether a refused swap can still succeed later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Outlook {
     Final,
     /// The node keeps trying, but the obstacle is not expected to end.
     Doubtful,
-    /// The node keeps trying, and the log says so.
+    /// The node keeps trying, and logs that it will swap when the obstacle ends.
     SwapsLater,
 }
 
@@ -49,7 +50,7 @@ fn outlook(obstacle: &Obstacle, options: SwapOptions, crashed_tasks: usize) -> O
     }
 }
 
-/// What a degraded node values more.
+/// Whether a degraded node prefers to install a corrected version, or to preserve its unfinished work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Priority {
     Cure,
@@ -59,7 +60,8 @@ enum Priority {
 fn priority(obstacle: &Obstacle, contact: Contact, crashed_tasks: usize) -> Priority {
     match obstacle {
         Obstacle::HalfUpdate | Obstacle::Busy => Priority::Work,
-        // These end by themselves, unless they depend on a crashed task or on a peer that the node ignores.
+        // Calls and unsent messages finish by themselves, unless they depend on a crashed task or a silenced
+        // peer.
         Obstacle::Calls(_) | Obstacle::Lost(LostWork::Message { .. }, _) => match (contact, crashed_tasks) {
             (Contact::Talking, 0) => Priority::Work,
             _ => Priority::Cure,
@@ -76,7 +78,7 @@ pub(super) fn resolve<E: Environment>(
     node.core().send_withheld();
     let is_compared = matches!(obstacle, Obstacle::Lost(..));
     let obstacle = match (obstacle, node.swapper.finding()) {
-        // Calls come and go, so the last finding is the better explanation.
+        // An open call is transient, so the lost work that was last found explains the refusal better.
         (Obstacle::Calls(_), Some(finding)) => &finding.obstacle(),
         _ => obstacle,
     };
@@ -88,7 +90,8 @@ pub(super) fn resolve<E: Environment>(
         _ => request.options.is_forced || is_cure,
     };
     let (readiness, requests) = state_for_force(node, request, readiness);
-    // An open call prevents a comparison, but the verification needs to know which changes are due.
+    // No comparison ran in this attempt, for example because a call was open. Run a forecast now, because the
+    // verification must know which changes the guest was about to make.
     if node.runner.rules.examines_first_tick
         && !is_compared
         && let Readiness::With(saved) = &readiness
@@ -107,7 +110,8 @@ pub(super) fn resolve<E: Environment>(
         Readiness::With(saved) if !may_abandon => InitialState::Saved(Arc::new(saved)),
         readiness => return Ok(Resolution::Install(readiness, Abandoned { cause: Some(cause), requests })),
     };
-    // One refusal names everything that force would accept, and it advises force only if that would work.
+    // Do a dry run, so that one refusal lists everything that force would accept, and suggests force only if
+    // it would work.
     Ok(match dispatch::hand_over(node, &request.plugin, initial, Direction::Check, OnLoss::Refuse) {
         Ok(_) => refuse(Refusal { reason, harm: Some(Harm::AbandonedWork) }),
         Err(failure) if request.otherwise == Otherwise::StartCold => {
@@ -118,7 +122,7 @@ pub(super) fn resolve<E: Environment>(
     })
 }
 
-/// Whether the request is a cure that may abandon this work without force.
+/// Whether the swap may abandon this work without force, because it gives a degraded node another version.
 fn cure_overrules<E: Environment>(
     node: &mut Node<E>,
     request: &Request,
@@ -131,7 +135,7 @@ fn cure_overrules<E: Environment>(
     {
         return Ok(false);
     }
-    // With crashed tasks, the attempt has already looked for half an update.
+    // If there are crashed tasks, the attempt has already checked for a half-finished update.
     Ok(!tasks.is_empty() || !recovery::has_half_update(node)?)
 }
 

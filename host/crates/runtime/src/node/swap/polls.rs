@@ -16,15 +16,15 @@ use super::model::Withholding;
 use super::obstacle::Obstacle;
 use crate::guest::Failure;
 
-/// The number of times that a copy must repeat its calls. A job with fewer equal calls is not a poll.
+/// How many times a copy must repeat the same calls before they count as polling.
 const ROUNDS: usize = 32;
 
-/// The node forgets the earlier replies when they take this much memory.
+/// The memory limit of the stored replies. When they exceed it, all are discarded.
 const MAX_BYTES: usize = 4 << 20;
 
 type Reply = Result<String, Failure>;
 
-/// What a wait has seen of the guest's calls.
+/// The replies that the guest has received while a swap is pending, from which the node recognizes polling.
 #[derive(Default)]
 pub(super) struct Polls {
     /// The last reply to each call, by the hash of its arguments.
@@ -35,7 +35,8 @@ pub(super) struct Polls {
 }
 
 impl Polls {
-    /// Returns false for a timeout, because the call that follows one is a retry.
+    /// Stores the reply to a call, and returns true. For a timeout it returns false, because the next equal
+    /// call is a retry and not a poll.
     pub fn keep_reply(&mut self, digest: u64, outcome: &Result<&str, Failure>) -> bool {
         if outcome.as_ref().is_err_and(|failure| failure.code == ErrorCode::TIMEOUT.0) {
             self.replies.remove(&digest);
@@ -59,7 +60,9 @@ impl Polls {
     }
 }
 
-/// Withholds the calls since `mark` if they look like polls. Their IDs follow `newest`.
+/// Withholds the calls that an event has just made, if they look like polls. `answered` is the hash of the
+/// call whose reply it handled. `newest` and `mark` are the last call ID and the outbox position before the
+/// event.
 pub(super) fn withhold<E: Environment>(node: &mut Node<E>, answered: u64, newest: u64, mark: Mark) {
     let core = node.runner.core();
     if core.gate.withheld.is_none() {
@@ -73,7 +76,8 @@ pub(super) fn withhold<E: Environment>(node: &mut Node<E>, answered: u64, newest
     }
 }
 
-/// Unless all withheld calls are polls, sends them and returns them as an obstacle.
+/// Checks in a copy that all withheld calls are polls. If they are not, sends them and returns them as an
+/// obstacle.
 pub(super) fn confirm<E: Environment>(node: &mut Node<E>) -> Option<Obstacle> {
     let Node { swapper, runner, .. } = node;
     if runner.rules.withholding != Withholding::Polls {
@@ -92,7 +96,8 @@ pub(super) fn confirm<E: Environment>(node: &mut Node<E>) -> Option<Obstacle> {
     Some(Obstacle::Calls(calls))
 }
 
-/// The first round may change the state, for example by noting the time of the reply.
+/// Whether the copy repeats its calls for [`ROUNDS`] rounds without changing its state. Only the first round
+/// may change it, for example to store the time of the reply.
 fn keeps_polling<E: Environment>(copy: &mut Instance<E>, replies: &FxHashMap<u64, Reply>) -> bool {
     let mut state_after =
         |rounds: usize| (0..rounds).all(|_| repeats_calls(copy, replies)).then(|| snapshot(copy)).flatten();
@@ -115,7 +120,7 @@ fn repeats_calls<E: Environment>(copy: &mut Instance<E>, replies: &FxHashMap<u64
         && before.iter().map(|(digest, _)| digest).eq(after.iter().map(|(digest, _)| digest))
 }
 
-/// The hash and the ID of each, in that order.
+/// Returns the hash and the ID of each withheld call, sorted by hash.
 fn withheld_calls<E: Environment>(copy: &mut Instance<E>) -> Vec<(u64, u64)> {
     let core = &copy.host().core;
     let withheld = core.gate.withheld.iter().flatten();

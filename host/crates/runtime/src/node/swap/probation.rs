@@ -20,7 +20,8 @@ pub(super) fn begin<E: Environment>(node: &mut Node<E>, previous: Plugin) {
     apply_to_guest(node);
 }
 
-/// Makes the probation, the recording and the guest agree, after the running version has changed.
+/// Updates the guest and the recording after a change of version. The probation ends if no rollback is
+/// possible, and the recording is released if there is no probation.
 pub(super) fn apply_to_guest<E: Environment>(node: &mut Node<E>) {
     if !node.runner.is_recording() || matches!(node.phase, Phase::Waiting(_)) {
         node.swapper.end_probation();
@@ -39,10 +40,11 @@ pub(super) fn announce<E: Environment>(node: &mut Node<E>) {
     tell_guest(node, node.swapper.probation().is_some_and(|it| it.old_exceptions < MAX_OLD_EXCEPTIONS));
 }
 
-/// A guest on probation traps on the uncaught exceptions that it would otherwise survive.
+/// Sets the guest's probation flag. While it is set, the guest traps on uncaught exceptions that it would
+/// otherwise survive.
 pub(super) fn tell_guest<E: Environment>(node: &mut Node<E>, is_on_probation: bool) {
     let event = Event::Probation(is_on_probation);
-    // After a trap here, the next event fails too, and handles it.
+    // A trap can be ignored here: the next event then traps too, and the node handles that.
     if event.deliver(&mut node.runner.guest).is_ok() {
         record(node, event);
     }
@@ -66,7 +68,8 @@ pub(in crate::node) fn run_recorded<E: Environment>(
     record(node, event);
     if let (Some(began_ns), Some(recording)) = (began_ns, &mut node.runner.recording) {
         recording.work_ns += node.runner.guest.host().core.environment.now_ns().saturating_sub(began_ns);
-        // After a crash, the recording is about to end or to restart.
+        // After a crash, updating the standby would be wasted, because the recording is about to end or
+        // restart.
         if !has_crashed {
             node.runner.advance_standby();
         }

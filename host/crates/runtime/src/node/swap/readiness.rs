@@ -13,7 +13,8 @@ use super::saving::Readiness;
 use super::{dispatch, polls, saving};
 use crate::guest::{Guest, Plugin, Saved, Trap, Work};
 
-/// A peer's request never expires. After this time, its handler is judged like any other task.
+/// How long an open request blocks a swap. A limit is needed because a peer's request never expires. After
+/// it, the handler is treated like any other task.
 const MAX_REQUEST_AGE_NS: u64 = 5_000_000_000;
 
 pub(super) enum Assessment {
@@ -53,12 +54,13 @@ pub(super) fn assess<E: Environment>(
     })
 }
 
-/// Whether `plugin` can get the state, whatever work that would lose.
+/// Returns the guest's state for `plugin`, or why there is none, without checking for unfinished work.
 pub(super) fn ignoring_work<E: Environment>(node: &mut Node<E>, plugin: &Plugin) -> Result<Readiness, Trap> {
     without_saving(node, plugin).map_or_else(|| dispatch::save(node), Ok)
 }
 
-/// The readiness, if no state can pass to `plugin`.
+/// Handles the cases that need no call of `save`, because no state can pass to `plugin`. Returns `None`
+/// otherwise.
 fn without_saving<E: Environment>(node: &Node<E>, plugin: &Plugin) -> Option<Readiness> {
     if node.swapper.rejected() == Some(plugin.digest) {
         return Some(Readiness::Rejected);
@@ -82,7 +84,7 @@ fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>, skips_lossy: boo
     core.calls.describe(|call| call == awaited).map(Obstacle::Calls)
 }
 
-/// An obstacle that the list of the guest's work shows.
+/// Looks for an obstacle in the guest's task list: lost work that is still pending, or an open handler.
 fn listed_obstacle<E: Environment>(
     node: &mut Node<E>,
     work: &[Work],
@@ -110,8 +112,8 @@ pub(super) fn open_handlers<E>(core: &Core<E>, work: &[Work]) -> Option<String> 
     summarize(work.iter().filter(|work| work.request.is_some_and(is_open)).map(|work| &*work.name))
 }
 
-/// Whether the state holds the handlers' requests, so that a reloaded copy replies to them. Once a copy has
-/// failed to, the wait tries no other.
+/// Whether the saved state includes the open requests, so that a new instance would reply to them. A negative
+/// result is cached until the wait ends.
 fn hands_over_requests<E: Environment>(node: &mut Node<E>, work: &[Work]) -> Result<bool, Trap> {
     if node.swapper.wait().awaits_handlers || node.swapper.recovery().is_some() {
         return Ok(false);
@@ -119,7 +121,8 @@ fn hands_over_requests<E: Environment>(node: &mut Node<E>, work: &[Work]) -> Res
     if work.iter().any(|work| work.request.is_some() && work.is_calling) {
         return Ok(false);
     }
-    // Unlike `snapshot`, `save` declines at no cost while a handler's stack holds its request.
+    // Use `save` instead of `snapshot`, because it declines immediately if a request exists only on a
+    // handler's stack.
     let readiness = saving::save_with(node, Event::Save, Guest::save_with_headroom)?;
     let (plugin, world) = (node.runner.plugin.clone(), node.core().present());
     let answers_all = |copy: &mut Instance<E>| {

@@ -20,9 +20,9 @@ const MAX_BYTES_WITH_INSPECTIONS: usize = 4 * MAX_BYTES;
 /// How an instance started, and its events since. The recorder's tape has the results of its imports.
 #[derive(Default)]
 pub(super) struct Recording {
-    /// The state that it loaded, or `None` if it started with `init`.
+    /// The state that the instance loaded, or `None` if it started with `init`.
     pub(super) start: Option<Arc<Saved>>,
-    /// The calls that started it.
+    /// The calls into the instance with which it was started.
     pub(super) steps: Vec<Step>,
     pub(super) events: Vec<Event<'static>>,
     /// The position of each event's imports on the tape.
@@ -31,7 +31,8 @@ pub(super) struct Recording {
     pub(super) inputs: usize,
     /// The memory of the events and the tape, without inspections.
     pub(super) input_bytes: usize,
-    /// The time that the guest has spent on them during its probation. It is zero in a simulation.
+    /// The time that the guest has spent on the events during its probation, which estimates the time of a
+    /// replay. It is zero in a simulation.
     pub(super) work_ns: u64,
     /// The size of the tape after the last event.
     tape_bytes: usize,
@@ -48,7 +49,8 @@ impl Recording {
         Recording { start, steps, ..Recording::default() }
     }
 
-    /// The cost of a replay, in units after each of which a degraded node restarts its recording.
+    /// The cost of a replay, in units of 1 s of guest time or 2 MiB of events. A degraded node tries to
+    /// restart its recording whenever this number grows.
     pub(super) fn size(&self) -> u64 {
         (self.work_ns / 1_000_000_000).max(self.input_bytes as u64 / (2 << 20))
     }
@@ -114,7 +116,7 @@ impl<E: Environment> Runner<E> {
         self.recording.as_deref().map(Recording::size)
     }
 
-    /// Takes back the effects of the event that began at `mark` and trapped.
+    /// Undoes the effects of the event that began at `mark` and trapped.
     pub(super) fn undo_event(&mut self, mark: Mark) -> Result<(), String> {
         let host = self.guest.host();
         host.core.undo_messages(mark);
@@ -133,7 +135,7 @@ impl<E: Environment> Runner<E> {
         self.replica().map(|replica| self.guest.replace_instance(replica))
     }
 
-    /// An instance that has repeated all recorded events. It has no host.
+    /// Returns a new instance that has replayed all recorded events. The host stays with the running guest.
     pub(super) fn replica(&mut self) -> Result<Guest<Recorder<E>>, String> {
         let recorded = self.recording.as_ref().map_or(0, |recording| recording.events.len());
         let Replica { mut guest, position, .. } = self.replay_until(recorded)?;
@@ -142,7 +144,8 @@ impl<E: Environment> Runner<E> {
         if is_complete { Ok(replica) } else { Err(replay_failure(DIVERGED)) }
     }
 
-    /// The same for another version. It fails unless that version calls the same imports.
+    /// Like [`Runner::replica`], but replays in another version. Fails unless that version calls the same
+    /// imports.
     pub(super) fn replica_in(&mut self, plugin: &Plugin) -> Result<Guest<Recorder<E>>, String> {
         let running = std::mem::replace(&mut self.plugin, plugin.clone());
         let replica = self.replica();
@@ -150,8 +153,8 @@ impl<E: Environment> Runner<E> {
         replica
     }
 
-    /// Repeats the events before the index `end`, in the standby or else in a new instance. The result has
-    /// the guest's host.
+    /// Replays the events before the index `end`, in the standby or else in a new instance. The guest's host
+    /// moves to the returned replica.
     pub(super) fn replay_until(&mut self, end: usize) -> Result<Replica<E>, String> {
         let (Some(recording), Some(tape)) = (&self.recording, &mut self.guest.host().tape) else {
             return Err("its events were not recorded".to_owned());

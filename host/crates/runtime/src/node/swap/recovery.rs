@@ -30,7 +30,7 @@ const CRASHED_PATIENCE_NS: u64 = 1_200_000_000;
 /// A replica of another version that behaves like the running one.
 pub(super) struct Replayed<E> {
     pub replica: Instance<E>,
-    /// The state that it was compared with.
+    /// The running version's state, against which the replica was verified.
     pub saved: Arc<Saved>,
 }
 
@@ -46,13 +46,13 @@ pub(in crate::node) fn recover<E: Environment>(
     }
     let (cause, now_ns) = (node.trap_cause(), node.core().now_ns);
     let undone = node.runner.undo_event(mark);
-    // Another run into a limit would take as long again.
+    // Do not reproduce a crash that exceeded a limit, because reaching the limit again would be just as slow.
     let is_examined = node.runner.rules.attributes_crashes && undone.is_ok() && cause.is_none();
     let attribution = if is_examined { attribute(node, &trap, &event)? } else { Attribution::Unknown };
     if attribution == Attribution::OldException {
         return Ok(());
     }
-    // The examination can fill the recording, which ends the probation.
+    // Check again: the attribution can fill the recording, which ends the probation.
     if node.swapper.probation().is_none() {
         return Err(node.die(mark, trap));
     }
@@ -81,7 +81,7 @@ pub(super) fn contain<E: Environment>(
     }
     let event = omitted.unwrap_or(event);
     let task = stop_task(node, &event)?;
-    // Only a harmless handler is known to leave nothing undone.
+    // A crashed task may leave work unfinished, unless it is a request handler that is safe to drop.
     let may_leave_work = task.as_ref().is_some_and(|task| task.request.is_none() || task.risk > Risk::None);
     let recovery = node.swapper.recovery_mut();
     keep_interrupted_work(recovery, now_ns, event, task);
@@ -107,7 +107,8 @@ pub(super) fn contain<E: Environment>(
     attempt::advance(node, now_ns)
 }
 
-/// Stops the task that waits for `event`. No task waits for a message.
+/// Stops the task that waits for `event`. Returns `None` for an event that wakes no task, such as a new
+/// message.
 fn stop_task<E: Environment>(
     node: &mut Node<E>,
     event: &Event<'static>,
@@ -137,8 +138,8 @@ fn keep_interrupted_work(
     recovery.tasks.push(task);
 }
 
-/// Replays the recording in another version. If that version does and saves the same, it is as if it had been
-/// running all along, so it can finish the crashed tasks with their real outcomes.
+/// Replays the recording in another version. If that version calls the same imports and reaches the same
+/// state, it can take the guest's place, and finish the crashed tasks with their real outcomes.
 pub(super) fn replay_in<E: Environment>(
     node: &mut Node<E>,
     plugin: &Plugin,
@@ -147,7 +148,8 @@ pub(super) fn replay_in<E: Environment>(
     let (state, replica) = node.runner.state_of(replica);
     let states = match (dispatch::save(node)?, state) {
         (Readiness::With(before), Some(after)) => Some((Arc::new(before), after)),
-        // A guest without `handover` does not save while a task waits.
+        // A guest without `handover` does not save while a task waits, so verify the recording's initial
+        // state instead.
         _ => {
             let start = node.runner.recording.as_ref().and_then(|recording| recording.start.clone());
             start
@@ -178,8 +180,8 @@ pub(super) fn has_half_update<E: Environment>(node: &mut Node<E>) -> Result<bool
     Ok(node.runner.may_show_half_update(node.swapper.crashed_tasks(), &requests))
 }
 
-/// Fails the requests whose handlers have not ended in time since a task crashed. They may be waiting for
-/// that task, or have crashed in its event.
+/// Fails the requests whose handlers are still open some time after a task crashed. They may be waiting for
+/// that task, or may have been running in the event that crashed.
 pub(super) fn abandon_blocked_handlers<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     let at_ns = node.swapper.recovery().and_then(|recovery| recovery.abandon_at_ns);
     let Some(at_ns) = at_ns.filter(|at_ns| now_ns >= *at_ns) else { return Ok(()) };

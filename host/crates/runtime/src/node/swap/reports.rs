@@ -11,7 +11,7 @@ use super::saving::Protection;
 use super::state::Request;
 use crate::guest::{Level, Trap, TrapCause, Work};
 
-/// The number of events that are kept for a driver that does not take them.
+/// The limit on queued swap events. If the driver does not take them, the oldest are dropped.
 const MAX_EVENTS: usize = 64;
 
 /// The outcomes that the driver has not taken.
@@ -51,18 +51,20 @@ pub(super) fn passed_check<E: Environment>(node: &mut Node<E>, now_ns: u64, inst
     node.swapper.reports.push(SwapEvent::Checked { outcome: Ok(text) });
 }
 
-/// Each caveat after a semicolon. They are not warnings, because correct plugins get them too.
+/// Removes the caveats and formats them, each after a semicolon. They are not warnings, because correct
+/// plugins get them too.
 fn take_caveats<E: Environment>(node: &mut Node<E>) -> String {
     node.swapper.wait_mut().caveats.drain(..).flat_map(|caveat| ["; ".to_owned(), caveat]).collect()
 }
 
-/// Also notes whether the operator has now seen a loss of state, so that force may accept it.
+/// Reports a refused swap or check. If the refusal names a loss of state, records that, so that a forced swap
+/// may then accept the loss.
 pub(super) fn refusal<E: Environment>(node: &mut Node<E>, request: &Request, refusal: Refusal) {
     let Refusal { mut reason, harm } = refusal;
     if let Some(harm) = harm {
         let is_named = request.on_loss == OnLoss::Warn || harm == Harm::LostState;
         node.swapper.named_loss = is_named.then_some(request.plugin.digest);
-        // Only a node in its own process has an operator.
+        // Suggest force only on a real node. A simulated or embedded one has no flag or signal for it.
         if matches!(node.runner.protection, Protection::Subprocess(_)) {
             let how =
                 if request.options.is_single_attempt { "pass --force" } else { "send SIGUSR2 to the node" };

@@ -19,7 +19,8 @@ use crate::guest::Trap;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Response {
     Wait,
-    /// Start without the state if the guest cannot save one, because there is nothing to wait for then.
+    /// Wait only if the guest can save its state. Otherwise swap without the state now, because waiting would
+    /// preserve nothing.
     WaitIfSavable,
     /// Overrule the obstacle, or refuse the swap.
     Resolve,
@@ -33,16 +34,17 @@ fn choose_response(obstacle: &Obstacle, occasion: Occasion, otherwise: Otherwise
     }
 }
 
-/// Starts to wait for a version, in place of any that was requested earlier.
+/// Registers a swap request, which replaces any earlier one, and starts to wait for the guest.
 pub(super) fn begin<E: Environment>(node: &mut Node<E>, now_ns: u64, request: Request) {
     let swapper = &mut node.swapper;
-    // Retries need no new comparison, unless another version may restart them or force abandons them.
+    // If the same file is requested again without force, keep a finding about retries, because another
+    // comparison would only repeat it.
     let is_same = !request.options.is_forced
         && swapper.request().is_some_and(|earlier| earlier.plugin.digest == request.plugin.digest);
     let earlier = swapper.set_request(now_ns, node.runner.node_index(), request);
     let finding = swapper.wait_mut().comparison.finding.take().filter(|it| is_same && it.is_retried());
     match (earlier, swapper.health()) {
-        // The deadline stays, or frequent requests would postpone every outcome.
+        // Keep the current deadline. Otherwise frequent requests would postpone the outcome forever.
         (RequestState::Waiting(_), _) | (_, Health::RollingBack(_)) => {}
         (RequestState::None | RequestState::Blocked(_), _) => {
             swapper.wait_mut().began_ns = now_ns;
@@ -52,7 +54,7 @@ pub(super) fn begin<E: Environment>(node: &mut Node<E>, now_ns: u64, request: Re
     swapper.wait_mut().comparison.finding = finding;
 }
 
-/// Swaps, refuses, or returns the obstacle.
+/// Attempts the requested swap: completes it, refuses it, or returns the obstacle to wait for.
 pub(super) fn attempt<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
@@ -110,7 +112,7 @@ fn assess<E: Environment>(
         return Ok(Assessment::Obstructed(Obstacle::Handlers("a handler".to_owned())));
     }
     Ok(match readiness::assess(node, &request.plugin, occasion)? {
-        // Force overrules half an update only when the other work has ended.
+        // A forced swap first lets the other work finish, and only then overrules the half-finished update.
         Assessment::Clear(_) if is_half_updated => Assessment::Obstructed(Obstacle::HalfUpdate),
         assessment => assessment,
     })

@@ -10,7 +10,7 @@ use super::recorded_outcomes::RecordedOutcomes;
 use super::runner::Runner;
 use crate::guest::Plugin;
 
-/// The number of events after `init` that belong to a start.
+/// The maximum number of events that a trial restart delivers after `init`.
 const MAX_EVENTS: usize = 64;
 
 /// Makes a node refuse any version that could not restart. Use it if the disk outlasts the process.
@@ -26,16 +26,19 @@ enum Disk {
 
 struct FailedStart {
     reason: String,
-    /// False after a timer or a recorded reply, because a real start might have got other messages by then.
+    /// Whether a real restart would certainly fail too. It is false after a timer or a recorded reply,
+    /// because a real node might have received other messages by then.
     is_certain: bool,
 }
 
 impl<E: Environment> Runner<E> {
-    /// Call this after the successor's start hook, which may convert the disk.
+    /// Refuses `plugin` if it could not restart from the node's disk. Call this after the successor's start
+    /// hook, which may convert the data on the disk.
     pub(super) fn check_restart(&mut self, plugin: &Plugin) -> Result<(), Refusal> {
         let failure = self.must_be_restartable.then(|| self.failed_start(plugin, Disk::Current));
         let Some(FailedStart { reason, is_certain }) = failure.flatten() else { return Ok(()) };
-        // If a control fails too, the cause may be that a copy has no effects.
+        // Also try the new version on an empty disk, and the old version on this disk. If either fails too,
+        // the cause may be the copy's isolation and not the data.
         let controls = [(plugin.clone(), Disk::Empty), (self.plugin.clone(), Disk::Current)];
         if !is_certain && controls.iter().any(|(plugin, disk)| self.failed_start(plugin, *disk).is_some()) {
             return Ok(());
@@ -46,7 +49,8 @@ impl<E: Environment> Runner<E> {
         )))
     }
 
-    /// Starts a copy as a restart would, until it needs a reply that is not known.
+    /// Simulates a restart in a temporary instance, and returns its failure, if any. Stops when the instance
+    /// needs a reply that was not recorded.
     fn failed_start(&mut self, plugin: &Plugin, disk: Disk) -> Option<FailedStart> {
         let world = self.core().present();
         self.with_instance(plugin, world, |runner, instance| {
@@ -59,7 +63,7 @@ impl<E: Environment> Runner<E> {
                 return Some(FailedStart { reason, is_certain: true });
             }
             let (mut replies, mut is_certain) = (runner.init_calls.outcomes.clone(), true);
-            // An uncaught exception traps only on probation.
+            // Put the instance on probation, so that an uncaught exception traps.
             let mut event = Event::Probation(true);
             for _ in 0..MAX_EVENTS {
                 if let Err(trap) = event.deliver(instance) {
@@ -73,7 +77,8 @@ impl<E: Environment> Runner<E> {
     }
 }
 
-/// A completed sync, a reply that the node got when it started, or a timer if the copy has sent nothing.
+/// Chooses the next event of a trial restart: a completed sync or a recorded reply, or else the earliest
+/// timer if the instance has sent nothing.
 fn next_event<E>(core: &mut Core<E>, replies: &mut RecordedOutcomes) -> Option<Event<'static>> {
     let mut open = core.calls.open_calls().into_iter();
     if let Some(event) = open.find_map(|(call, _)| replies.answer_or_sync(&mut core.calls, call)) {

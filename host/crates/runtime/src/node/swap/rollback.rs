@@ -21,16 +21,17 @@ use crate::guest::{Saved, Trap};
 const UNFINISHED: &str =
     "the task that crashed may hold unsent data, or have made a call that the old version would repeat";
 
-/// The state that includes every completed event.
+/// The state for a rollback, which must include every completed event.
 pub(super) enum CurrentState {
     Known(Arc<Saved>, Direction),
-    /// The version that crashed has yet to save it.
+    /// The version that crashed has not saved its state yet.
     Unsaved,
-    /// There is none, for this reason.
+    /// The state cannot be recovered, for this reason.
     Lost(String),
 }
 
-/// The previous version runs again. [`finish`] makes the transition.
+/// Shows that the previous version is running again. Pass it to [`finish`], which updates the swapper's
+/// state.
 #[must_use]
 pub(super) struct Restored {
     /// The hash of the version that crashed.
@@ -38,7 +39,7 @@ pub(super) struct Restored {
     warning: Option<String>,
 }
 
-/// Rolls back, degrades the node, or returns the obstacle.
+/// Attempts the rollback: completes it, degrades the node, or returns the obstacle to wait for.
 pub(super) fn attempt<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
@@ -152,7 +153,8 @@ pub(super) fn install_previous<E: Environment>(
     Ok(Restored { failed, warning: installation.warning.or(installation.remark) })
 }
 
-/// Tries to install the previous version so that it can finish the crashed tasks.
+/// Tries to install the previous version by replaying the recording in it, so that it can finish the crashed
+/// tasks.
 pub(super) fn install_by_replay<E: Environment>(node: &mut Node<E>) -> Result<Option<Restored>, Trap> {
     let Some(previous) = node.swapper.previous_version() else { return Ok(None) };
     let Some(replayed) = recovery::replay_in(node, &previous)? else { return Ok(None) };
@@ -176,7 +178,8 @@ pub(super) fn finish<E: Environment>(
     node.deliver(&held)
 }
 
-/// Makes and reports the transition. Returns the events that the previous version must get.
+/// Records the rollback in the swapper, and reports it. Returns the events to deliver to the previous
+/// version.
 pub(super) fn end_recovery<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,

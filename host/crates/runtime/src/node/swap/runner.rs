@@ -23,7 +23,8 @@ pub(in crate::node) struct Runner<E: Environment> {
     pub(super) plugin: Plugin,
     pub(super) rules: Rules,
     pub(super) protection: Protection,
-    /// The guest's events, while they are needed. Between events, it exists exactly if the guest has a tape.
+    /// The guest's events, while a replay may need them. Between events, it is set if and only if the guest
+    /// has a tape.
     pub(super) recording: Option<Box<Recording>>,
     pub(super) standby: Standby<E>,
     pub(super) baseline: Option<Baseline>,

@@ -29,22 +29,22 @@ pub enum Protection {
 
 /// Whether the guest can be replaced.
 pub(super) enum Readiness {
-    /// Not yet.
+    /// The guest declines to save its state for now.
     Busy,
-    /// Now, with this state.
+    /// The guest has saved this state, and can be replaced now.
     With(Saved),
-    /// Now, because it has no state yet.
+    /// The guest can be replaced now, because it has no state before `init`.
     Without,
-    /// Only without its state, for this reason.
+    /// The state cannot be migrated, for this reason. A swap would have to discard it.
     Never(String),
-    /// Not by this version, which was rolled back.
+    /// The requested version is refused, because it has crashed before.
     Rejected,
 }
 
 /// The result of `migrate.save`.
 pub(super) type SaveResult = Result<Option<Saved>, String>;
 
-/// An export that only reads the guest.
+/// A call of a guest export that does not change the guest's state.
 pub(super) type Query<E, T> = fn(&mut Guest<Recorder<E>>) -> Result<T, Trap>;
 
 impl From<SaveResult> for Readiness {
@@ -57,7 +57,8 @@ impl From<SaveResult> for Readiness {
     }
 }
 
-/// Calls `save`, which a replay repeats as `event`. An error ends the node.
+/// Asks the guest for its state by calling `save`. `event` stands for that call in the recording. An error
+/// means that the node has ended.
 pub(super) fn save_with<E: Environment>(
     node: &mut Node<E>,
     event: Event<'_>,
@@ -79,7 +80,8 @@ pub(super) fn list_work<E: Environment>(node: &mut Node<E>) -> Result<Vec<Work>,
     list(node, Event::ListWork, Guest::work)
 }
 
-/// The list is empty if the guest has none, or crashes while it makes it.
+/// Calls an export that lists tasks. Returns an empty list if the guest lacks the export, or crashes in it
+/// and is rebuilt.
 pub(super) fn list<E: Environment, T>(
     node: &mut Node<E>,
     event: Event<'_>,
@@ -91,7 +93,8 @@ pub(super) fn list<E: Environment, T>(
     Ok(query(node, event, list)?.unwrap_or_default())
 }
 
-/// The inner error is a trap after which the instance was rebuilt.
+/// Calls a read-only export, and records it as `event`. The inner error is a trap after which the instance
+/// was rebuilt. The outer error means that the node has ended.
 fn query<E: Environment, T>(
     node: &mut Node<E>,
     event: Event<'_>,
@@ -112,7 +115,8 @@ const BUSY: u8 = 0;
 const SAVED: u8 = 1;
 const FAILED: u8 = 2;
 
-/// The tag and the version follow the payload, so that a large state is not moved.
+/// Serializes the result of `save` in the subprocess. The version and the tag follow the payload, so that a
+/// large state need not be moved.
 fn encode(result: SaveResult) -> Vec<u8> {
     let (mut bytes, version, tag) = match result {
         Ok(None) => (Vec::new(), 0, BUSY),

@@ -14,7 +14,8 @@ use super::startup::Startup;
 use super::verification::{Verification, is_permutation};
 use crate::guest::{Plugin, Saved};
 
-/// A time at which nothing has expired yet. Go takes zero for a broken clock.
+/// A time so early that nothing in a state has expired yet. It is not zero, because Go treats zero as a
+/// broken clock.
 const LONG_AGO: VirtualWorld = VirtualWorld { now_ns: 1, wall_clock_ns: 1_000_000_000, seed: 0 };
 
 pub(super) fn lost(before: &Saved, after: &Saved) -> Vec<Loss> {
@@ -26,8 +27,8 @@ pub(super) fn lost_paths(before: &Saved, after: &Saved) -> FxHashSet<String> {
 }
 
 impl<E: Environment> Runner<E> {
-    /// Checks an instance that has started with `saved`, and then saved `resaved`. Returns a warning if there
-    /// is a doubt.
+    /// Verifies a new instance that loaded `saved` and then saved `resaved`. Returns a warning if force has
+    /// accepted a loss, or if a conversion has left the state empty.
     pub(super) fn check_start(
         &mut self,
         incoming: &Plugin,
@@ -77,8 +78,8 @@ impl<E: Environment> Runner<E> {
                 self.restored_state(incoming, saved, startup.with_init).map(|it| lost_paths(saved, &it));
             found.retain(|loss| by_load.as_ref().is_some_and(|paths| !paths.contains(&loss.path)));
         } else {
-            // Its `load` includes the start hook. A change that the old version makes too is not caused by
-            // the edit.
+            // Without `handover`, `load` also runs the start hook, so their changes cannot be told apart.
+            // Consider only the changes that the old version makes too, which the edit cannot have caused.
             let of_both =
                 self.started_state(&self.plugin.clone(), Some(saved)).map(|it| lost_paths(saved, &it));
             found.retain(|loss| of_both.as_ref().is_some_and(|paths| paths.contains(&loss.path)));
@@ -103,8 +104,8 @@ impl<E: Environment> Runner<E> {
             let is_due = by_running.is_some_and(|it| it.is_erasure);
             let is_early =
                 !loss.is_erasure && by_running.is_some_and(|it| it.description == loss.to_string());
-            // The first tick of a loop has taken it from a queue, as the next tick of the running version
-            // would.
+            // A loop's first iteration has consumed the value from a queue, as the running version's next
+            // iteration would.
             let is_processed = is_due && (has_passed_on || has_expired.is_none());
             let has_advanced = incoming.has_handover()
                 && loss.is_replacement()
@@ -115,8 +116,8 @@ impl<E: Environment> Runner<E> {
         found.into_iter().filter(is_harmless).map(|loss| loss.path).collect()
     }
 
-    /// Why `init` must not run before `load`, if a `load` that merges would bring back what the node has
-    /// removed since.
+    /// Detects a `load` that merges into the values from `init`, and so brings back entries that the node has
+    /// removed. Returns that as the reason to skip `init`.
     pub(super) fn revived_by_init(
         &mut self,
         incoming: &Plugin,
@@ -128,13 +129,13 @@ impl<E: Environment> Runner<E> {
         {
             return None;
         }
-        // A new version may gain fields, so the old one is the better witness.
+        // Prefer the old version for this test, because a new version may add fields on purpose.
         let mut witnesses = [self.plugin.clone(), incoming.clone()].into_iter().filter(Plugin::has_handover);
         let (with_init, witness) = witnesses
             .find_map(|it| Some((self.restored_state(&it, saved, true)?, it)))
             .filter(|(state, _)| state != saved)?;
         let without = self.restored_state(&witness, saved, false);
-        // A state that has a clock differs in any case.
+        // Ignore the paths that differ even without `init`, such as timestamps.
         let anyway = without.as_ref().map(|without| lost_paths(without, saved)).unwrap_or_default();
         let gain = lost(&with_init, without.as_ref()?)
             .into_iter()
@@ -145,7 +146,8 @@ impl<E: Environment> Runner<E> {
         ))
     }
 
-    /// Whether the instance makes a write that it also makes on a new node, but that this node has not made.
+    /// Whether the new instance makes an initializing write to a service: one that it would also make on a
+    /// new node. Writes that this node made in its own `init` have been skipped already.
     fn repeats_write(&mut self, incoming: &Plugin, startup: &Startup) -> bool {
         !startup.writes.is_empty()
             && self.with_fresh(incoming, |instance| {
@@ -172,8 +174,8 @@ impl<E: Environment> Runner<E> {
         if kept.iter().any(|value| !value.was_blank) {
             return None;
         }
-        // Clocks, random IDs and the counters of a protocol differ even on a node without data. Beside them,
-        // only collections count.
+        // Find out whether the old state had data, by comparing it with an initial state. If an idle node's
+        // state changes by itself, as clocks and protocol counters do, only collections count as data.
         let (initial, later) = self.with_fresh(&outgoing, |instance| {
             let initial = snapshot(instance)?;
             Forecast::new(&outgoing).run_until(instance, STEPS);

@@ -12,7 +12,7 @@ use super::runner::Runner;
 use crate::guest::{Failure, Guest, Saved};
 use crate::sandbox::Trap;
 
-/// The number of calls of `init` whose outcomes are kept, and the size of each.
+/// The limits on the recorded outcomes of `init`'s calls: their number, and the size of each.
 const MAX_CALLS: usize = 32;
 const MAX_BYTES: usize = 64 << 10;
 
@@ -35,7 +35,7 @@ pub(super) struct InitCalls {
 }
 
 impl InitCalls {
-    /// Keeps the outcome of a call, if it is one of these calls. Returns whether it was kept.
+    /// Records the outcome of a call that belongs to `init`. Returns whether it was recorded.
     #[inline]
     pub fn keep(&mut self, call: u64, identity: Identity, outcome: &Result<&str, Failure>) -> bool {
         let Some(index) = self.open.iter().position(|open| *open == call) else { return false };
@@ -47,7 +47,7 @@ impl InitCalls {
         true
     }
 
-    /// Adds the calls that have followed from an outcome that was kept.
+    /// Adds the calls that the guest made while it handled a recorded outcome. They belong to `init` too.
     pub fn add(&mut self, calls: impl Iterator<Item = u64>) {
         let room = MAX_CALLS.saturating_sub(self.open.len() + self.outcomes.len());
         self.open.extend(calls.take(room));
@@ -62,13 +62,13 @@ pub(super) struct Startup {
     pub steps: Vec<Step>,
     /// Why the instance must be replaced by one that has not run `init`.
     pub init_problem: Option<String>,
-    /// The number of imports that it called in `init`.
+    /// The number of imports that the instance called in `init`.
     init_imports: usize,
     /// A loss that the guest has reported, because the saved bytes do not show it.
     pub loss: Option<String>,
     pub has_sent: bool,
     pub has_skipped_write: bool,
-    /// The hashes of its unconditional writes to services.
+    /// The hashes of the instance's unconditional writes to services.
     pub writes: Vec<u64>,
 }
 
@@ -89,7 +89,7 @@ impl<E: Environment> Runner<E> {
         !self.init_calls.outcomes.is_empty()
     }
 
-    /// Gives a new instance the state. Its calls are withheld until [`Runner::start`].
+    /// Loads the state into a new instance. Its calls are withheld until [`Runner::start`].
     pub(super) fn restore(
         &self,
         instance: &mut Guest<Recorder<E>>,
@@ -125,7 +125,8 @@ impl<E: Environment> Runner<E> {
         for _ in 0..=MAX_CALLS {
             work = instance.work().map_err(|trap| trap.reason)?;
             startup.steps.push(Step::Event(Event::ListWork));
-            // Background work that calls its peers needs their real replies.
+            // Do not answer calls to peers from the record while a background task is calling, because it
+            // needs current replies.
             let is_polling = work.iter().any(|work| work.is_from_start && work.is_calling);
             let calls = &mut instance.host().core.calls;
             let mut new_calls = newest + 1..=calls.newest_call();
@@ -144,8 +145,8 @@ impl<E: Environment> Runner<E> {
         })
     }
 
-    /// Runs the start hook, and sends the calls. A write that `init` has made before would undo later writes,
-    /// so it only seems to succeed.
+    /// Runs the start hook, and sends the withheld calls. A write that the node already made in `init` would
+    /// overwrite newer values, so it gets its recorded reply instead of being sent.
     pub(super) fn start(
         &self,
         instance: &mut Guest<Recorder<E>>,
@@ -221,7 +222,7 @@ fn step_result(step: &Step, started: Result<Result<(), String>, Trap>) -> Result
     }
 }
 
-/// Each with its hash.
+/// Returns the ID and the hash of each withheld call that writes to a service unconditionally.
 fn withheld_writes<E>(core: &Core<E>) -> impl Iterator<Item = (u64, u64)> {
     let writes = core.gate.withheld.iter().flatten().filter(|unsent| unsent.is_write());
     writes.filter_map(|unsent| core.calls.get(unsent.call).map(|(_, digest)| (unsent.call, digest)))

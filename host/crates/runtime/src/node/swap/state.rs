@@ -21,28 +21,31 @@ use super::polls::Polls;
 use super::reports::Reports;
 use crate::guest::{Plugin, Trap, TrapCause};
 
-/// A node has several fallbacks if versions replace each other during their probation.
+/// The limit on the versions that a node can roll back to. It has several if a version is replaced during its
+/// probation.
 pub(super) const MAX_FALLBACKS: usize = 4;
 
 /// The state machine of a node's swaps and rollbacks.
 pub(in crate::node) struct Swapper {
     health: Health,
     request: RequestState,
-    /// Between events, it exists exactly if there is a request or a [`Recovery`].
+    /// The progress of the pending swap or recovery. Between events, it is set if and only if there is a
+    /// request or a [`Recovery`].
     wait: Option<Box<Wait>>,
     /// The last version that crashed and was replaced. It is never the running one.
     rejected: Option<blake3::Hash>,
-    /// The last requested version, if its refusal has named a loss of state. Force then accepts that loss.
+    /// The last requested version, if its refusal reported a loss of state. A forced swap to that version
+    /// then accepts the loss.
     pub(super) named_loss: Option<blake3::Hash>,
     pub(super) reports: Reports,
-    /// Present in models 1 to 3, where it takes the place of the wait's drain and finding.
+    /// The extra state of swap models 1 to 3, which use it instead of the wait's drain and finding.
     pub(super) old: Option<Box<OldState>>,
 }
 
 /// How far the node trusts the running version.
 #[derive(Default)]
 pub(super) enum Health {
-    /// There is no fallback, so a crash ends the node.
+    /// There is no version to roll back to, so a crash ends the node.
     #[default]
     Stable,
     /// The version is new, so a crash starts a rollback.
@@ -58,20 +61,20 @@ pub(super) enum Health {
 pub(super) enum RequestState {
     #[default]
     None,
-    /// It gets an outcome by the deadline.
+    /// The swap is pending, and will succeed or be refused by the deadline.
     Waiting(Box<Request>),
-    /// It was refused at the deadline, but still succeeds if its obstacle ends.
+    /// The swap was refused at the deadline, but still succeeds if its obstacle ends.
     Blocked(Box<Request>),
 }
 
-/// What a node is trying to run.
+/// The replacement of its guest that a node is trying to make.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Goal {
-    /// The requested version.
+    /// Install the requested version.
     Swap,
-    /// The previous version, after a crash.
+    /// Return to the previous version, after a crash.
     Rollback,
-    /// A new instance of the version that crashed, which has no crashed tasks and an empty recording.
+    /// Start a new instance of the version that crashed, to drop its crashed tasks and restart the recording.
     Reload,
 }
 
@@ -81,12 +84,13 @@ pub(super) struct Request {
     pub otherwise: Otherwise,
     pub options: SwapOptions,
     pub on_loss: OnLoss,
-    /// Whether the recording of a degraded node has been tried in this version.
+    /// Whether a degraded node has already tried to replay its recording in this version.
     pub was_replayed: bool,
 }
 
 pub(super) struct Probation {
-    /// Oldest first. There are 1 to [`MAX_FALLBACKS`], and the running version is not among them.
+    /// The versions that the node can roll back to, oldest first. There are 1 to [`MAX_FALLBACKS`], and the
+    /// running version is not among them.
     pub fallbacks: Vec<Plugin>,
     /// Whether the last fallback saved the state that the running instance loaded.
     pub is_direct: bool,
@@ -99,7 +103,8 @@ pub(super) struct Probation {
 
 /// The crashes of the running version, and the work that they have interrupted.
 pub(super) struct Recovery {
-    /// `None` once the recording is full. The next crash then ends the node.
+    /// The probation in which the version crashed. It is `None` once the recording is full, and the next
+    /// crash then ends the node.
     probation: Option<Probation>,
     /// The first crash.
     pub trap: Trap,
@@ -107,10 +112,11 @@ pub(super) struct Recovery {
     pub crashes: usize,
     /// How many of the crashes happened outside the requests of clients.
     pub background_crashes: usize,
-    /// The events that crashed, which the previous version gets. A degraded node keeps none.
+    /// The events on which the guest crashed, to be redelivered after the rollback. A degraded node keeps
+    /// none.
     pub deferred: Vec<Event<'static>>,
     pub tasks: Vec<CrashedTask>,
-    /// When to fail the requests that may be waiting for those tasks.
+    /// When to fail the requests that may be blocked on the crashed tasks.
     pub abandon_at_ns: Option<u64>,
 }
 
@@ -121,14 +127,14 @@ pub(super) struct Degradation {
     pub contact: Contact,
     /// The size of the recording after the last attempt to reload.
     pub size_at_reload: u64,
-    /// The number of crashed tasks after that attempt.
+    /// The number of crashed tasks after the last attempt to reload.
     pub tasks_at_reload: usize,
 }
 
 /// Whether a degraded node keeps trying to roll back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Retry {
-    /// Only unfinished work is in the way.
+    /// Roll back once the guest is idle, because only unfinished work prevents it.
     WhenIdle,
     Never,
 }
@@ -140,7 +146,8 @@ pub(super) enum Contact {
     Silent,
 }
 
-/// The progress towards the goal. A request and a rollback share it, so held requests keep their order.
+/// The progress of a pending swap, rollback or reload. They share one wait, so that queued requests keep
+/// their order.
 pub(super) struct Wait {
     /// The start of the waiting time that the log reports.
     pub began_ns: u64,
@@ -148,11 +155,12 @@ pub(super) struct Wait {
     pub held: Inbox,
     pub drain: Drain,
     pub polls: Polls,
-    /// Whether a handler was found whose request is not in the state.
+    /// Whether the swap must wait for open handlers, because their requests were found not to be in the saved
+    /// state.
     pub awaits_handlers: bool,
-    /// The last comparison of copies.
+    /// The result of the last search for work that a swap would lose.
     pub comparison: Comparison,
-    /// What the last assessment gave up or could not check, if it found no obstacle. The log quotes it.
+    /// Notes for the log about the calls that the swap gave up, and the work that it could not check.
     pub caveats: Vec<String>,
     /// The crashed tasks of a replaced version, from [`Swapper::swap_in`] to [`Swapper::end_request`].
     pub inherited: Vec<CrashedTask>,
@@ -175,7 +183,8 @@ impl Health {
 }
 
 impl Recovery {
-    /// Keeps an event that crashed for the previous version, unless it only reads the guest.
+    /// Keeps an event on which the guest crashed, to redeliver it after the rollback. Read-only events are
+    /// dropped.
     pub fn defer(&mut self, event: Event<'static>) {
         if event.is_input() {
             self.deferred.push(event);
@@ -189,7 +198,7 @@ impl Recovery {
     }
 }
 
-/// Transitions.
+/// The state transitions.
 impl Swapper {
     pub fn new(model: SwapModel) -> Swapper {
         Swapper {
@@ -244,7 +253,7 @@ impl Swapper {
         }
         fallbacks.retain(|fallback| fallback.digest != running);
         if fallbacks.len() > MAX_FALLBACKS {
-            // The oldest stays, because it is the last version that was stable.
+            // Keep the oldest fallback, because it is the last version that was stable.
             fallbacks.remove(1);
         }
         let probation = Probation { fallbacks, is_direct, otherwise, began_ns: now_ns, old_exceptions: 0 };
@@ -258,7 +267,8 @@ impl Swapper {
         probation.old_exceptions
     }
 
-    /// Forgets the fallbacks. A version that has crashed does not become stable by that.
+    /// Ends the probation, and drops the versions to roll back to. A version that has crashed does not become
+    /// `Stable`.
     pub(super) fn end_probation(&mut self) {
         match &mut self.health {
             Health::Stable | Health::Probation(_) => self.health = Health::Stable,
@@ -336,7 +346,7 @@ impl Swapper {
         }
     }
 
-    /// Gives the wait a hold and a new deadline, because its goal has changed.
+    /// Restarts the wait with a new hold and a new deadline. Call it when the goal changes.
     pub(super) fn restart_wait(&mut self, now_ns: u64) {
         if let RequestState::Waiting(request) | RequestState::Blocked(request) = take(&mut self.request) {
             self.request = RequestState::Waiting(request);
@@ -349,7 +359,7 @@ impl Swapper {
         wait.comparison.finding = None;
     }
 
-    /// Queues a message. Returns false if there is no hold, or no room.
+    /// Queues a message. Returns false if the node is not holding requests, or if the queue is full.
     pub fn hold(&mut self, src: &str, body: &str, arrived_ns: u64) -> bool {
         self.is_holding() && self.wait_mut().held.keep(src, body, arrived_ns)
     }
@@ -374,7 +384,8 @@ impl Swapper {
 
 /// Access to the states. A method that ends in `_mut` panics if the current state lacks its data.
 impl Swapper {
-    /// A rollback precedes a requested swap, but a degraded node prefers the swap.
+    /// Returns what the node should attempt next. A rollback takes priority over a requested swap, unless the
+    /// node is degraded.
     pub(super) fn goal(&self) -> Option<Goal> {
         match (&self.health, self.request()) {
             (Health::RollingBack(_), _) => Some(Goal::Rollback),
@@ -407,7 +418,7 @@ impl Swapper {
         }
     }
 
-    /// A probation continues after a crash.
+    /// Returns the current probation, which continues while the node rolls back or is degraded.
     #[inline]
     pub(super) fn probation(&self) -> Option<&Probation> {
         match &self.health {
@@ -463,7 +474,7 @@ impl Swapper {
         self.wait.is_some()
     }
 
-    /// Panics if there is no wait.
+    /// Returns the progress of the pending swap or recovery. Panics if there is none.
     pub(super) fn wait(&self) -> &Wait {
         self.wait.as_ref().expect("a swap or a rollback waits")
     }

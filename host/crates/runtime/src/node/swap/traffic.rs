@@ -1,7 +1,7 @@
-//! Finds a message of one copy whose data another copy never sends.
+//! Finds a message that one copy of the guest sends, and whose data another copy never sends.
 //!
-//! A message is split into facts, so that the other copy may send them in any order, in other batches, and
-//! with more data.
+//! Messages are split into single values, called facts, so that the other copy may send the same data in
+//! another order, in other batches, or together with more data.
 
 #[cfg(test)]
 mod tests;
@@ -22,13 +22,15 @@ pub(super) const DISK: &str = "the disk";
 /// What a copy has sent and written.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Traffic {
-    /// For each body and destination, the steps in which it was sent, as bits. The IDs of calls are 0.
+    /// For each body and destination, a bit set of the steps in which it was sent. Each `msg_id` is replaced
+    /// by 0, so that equal calls match.
     messages: BTreeMap<String, BTreeMap<String, u64>>,
     pub bytes: usize,
     pub has_calls: bool,
 }
 
-/// The hashes of a scalar, or of the scalars of one record, and of its place in the messages of one type.
+/// One piece of data in a message. `field` hashes the message type and the path. `value` hashes a scalar, or
+/// all scalars of one record.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Fact {
     field: u64,
@@ -38,7 +40,7 @@ struct Fact {
 /// The steps in which each fact was sent to each destination.
 type Facts<'a> = FxHashMap<Fact, FxHashMap<&'a str, u64>>;
 
-/// How the host ends the body of a call.
+/// The end of a call's body, after [`Traffic::add`] has replaced its `msg_id` by 0.
 const CALL_END: &str = r#""msg_id":0}"#;
 
 impl Traffic {
@@ -83,8 +85,9 @@ impl Traffic {
             let is_any_dest = noise.contains(&destination(dest, body).field);
             facts_of(body).iter().any(|(fact, is_element)| {
                 let is_known = known.get(fact).is_some_and(|dests| is_any_dest || dests.contains_key(dest));
-                // A value that later calls repeat may identify a retry. The elements of random samples also
-                // recur by chance.
+                // A value that several calls repeat may be the ID of a retry, so it counts even in a noisy
+                // field. An element of a collection needs one more repetition, because random samples overlap
+                // by chance.
                 let is_retried =
                     body.ends_with(CALL_END) && running[fact][dest].count_ones() > 1 + u32::from(*is_element);
                 !is_known && (is_retried || !noise.contains(&fact.field))
@@ -118,7 +121,7 @@ impl Traffic {
     }
 }
 
-/// A body as its author wrote it.
+/// Removes the `msg_id` that the host added to the body of a call.
 pub(super) fn without_id(body: &str) -> String {
     body.strip_suffix(CALL_END)
         .map_or_else(|| body.to_owned(), |start| format!("{}}}", start.trim_end_matches(',')))
@@ -128,8 +131,8 @@ pub(super) fn without_id(body: &str) -> String {
 /// that are not saved.
 fn noise(running: &Facts<'_>, reloaded: &Facts<'_>, control: &Facts<'_>, steps: u32) -> FxHashSet<u64> {
     let steps_of = |dests: &FxHashMap<&str, u64>| dests.values().fold(0, |all, steps| all | steps);
-    // A queue in the state also yields new values for as long as a copy runs, but the running copy ends with
-    // values that are known.
+    // Both an unsaved counter and a saved queue keep producing new values. To tell them apart, note whether
+    // the running copy's last value in each field is one that the reloaded copy never sends.
     let mut last = FxHashMap::<u64, (u32, bool)>::default();
     for (fact, dests) in running {
         let latest = last.entry(fact.field).or_default();
@@ -151,14 +154,15 @@ fn destination(dest: &str, body: &str) -> Fact {
     Fact { field: hash(("destination", json::field(body, "type"))), value: hash(dest) }
 }
 
-/// Each with whether it lies in a collection.
+/// Splits a body into facts. The flag tells whether the fact is inside a collection.
 fn facts_of(body: &str) -> Vec<(Fact, bool)> {
     let mut facts = Vec::new();
     split(body, Fact { field: hash(json::field(body, "type")), value: 0 }, 0, false, &mut facts);
     facts
 }
 
-/// `at.value` is the hash of the keys of the enclosing maps.
+/// Appends the facts of a JSON value to `facts`. `at.field` hashes the value's path, and `at.value` the keys
+/// of the enclosing maps.
 fn split(text: &str, at: Fact, depth: usize, is_element: bool, facts: &mut Vec<(Fact, bool)>) {
     let is_scalar = |text: &&str| !text.starts_with(['{', '[']);
     let mut scalars = Vec::new();

@@ -11,7 +11,8 @@ use super::state::Request;
 use super::{dispatch, probation, recovery};
 use crate::guest::{Level, Plugin, Trap};
 
-/// Installs the version and starts its probation. A check only finds out whether that would succeed.
+/// Installs the requested version and starts its probation. If the request is a check, only tests whether
+/// that would succeed.
 pub(super) fn install<E: Environment>(
     node: &mut Node<E>,
     request: &Request,
@@ -71,7 +72,8 @@ pub(super) fn start_cold<E: Environment>(
     dispatch::hand_over(node, plugin, InitialState::Fresh, Direction::Forward, OnLoss::Refuse)
 }
 
-/// Tries, once for each request, to install the version so that it can finish the crashed tasks.
+/// Tries to install the requested version by replaying the recording in it, so that it can finish the crashed
+/// tasks. Each request gets one try.
 pub(super) fn install_by_replay<E: Environment>(
     node: &mut Node<E>,
     request: &Request,

@@ -15,7 +15,7 @@ use super::handover::{Criteria, Direction};
 use super::runner::Runner;
 use crate::guest::{Level, Plugin, Saved};
 
-/// The number of differences that a message names.
+/// The maximum number of differences that an error message lists.
 const MAX_NAMED: usize = 3;
 
 const ADVICE: &str =
@@ -25,11 +25,11 @@ const BUSY: &str = "the plugin stays busy after `load`";
 
 /// How two states compare.
 pub(super) enum Difference {
-    /// The second contains the first.
+    /// The second state contains all of the first.
     None,
-    /// Both are JSON, and the second lacks these parts.
+    /// Both states are JSON, and the second lacks these parts.
     Losses(Vec<Loss>),
-    /// They are not JSON, and their bytes differ.
+    /// At least one state is not JSON, and their bytes differ.
     Bytes,
 }
 
@@ -47,21 +47,22 @@ pub(super) fn difference(before: &Saved, after: &Saved, uses_shapes: bool) -> Di
     match losses(&before.bytes, &after.bytes, uses_shapes) {
         Some(losses) if losses.is_empty() => Difference::None,
         Some(losses) => Difference::Losses(losses),
-        // A binary format grows at its end.
+        // A binary format may append new fields, so a state that extends the old bytes has lost nothing.
         None if after.bytes.starts_with(&before.bytes) => Difference::None,
         None => Difference::Bytes,
     }
 }
 
-/// What the outgoing version does with its own state.
+/// The result of loading the state into the outgoing version. It shows which differences arise even without a
+/// change of version.
 struct Control {
-    /// How its state differs after `load`, if it can be compared.
+    /// How the outgoing version's state differs after `load`, or `None` if it could not load and save it.
     difference: Option<Difference>,
-    /// Its state after `init`.
+    /// The outgoing version's state after `init`.
     initial: Option<Saved>,
 }
 
-/// A handover whose state is verified.
+/// The inputs for verifying the state of one handover.
 pub(super) struct Verification<'a, E: Environment> {
     pub incoming: &'a Plugin,
     pub saved: &'a Saved,
@@ -84,7 +85,7 @@ impl<E: Environment> Runner<E> {
         let later = if resaved.is_none() { (it.reload)(self, it.incoming, Some(it.saved)) } else { None };
         match resaved.or(later.as_ref()) {
             Some(resaved) => self.compare(it, resaved)?,
-            // A rollback needs certainty, because no operator watches it.
+            // A rollback is automatic, so it must not proceed with an unverified state.
             None if it.criteria.direction == Direction::Back => {
                 return Err(format!("the state cannot be verified, because {BUSY}"));
             }
@@ -101,7 +102,8 @@ impl<E: Environment> Runner<E> {
             }
             other => other,
         };
-        // Another version number announces a conversion, which only its author can check.
+        // A different format version means that the plugin has converted the state, so the two cannot be
+        // compared.
         if resaved.version != saved.version {
             return Ok(());
         }
@@ -119,8 +121,9 @@ impl<E: Environment> Runner<E> {
             Difference::Losses(found) => control.judge_losses(found, after, has_sent, criteria.direction),
             Difference::Bytes => control.judge_bytes(saved, after),
         };
-        // A new version that renames a field would otherwise replace an unchanged initial value, such as a
-        // balance, with zero.
+        // Dropping a field that the old version would restore is allowed only if the field is blank or
+        // changes anyway, or in a return to an earlier version. Otherwise a rename could reset a non-zero
+        // initial value, such as a balance, unnoticed.
         let of_both = control.paths();
         let is_dispensable = |loss: &Loss| loss.was_blank || of_both.contains(loss.path.as_str());
         let may_drop_defaults = criteria.fallbacks.iter().any(|plugin| plugin.digest == incoming.digest)
@@ -142,8 +145,9 @@ impl Control {
         self.difference.as_ref().map(Difference::paths).unwrap_or_default()
     }
 
-    /// A state that is not JSON may change its order. If the control changes it too, it may also change in
-    /// place or grow, unless it becomes the initial state or the changed bytes become zero.
+    /// Verifies a state that is not JSON. Its bytes may be reordered. If the old version's `load` changes
+    /// them too, they may also change or grow, unless they become the initial state or all changed bytes
+    /// become zero.
     fn judge_bytes(&self, saved: &Saved, resaved: &Saved) -> Result<(), String> {
         let (before, after) = (&saved.bytes, &resaved.bytes);
         let is_erased = after.len() < before.len()
@@ -177,8 +181,8 @@ impl Control {
             let mut enclosing = path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([path]);
             changed.as_ref().is_some_and(|changed| !enclosing.any(|it| changed.contains(it)))
         };
-        // A loop that sends in its first tick also counts that, and clears the flag or the time that made it
-        // due.
+        // A loop that sends during the start may also raise a counter from zero, and clear the flag or the
+        // deadline that triggered it. Neither is a loss.
         let is_first_tick =
             |loss: &Loss| has_sent && (loss.clears_mark || loss.was_blank && !loss.is_erasure);
         erased.retain(|loss| (loss.is_erasure || is_initial(&loss.path)) && !is_first_tick(loss));

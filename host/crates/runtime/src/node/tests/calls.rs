@@ -1,4 +1,4 @@
-//! Calls, timers, key-value operations, the timestamp oracle.
+//! Tests of calls, timers, key-value operations and the timestamp oracle.
 
 use super::{Driven, answer, answered};
 
@@ -128,7 +128,7 @@ fn key_value_operations_speak_the_services_language() {
 fn an_answer_may_come_later_and_counts_once() {
     let mut node = Driven::puppet();
     node.tell("c1", Some(5), "");
-    // `init` was the first request.
+    // This request has the ID 2, because `init` was request 1.
     node.script(
         r#"{"do":"reply","request":2,"body":"{\"type\":\"late_ok\"}"},{"do":"reply","request":2,"body":"{\"type\":\"again\"}"}"#,
     );

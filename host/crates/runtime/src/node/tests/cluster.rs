@@ -1,4 +1,5 @@
-//! A small cluster of the plugin `idioms` in virtual time, with clients, a bank, and a key-value service that has no keys.
+//! A small cluster of the plugin `idioms` in virtual time, with clients, a bank, and a key-value service that
+//! has no keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -14,7 +15,7 @@ use crate::guest::{Limits, Trap};
 
 const LATENCY_MS: u64 = 10;
 
-/// The plugin as the version with this letter. Its source describes them.
+/// Returns one version of the `idioms` plugin. The plugin's source explains the letters.
 pub fn version(letter: char) -> &'static Plugin {
     static VERSIONS: LazyLock<[Plugin; 4]> =
         LazyLock::new(|| ['A', 'B', 'C', 'D'].map(|letter| load(&version_of("idioms", letter))));
@@ -29,7 +30,7 @@ enum Input {
 pub struct Cluster {
     pub nodes: Vec<Node<World>>,
     pub now_ms: u64,
-    /// Inputs by their time and their order, each with its node.
+    /// The scheduled inputs with the indices of their nodes, keyed by time and then by insertion order.
     queue: BTreeMap<(u64, u64), (usize, Input)>,
     queued: u64,
     /// The times at which a node has handled something.
@@ -40,7 +41,7 @@ pub struct Cluster {
     pub replies: BTreeMap<u64, (u64, Value)>,
     /// The amounts in the bank, by their IDs.
     pub deposits: BTreeMap<String, u64>,
-    /// The types of the other messages that have left the cluster.
+    /// The types of the messages to outside receivers, except client replies, deposits and reads.
     pub outputs: Vec<String>,
     pub events: Vec<SwapEvent>,
     pub deaths: Vec<Trap>,
@@ -84,7 +85,7 @@ impl Cluster {
         self.queued
     }
 
-    /// Plans a client's request, and returns its ID.
+    /// Schedules a client request, and returns its ID.
     pub fn request_at(&mut self, at_ms: u64, node: usize, mut body: Value) -> u64 {
         body["msg_id"] = (self.queued + 1).into();
         self.enqueue(
@@ -98,7 +99,8 @@ impl Cluster {
         self.enqueue(at_ms, node, Input::Swap { letter, options: SwapOptions::default() });
     }
 
-    /// Sends a request to the first node, and returns the reply that has come after five seconds.
+    /// Sends a request to the first node, and returns its reply, or `null` if none arrives within five
+    /// seconds.
     pub fn ask(&mut self, body: Value) -> Value {
         let request = self.request_at(self.now_ms, 0, body);
         let end_ms = self.now_ms + 5000;
@@ -108,7 +110,8 @@ impl Cluster {
         self.replies.get(&request).map_or(Value::Null, |(_, body)| body.clone())
     }
 
-    /// Swaps the first node, and returns what it has reported first. That takes five seconds at most.
+    /// Requests a swap of the first node, and returns the next swap event. Panics if there is none within
+    /// five seconds.
     pub fn swap(&mut self, letter: char, options: SwapOptions) -> SwapEvent {
         let (known, end_ms) = (self.events.len(), self.now_ms + 5000);
         self.enqueue(self.now_ms, 0, Input::Swap { letter, options });

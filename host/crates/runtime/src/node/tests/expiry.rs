@@ -1,10 +1,10 @@
-//! A request that nobody waits for any more is forgotten (spec §19.2).
+//! Tests that a client's request expires when the client has stopped waiting for it (spec §19.2).
 
 use std::time::Duration;
 
 use super::{Driven, Timeouts, old_guest, puppet, script};
 
-/// An answer to the first request after `init`.
+/// A puppet command that replies to the first request after `init`.
 const REPLY: &str = r#"{"do":"reply","request":2,"body":"{\"type\":\"late\"}"}"#;
 
 const LATE: &str = r#"{"type":"late","in_reply_to":5}"#;

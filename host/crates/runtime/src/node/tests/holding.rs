@@ -1,17 +1,18 @@
-//! Nobody speaks before the cluster is there (spec §19.1).
+//! Tests that a node sends nothing to peers or services until the cluster is up (spec §19.1).
 
 use std::time::Duration;
 
 use super::{Driven, INIT, INIT_OK, Timeouts, puppet, script};
 
-/// What the puppet does in `init`: to a node, to a client, to a service, with a timer and a call that time out.
+/// The puppet's commands for `init`: send to a peer and to a client, read from a service, set a timer, and
+/// call a peer.
 const AT_START: &str = r#"{"do":"send","dest":"n2","body":"{\"to\":\"n2\"}"},
     {"do":"send","dest":"c9","body":"{\"to\":\"c9\"}"},
     {"do":"read","store":"seq-kv","key":"1","timeout_ms":1000},
     {"do":"set_timer","after_ms":400},
     {"do":"call","dest":"n2","body":"{\"ask\":1}","timeout_ms":300}"#;
 
-/// A node that has answered `init` and sent what is for clients.
+/// Returns a node that has replied to `init`, and has sent only its message to a client.
 #[track_caller]
 fn started() -> Driven {
     let mut node = Driven::initialised(puppet(), Timeouts::default(), &[("do", AT_START)]);
@@ -24,7 +25,7 @@ fn waiting_ms(time_ms: u64) -> Timeouts {
     Timeouts { cluster_wait: Duration::from_millis(time_ms), ..Timeouts::default() }
 }
 
-/// What is for others than clients, in order, after the message to n2.
+/// Expects the messages of [`AT_START`] that follow its two `send` commands.
 #[track_caller]
 fn expect_rest(node: &mut Driven) {
     node.expect_sent("seq-kv", r#"{"type":"read","key":1,"msg_id":1}"#);
@@ -40,7 +41,7 @@ fn expect_held(node: &mut Driven) {
     expect_rest(node);
 }
 
-/// What follows, in its time from the moment at which all that was sent.
+/// Expects the timer and the timeouts of [`AT_START`], timed from the release of the held messages.
 #[track_caller]
 fn expect_alarms(node: &mut Driven) {
     node.pass_in_silence_ms(300);

@@ -1,5 +1,6 @@
-//! A node in virtual time, with a real guest: the puppet, which does what each message tells it to and tells the node
-//! `observer` of every event. The clock stands still until a test lets time pass, so nothing here waits.
+//! Tests a node in virtual time. Most tests use the `puppet` plugin, which runs the commands in each message
+//! and reports every event to the node `observer`. The clock advances only when a test moves it, so no test
+//! sleeps.
 
 mod calls;
 mod cluster;
@@ -33,7 +34,7 @@ const INIT_OK: &str = r#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_re
 const OLD_GUEST: &str = include_str!("guest-0.1.0.wat");
 
 fn load(wasm: &[u8]) -> Plugin {
-    // Never dropped, so guests stay interruptible for as long as there are tests.
+    // The sandbox is static, because dropping it would stop the thread that enforces event timeouts.
     static SANDBOX: OnceLock<Sandbox> = OnceLock::new();
     let sandbox = SANDBOX.get_or_init(|| Sandbox::new().expect("the engine starts"));
     Plugin::load(sandbox, &Cache::for_user(), wasm).expect("a plugin")
@@ -57,7 +58,7 @@ fn old_guest() -> Plugin {
 type Driven = Driver;
 
 impl Driven {
-    /// Node n1 of n1 and n2, which has answered `init`.
+    /// Returns node n1 of the cluster n1, n2, after it has replied to `init`.
     #[track_caller]
     fn initialised(plugin: &Plugin, timeouts: Timeouts, settings: &[(&str, &str)]) -> Driven {
         let mut node = Driven::new(plugin, timeouts, settings);
@@ -66,49 +67,49 @@ impl Driven {
         node
     }
 
-    /// The same with the puppet and the usual timeouts.
+    /// Returns an initialised node that runs the puppet, with the default timeouts.
     #[track_caller]
     fn puppet() -> Driven {
         Driven::initialised(puppet(), Timeouts::default(), &[])
     }
 
-    /// Tells the puppet what to do. With a number the message is a request.
+    /// Sends commands to the puppet. With a `msg_id`, the message is a request.
     #[track_caller]
     fn tell(&mut self, src: &str, msg_id: Option<u64>, deeds: &str) {
         self.say(&script(src, msg_id, deeds));
     }
 
-    /// Tells the puppet what to do, in a message of client c1 that wants no answer.
+    /// Sends commands to the puppet from client c1, in a message that expects no reply.
     #[track_caller]
     fn script(&mut self, deeds: &str) {
         self.tell("c1", None, deeds);
     }
 
-    /// The next message of the node must be this.
+    /// Asserts that the node's next message is exactly this line.
     #[track_caller]
     fn expect(&mut self, line: &str) {
         assert_eq!(self.sent.pop_front().map(|message| message.line).as_deref(), Some(line));
     }
 
-    /// The next message of the node must be this.
+    /// Asserts that the node's next message has this destination and body.
     #[track_caller]
     fn expect_sent(&mut self, dest: &str, body: &str) {
         self.expect(&format!(r#"{{"src":"n1","dest":"{dest}","body":{body}}}"#));
     }
 
-    /// The next message of the node must be this event, as the puppet tells it.
+    /// Asserts that the node's next message reports this event to `observer`.
     #[track_caller]
     fn expect_told(&mut self, event: &str) {
         self.expect_sent("observer", event);
     }
 
-    /// The node must have sent nothing else.
+    /// Asserts that the node has sent no further messages.
     #[track_caller]
     fn expect_silence(&self) {
         assert_eq!(self.sent, []);
     }
 
-    /// Lets time pass; the node sends something at its end and not before.
+    /// Advances the clock, and asserts that the node sends nothing before the last millisecond.
     #[track_caller]
     fn pass_in_silence_ms(&mut self, time_ms: u64) {
         self.pass_ms(time_ms - 1);
@@ -117,18 +118,18 @@ impl Driven {
     }
 }
 
-/// A message for the puppet.
+/// Builds a message with commands for the puppet.
 fn script(src: &str, msg_id: Option<u64>, deeds: &str) -> String {
     let msg_id = msg_id.map(|number| format!(r#","msg_id":{number}"#)).unwrap_or_default();
     format!(r#"{{"src":"{src}","dest":"n1","body":{{"script":[{deeds}]{msg_id}}}}}"#)
 }
 
-/// An answer to one of the node's calls; `fields` are those of its body besides `in_reply_to`.
+/// Builds a reply from n2 to one of the node's calls. `fields` is the body without `in_reply_to`.
 fn answer(call: u64, fields: &str) -> String {
     format!(r#"{{"src":"n2","dest":"n1","body":{{{fields},"in_reply_to":{call}}}}}"#)
 }
 
-/// How the puppet tells of an answer.
+/// Builds the event with which the puppet reports a reply.
 fn answered(call: u64, body: &str) -> String {
     json!({ "answered": call, "body": body }).to_string()
 }

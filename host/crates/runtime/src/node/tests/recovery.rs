@@ -1,4 +1,4 @@
-//! Refusals with their override, and crashes that repeat, on the plugin `idioms`.
+//! Tests refused swaps, forced swaps and repeated crashes, with the `idioms` plugin.
 
 use serde_json::json;
 
@@ -7,7 +7,7 @@ use super::cluster::{Cluster, version};
 
 const FORCED: SwapOptions = SwapOptions { is_forced: true, is_check: false, is_single_attempt: false };
 
-/// One node with the count 1, which has reached the bank.
+/// Returns a cluster of one node, which has handled one `add` and deposited it in the bank.
 fn counting(settings: &[(&str, &str)]) -> Cluster {
     let mut cluster = Cluster::new(1, SwapModel::CURRENT, settings);
     assert_eq!(cluster.ask(json!({"type": "add"}))["type"], "ok");
@@ -42,7 +42,7 @@ impl Cluster {
         assert_eq!(state, (true, is_degraded), "{}", self.nodes[0].environment().log);
     }
 
-    /// The count and the number of transfers. No transfer may be half done.
+    /// Reads the count and the number of transfers, and asserts that no transfer is half done.
     #[track_caller]
     fn read(&mut self) -> [u64; 2] {
         let reply = self.ask(json!({"type": "read"}));
@@ -122,7 +122,7 @@ fn a_field_can_be_dropped_while_it_has_its_default_and_later_only_with_the_overr
     cluster.expect_swap('A');
     cluster.expect_swap('C');
     cluster.read();
-    // The override needs a refusal first.
+    // Force accepts a loss of state only after a refusal has reported it, so the first attempt fails.
     assert!(
         matches!(cluster.swap('A', FORCED), SwapEvent::Refused(reason) if reason.contains("`reads` is dropped"))
     );

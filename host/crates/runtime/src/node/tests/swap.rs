@@ -1,4 +1,4 @@
-//! Swapping the guest of a node that runs.
+//! Tests of hot swaps on a running node.
 
 use super::super::{Handover, Otherwise, Swapped};
 use super::{Driven, OLD_GUEST, Timeouts, answer, answered, load, old_guest, puppet};
@@ -6,7 +6,7 @@ use super::{Driven, OLD_GUEST, Timeouts, answer, answered, load, old_guest, pupp
 const NOT_SWAPPED: &str = "n1 ERROR host: hot swap failed, so the old plugin keeps running: ";
 
 impl Driven {
-    /// Decides what the puppet says to `save`.
+    /// Sets the result that the puppet returns from `save`.
     #[track_caller]
     pub(super) fn keep(&mut self, kept: &str) {
         self.script(&format!(r#"{{"do":"keep",{kept}}}"#));
@@ -23,7 +23,7 @@ impl Driven {
         assert_eq!(self.node.take_swap(), Some(Ok(swapped)));
     }
 
-    /// The guest that was there before still answers, and the log says why.
+    /// Asserts that the swap was refused and logged with this reason, and that the old guest still works.
     #[track_caller]
     pub(super) fn expect_not_swapped(&mut self, reason: &str) {
         assert_eq!(self.node.take_swap(), Some(Err(reason.to_owned())));
@@ -66,7 +66,7 @@ fn before_the_cluster_is_up_the_successor_waits_as_the_old_guest_did() {
     node.swap(puppet(), Otherwise::Refuse);
     node.expect_silence();
     node.script("");
-    // What the old guest sent, and then what the new one did.
+    // The old guest's held messages come first, followed by those of the new guest.
     node.expect_sent("n2", r#"{"old":1}"#);
     node.expect_told(r#"{"timer":1}"#);
     node.expect_load("");
@@ -147,7 +147,8 @@ fn a_state_that_cannot_be_handed_over_is_given_up_only_when_that_is_allowed() {
     node.expect_sent("c1", r#"{"type":"old_ok","in_reply_to":10}"#);
 }
 
-/// Plugins made by toolchains that know one world always export `migrate`.
+/// A toolchain that supports only one WIT world always exports `migrate`, so its plugins can opt out only by
+/// refusing to save or load.
 #[test]
 fn a_state_that_is_refused_for_good_is_given_up_where_that_is_allowed() {
     let mut node = Driven::puppet();

@@ -27,7 +27,7 @@ struct Tally {
     violations: Vec<String>,
 }
 
-/// A cluster with its load planned. Each request is listed with its body.
+/// Returns a cluster with its client requests scheduled, and the ID and the body of each request.
 fn loaded(model: SwapModel, crash: &str, has_outage: bool) -> (Cluster, Vec<(u64, Value)>) {
     let mut cluster = Cluster::new(NODES, model, &[("crash", crash)]);
     cluster.outage_ms = if has_outage { 70..130 } else { 0..0 };
@@ -54,7 +54,7 @@ fn loaded(model: SwapModel, crash: &str, has_outage: bool) -> (Cluster, Vec<(u64
     (cluster, requests)
 }
 
-/// The instants of a run in which so many nodes are swapped after 1 ms.
+/// Returns the times of all events in a run whose first `swapped` nodes are swapped at 1 ms.
 fn instants(has_outage: bool, swapped: usize) -> BTreeSet<u64> {
     let (mut cluster, _) = loaded(SwapModel::CURRENT, "", has_outage);
     (0..swapped).for_each(|node| cluster.swap_at(1, node, 'B'));
@@ -101,7 +101,8 @@ fn check(cluster: &mut Cluster, requests: &[(u64, Value)], may_fail: bool) -> Re
 }
 
 impl Tally {
-    /// Swaps these nodes at one time for version B, which crashes where `crash` says.
+    /// Runs one test, which swaps the first `nodes` nodes to version B at `at_ms`. `crash` selects where that
+    /// version crashes.
     fn run(&mut self, model: SwapModel, at_ms: u64, nodes: usize, crash: &str, has_outage: bool) {
         let (mut cluster, requests) = loaded(model, crash, has_outage);
         (0..nodes).for_each(|node| cluster.swap_at(at_ms, node, 'B'));

@@ -42,7 +42,7 @@ pub(super) fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) ->
     Ok(Next::Now)
 }
 
-/// Swaps, refuses for good, or returns what is in the way.
+/// Attempts the requested swap. Returns the obstacle, or `None` if the swap is done or permanently refused.
 fn attempt_swap<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,

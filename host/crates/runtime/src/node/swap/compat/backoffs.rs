@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 
 use crate::node::calls::Identity;
 
-/// A retry is expected for at least this long. The host does not see every sleep: Go's share one short timer.
+/// The minimum time for which a retry is expected. The host cannot see every sleep, because in Go all sleeps
+/// share one short timer.
 const MIN_WAIT_NS: u64 = 1_000_000_000;
 
 /// How late a timer may fire.
@@ -17,7 +18,8 @@ const SLACK_NS: u64 = 100_000_000;
 /// A call that is not repeated within this time is forgotten.
 const MEMORY_NS: u64 = 60_000_000_000;
 
-/// A further failure replaces the oldest. One call is enough to delay a swap.
+/// The limit on remembered failures; a further one replaces the oldest. Few are needed, because one is enough
+/// to delay a swap.
 const MAX_CALLS: usize = 64;
 
 #[derive(Clone, Debug)]
@@ -31,7 +33,7 @@ struct Failure {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Backoffs {
-    /// By the digest of the call.
+    /// The recent failures, keyed by the hash of the call.
     failures: BTreeMap<u64, Failure>,
     /// The digest of each destination's last call, if that has failed.
     last_failures: BTreeMap<u32, u64>,
@@ -47,8 +49,8 @@ impl Backoffs {
         }
     }
 
-    /// Notes a failure after which the guest has sent nothing. `wakes_ns` is the last timer that it has set
-    /// instead.
+    /// Records a failed call after which the guest sent nothing. `wakes_ns` is the latest deadline of the
+    /// timers that it set in that event.
     pub fn fail(&mut self, Identity { dest, digest }: Identity, now_ns: u64, wakes_ns: Option<u64>) {
         self.failures
             .retain(|_, failure| failure.until_ns.max(failure.at_ns).saturating_add(MEMORY_NS) > now_ns);
@@ -57,7 +59,8 @@ impl Backoffs {
         let mut until_ns = now_ns
             .saturating_add(MIN_WAIT_NS.max(2 * period_ns))
             .max(wakes_ns.map_or(0, |it| it.saturating_add(SLACK_NS)));
-        // A loop that builds a new message for each attempt takes its data from the state.
+        // If each attempt sends a different message, the loop takes its data from the state, so a swap need
+        // not wait for its retry.
         if let Some(previous) = self.last_failures.insert(dest, digest).filter(|_| earlier.is_none()) {
             until_ns = 0;
             if let Some(previous) = self.failures.get_mut(&previous).filter(|it| !it.is_repeated) {

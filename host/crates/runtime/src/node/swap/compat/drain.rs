@@ -16,13 +16,13 @@ const FIRST_WINDOW_NS: u64 = 50 * NANOS_PER_MILLI;
 const RETRY_INTERVAL_NS: u64 = 100 * NANOS_PER_MILLI;
 
 pub(super) enum Drain {
-    /// Requests wait.
+    /// The node queues new requests.
     Holding { deadline_ns: u64, window_ns: u64, window_end_ns: u64 },
     /// The node serves as usual. A retry is due if an event has left it without open calls.
     Retrying { not_before_ns: u64, is_due: bool },
 }
 
-/// The occasion of an attempt to swap.
+/// Why an attempt to swap is due.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Occasion {
     Event,
@@ -47,7 +47,8 @@ impl Drain {
         matches!(self, Drain::Holding { .. })
     }
 
-    /// Ends the wait at `at_ns`. If the deadline comes before that, waiting is in vain, and ends now.
+    /// Moves the deadline forward to `at_ns`. If `at_ns` is after the deadline, waiting cannot help, so the
+    /// wait ends now.
     pub fn wait_only_until(&mut self, now_ns: u64, at_ns: u64) {
         if let Drain::Holding { deadline_ns, .. } = self {
             *deadline_ns = if at_ns <= *deadline_ns { at_ns } else { now_ns };

@@ -1,4 +1,5 @@
-//! Starts and checks a new instance with `load` alone, whatever else it exports.
+//! The handover of swap models 1 to 3. It starts a new instance with `migrate.load`, even if the plugin
+//! exports `handover`.
 
 use super::probes::{Start, run_ahead};
 use crate::guest::{Guest, Plugin, Saved};
@@ -82,7 +83,8 @@ impl<E: Environment> Runner<E> {
         self.verify(&verification, resaved)
             .and_then(|()| self.check_init(plugin, start))
             .map_err(Refusal::failure)?;
-        // The timers of a version that has crashed need not mean anything to the previous one.
+        // Skip this check in a rollback, because the previous version may not know the crashed version's
+        // timers.
         if direction == Direction::Forward {
             self.check_timers(plugin, saved, start)
                 .map_err(|reason| Refusal { reason, harm: Some(Harm::AbandonedWork) })?;
@@ -90,7 +92,8 @@ impl<E: Environment> Runner<E> {
         Ok(None)
     }
 
-    /// Compares two states. It trusts only a conversion in the forward direction.
+    /// Verifies a state by the rules of model 2. A change of the format version skips the comparison in a
+    /// swap, but not in a rollback.
     fn verify_old(
         &mut self,
         saved: &Saved,
@@ -172,7 +175,7 @@ impl<E: Environment> Runner<E> {
             .ok()
             .and_then(|()| inspect(&mut instance));
         instance.give_back(&mut self.guest);
-        // Only the restoration of an unreadable value can fail.
+        // Ignore the error, which occurs only if the instance overwrote an unreadable value on the disk.
         let _ = self.discard_instance(checkpoint);
         result
     }

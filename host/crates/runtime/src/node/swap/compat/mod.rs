@@ -1,5 +1,5 @@
-//! Swap models 1 to 3, with which stored schedules replay. Only the simulator selects them, so they have no
-//! force and no checks.
+//! Swap models 1 to 3, which exist so that stored schedules replay. Only the simulator selects them, so they
+//! support neither forced swaps nor dry runs.
 //!
 //! They share the states and transitions of the current model. This file has their versions of the functions
 //! in `dispatch`, and the data that only they need.
@@ -34,7 +34,7 @@ use crate::node::environment::Environment;
 use crate::node::event::Event;
 
 pub(super) struct OldState {
-    /// The drain and the findings belong to the current wait.
+    /// The schedule of the current wait. It is reset for each wait, together with `findings`.
     drain: Drain,
     findings: Findings,
     backoffs: Backoffs,
@@ -78,7 +78,7 @@ pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, reques
         node.swapper.wait_mut().began_ns = now_ns;
         return node.swapper.restart_wait(now_ns);
     }
-    // Requests that are waiting already keep their deadline.
+    // Do not restart the hold, so that the requests that are already queued wait no longer.
     node.swapper.old_mut().findings = Findings::default();
     if !is_draining(node) && node.swapper.recovery().is_none() {
         node.swapper.wait_mut().began_ns = now_ns;

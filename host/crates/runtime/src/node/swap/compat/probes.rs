@@ -13,23 +13,23 @@ use crate::node::recorder::{Kind, Recorder};
 use crate::node::swap::handover::{REPEATED_WRITE, hash};
 use crate::node::swap::runner::Runner;
 
-/// A probe saves the state after each event, so it delivers at most this many.
+/// The limit on the events of one probe. It is low because a probe saves the state after each event.
 const MAX_EVENTS: usize = 256;
 
-/// The least time that passes with each event of an instance that runs ahead. Go checks its sleeps with a
-/// much shorter timer.
+/// The minimum time that passes per event in [`run_ahead`]. Go polls its sleeps with a much shorter timer,
+/// which would otherwise use up the events.
 const MIN_STEP_NS: u64 = 50_000_000;
 
-/// An ID that no call has, and that every language can hold.
+/// A call or timer ID that is never assigned. It is small enough for JavaScript's numbers.
 const UNKNOWN_ID: u64 = 1 << 52;
 
 /// The imports that an instance called in `load`, and the timers that it inherited.
 pub(super) struct Start {
     timers: Vec<u64>,
     pub has_sent: bool,
-    /// Whether it set a timer or opened a call, as a background loop does.
+    /// Whether the instance set a timer or opened a call, as a background loop does.
     has_background_work: bool,
-    /// The hashes of its writes to key-value services.
+    /// The hashes of the instance's writes to key-value services.
     writes: Vec<u64>,
 }
 
@@ -46,15 +46,16 @@ impl Start {
     }
 }
 
-/// An instance, and the hash of its state if `save` returns the same until something happens.
+/// Tests whether an instance reacts to events. `state` is the last result of [`Probe::save`], or `None` if
+/// the state changes by itself and so proves nothing.
 struct Probe<'a, E: Environment> {
     instance: &'a mut Guest<Recorder<E>>,
     state: Option<Option<blake3::Hash>>,
 }
 
 impl<'a, E: Environment> Probe<'a, E> {
-    /// `unknown` is an event that concerns nothing. It lets the instance finish its start, and shows whether
-    /// its state is stable.
+    /// Creates a probe. `unknown` is an event for an unassigned ID. Delivering it twice lets the instance
+    /// finish its start, and shows whether its state is stable.
     fn new(instance: &'a mut Guest<Recorder<E>>, unknown: &Event<'_>) -> Option<Self> {
         let mut probe = Probe { instance, state: None };
         let mut states = [None; 2];
@@ -66,7 +67,7 @@ impl<'a, E: Environment> Probe<'a, E> {
         Some(probe)
     }
 
-    /// The hash of the state, which is absent while the instance is busy.
+    /// Returns the hash of the state, `Some(None)` if the instance is busy, or `None` if `save` fails.
     fn save(&mut self) -> Option<Option<blake3::Hash>> {
         Some(self.instance.save_with_headroom().ok()?.ok()?.as_ref().map(hash))
     }

@@ -49,14 +49,16 @@ pub(super) fn restart_recording<E: Environment>(node: &mut Node<E>) -> Result<()
         )
         .is_ok()
     {
-        // The new recording does not start from a state of the previous version.
+        // The new recording starts from a state that this version saved, so a rollback cannot treat it as the
+        // previous version's own.
         node.runner.baseline = None;
         node.swapper.degradation_mut().size_at_reload = 0;
     }
     Ok(())
 }
 
-/// Continues after `event` has crashed and was taken back. The rollback exists already.
+/// Rebuilds the instance after a crash on `event`, and attempts the rollback. The caller has undone the event
+/// and recorded the crash.
 pub(super) fn contain<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
@@ -80,15 +82,17 @@ pub(super) fn contain<E: Environment>(
     if node.crash_count() == 1 || is_degraded {
         node.swapper.restart_wait(now_ns);
     }
-    // A degraded node has waited before, and a stuck one would wait in vain.
+    // Skip the wait. A degraded node has already waited once, and a guest that needs the crashing event again
+    // cannot become idle.
     if is_degraded || is_stuck {
         node.swapper.old_mut().drain.wait_only_until(now_ns, now_ns);
     }
     dispatch::advance(node, now_ns)
 }
 
-/// The instance still waits for an event that crashed it. A reply becomes a timeout, as if the network had
-/// lost it. Returns true if there is no such substitute, so that the same event has to come again.
+/// Reschedules the event that crashed, for which the rebuilt instance still waits. A reply becomes a timeout,
+/// as if the network had lost it. Returns true for a timeout or a sync, which has no substitute and must be
+/// repeated after a delay.
 fn redeliver_later<E: Environment>(node: &mut Node<E>, now_ns: u64, event: Event<'static>) -> bool {
     let later_ns = after_backoff_ns(node, now_ns);
     let (call, kind, at_ns) = match event {
@@ -124,7 +128,7 @@ fn after_backoff_ns<E: Environment>(node: &mut Node<E>, now_ns: u64) -> u64 {
     now_ns.saturating_add(BACKOFF_NS << node.crash_count().saturating_sub(1).min(6))
 }
 
-/// Rolls back, degrades the node, or returns what is in the way.
+/// Attempts the rollback. Returns the obstacle, or `None` if the node has rolled back or is degraded.
 pub(super) fn attempt_rollback<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
@@ -167,7 +171,7 @@ pub(super) fn waits_for_deferred_timer<E: Environment>(node: &mut Node<E>) -> bo
         .is_some_and(|recovery| recovery.deferred.iter().any(|it| matches!(it, Event::Timer(_))))
 }
 
-/// Keeps serving with the version that crashed.
+/// Gives up the rollback and degrades the node, unless the previous version may start without the state.
 pub(super) fn give_up_rollback<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
@@ -183,7 +187,7 @@ pub(super) fn give_up_rollback<E: Environment>(
     attempt::end_hold(node, if has_request { Drain::holding(now_ns) } else { Drain::retrying(now_ns) })
 }
 
-/// Fails the requests that crashed, and sets the timers that crashed again.
+/// Fails the requests on which the guest crashed, and reschedules the timers on which it crashed.
 fn settle_deferred<E: Environment>(node: &mut Node<E>, now_ns: u64) {
     let later_ns = after_backoff_ns(node, now_ns);
     for event in std::mem::take(&mut node.swapper.recovery_mut().deferred) {

@@ -15,7 +15,7 @@ use crate::node::swap::saving::Readiness;
 use crate::node::swap::{readiness, reports, rollback, upgrade};
 use crate::node::{Node, calls};
 
-/// How long a guest may be busy.
+/// How long a swap or a rollback waits for a busy guest.
 pub(super) const PATIENCE_NS: u64 = 5_000_000_000;
 
 /// How often a busy version may crash while its work in flight ends. Each crash costs a replay.
@@ -25,7 +25,7 @@ fn still_busy(plugin: &str) -> String {
     format!("{plugin} was still busy after {} s", PATIENCE_NS / 1_000_000_000)
 }
 
-/// Returns [`Next::Later`] if the guest is busy.
+/// Attempts the pending rollback or swap. Returns [`Next::Later`] if the guest is busy.
 pub(super) fn advance_swap<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Next, Trap> {
     if !node.swapper.has_wait() {
         return Ok(Next::Later);
@@ -50,7 +50,7 @@ pub(super) fn advance_swap<E: Environment>(node: &mut Node<E>, now_ns: u64) -> R
     node.deliver(&held).map(|()| Next::Now)
 }
 
-/// Continues after `event` has crashed and was taken back.
+/// Starts a rollback after a crash on `event`. The caller has undone the event's effects.
 pub(super) fn begin_rollback<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
@@ -64,7 +64,7 @@ pub(super) fn begin_rollback<E: Environment>(
     advance_rollback(node, now_ns, 0).map(drop)
 }
 
-/// Returns [`Next::Later`] if the version that crashed is still busy.
+/// Attempts the rollback. Returns [`Next::Later`] if the version that crashed is still busy.
 fn advance_rollback<E: Environment>(node: &mut Node<E>, now_ns: u64, waited_ns: u64) -> Result<Next, Trap> {
     if node.swapper.previous_version().is_none() {
         return Err(rollback::end_node(node, "its probation ended while it was busy"));
@@ -80,8 +80,8 @@ fn advance_rollback<E: Environment>(node: &mut Node<E>, now_ns: u64, waited_ns: 
     deferred.into_iter().try_for_each(|event| node.run(event)).map(|()| Next::Now)
 }
 
-/// A version that is busy may be waiting for the reply that crashed it. It gets a timeout instead, which
-/// leaves the outcome open.
+/// Delivers a timeout in place of the reply on which the guest crashed, because the guest may stay busy until
+/// that call ends. A timeout does not claim that the call had no effect.
 fn fail_deferred_call<E: Environment>(node: &mut Node<E>) -> Result<Next, Trap> {
     let deferred = &mut node.swapper.recovery_mut().deferred;
     let is_answered = |event: &mut Event<'_>| matches!(event, Event::Reply { outcome: Ok(_), .. });

@@ -22,7 +22,7 @@ const START_HOOK: &str = "start that work in the start hook, which also runs aft
 
 /// Why the guest cannot be replaced yet.
 pub(super) enum Obstacle {
-    /// `save` says so.
+    /// The guest's `save` reports that it is busy.
     Busy,
     /// Calls are open that the next version would ignore. The text names their destinations.
     Calls(String),
@@ -55,17 +55,19 @@ impl fmt::Display for Obstacle {
 /// What the probes of one swap have found out about the next version.
 #[derive(Default)]
 pub(super) struct Findings {
-    /// Whether it ignores some open calls.
+    /// Whether the next version may ignore open calls. Once this is set, they are not probed again before the
+    /// deadline.
     ignores_calls: bool,
-    /// Whether it drops the pending timers.
+    /// Whether the next version drops the pending timers.
     pub drops_timers: bool,
-    /// The digest of a failed call that it does not repeat.
+    /// The hash of a failed call that a new instance would not retry.
     unrepeated: Option<u64>,
-    /// The number of tasks that it starts, if that is too few.
+    /// The number of tasks that a new instance starts, if that is fewer than are running.
     restarted_tasks: Option<usize>,
 }
 
-/// An obstacle that is known without the state. Open calls are probed once early, and again at the deadline.
+/// Returns an obstacle that is known without calling `save`. Open calls are let through to a probe at the end
+/// of the first window, and again at the deadline.
 pub(super) fn obstacle_before_save<E: Environment>(
     node: &mut Node<E>,
     occasion: Occasion,
@@ -101,7 +103,8 @@ pub(super) fn obstacle_after_save<E: Environment>(
     if let Some(obstacle) = lost_tasks(node, plugin, saved)? {
         return Ok(Some(obstacle));
     }
-    // A new version may change its messages. It is enough that the old one finds their data in the state.
+    // Probe the running version, because a new one may change its messages. If the running version repeats
+    // the calls after `load`, their data is in the state.
     let (retries, running) = (expected_retries(node), node.runner.plugin.clone());
     let unrepeated =
         if retries.is_empty() { None } else { node.runner.first_unrepeated(&running, saved, retries) };
@@ -109,8 +112,8 @@ pub(super) fn obstacle_after_save<E: Environment>(
     Ok(unrepeated.map(|call| retry_obstacle(node, call)))
 }
 
-/// Compares the number of tasks. If the running version does start them all again, the next one drops them on
-/// purpose.
+/// Returns an obstacle if both versions start fewer tasks after `load` than are running. If only the new
+/// version does, it drops them on purpose.
 fn lost_tasks<E: Environment>(
     node: &mut Node<E>,
     plugin: &Plugin,
@@ -120,7 +123,7 @@ fn lost_tasks<E: Environment>(
     let Some(names) = names_of(&tasks) else { return Ok(None) };
     let mut restarted = 0;
     for version in [&node.runner.plugin.clone(), plugin] {
-        // If `load` fails, the handover reports that.
+        // A failed `load` is not an obstacle here, because the handover will report it.
         let count =
             node.runner.with_temporary(version, Some(saved), |instance| Some(instance.tasks().ok()?.len()));
         restarted = restarted.max(count.unwrap_or(usize::MAX));
@@ -160,7 +163,8 @@ pub(super) fn calls_obstacle<E: Environment>(node: &mut Node<E>) -> Option<Obsta
 fn expected_retries<E: Environment>(node: &mut Node<E>) -> Vec<Identity> {
     let has_crashed_timer = recovery::waits_for_deferred_timer(node);
     let Core { calls, now_ns, .. } = node.runner.core();
-    // The guest's time stands still while a timer is overdue.
+    // While a timer is overdue, use its deadline as the current time, because the guest has had no chance to
+    // retry since.
     let guest_ns = calls.first_timer_ns().or(has_crashed_timer.then_some(*now_ns)).map(|it| it.min(*now_ns));
     guest_ns.map_or(Vec::new(), |guest_ns| node.swapper.old_mut().backoffs.expected(guest_ns).collect())
 }

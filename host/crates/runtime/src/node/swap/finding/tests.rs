@@ -1,4 +1,4 @@
-//! When a finding needs another comparison. Tasks are written as names with spaces between them.
+//! Tests when a finding needs another comparison. A list of tasks is written as space-separated names.
 
 use super::super::forecast::count;
 use super::Occasion::{Deadline, EndOfHold, Event};
@@ -11,7 +11,7 @@ fn tasks(names: &str) -> Counts {
     count(names.split_whitespace())
 }
 
-/// A message that is found missing at time 0, with suspects that a reloaded copy lacks.
+/// Returns a finding of a missing message at time 0. `names` are the tasks that the reloaded copy lacks.
 fn finding(names: &str) -> Finding {
     let work = LostWork::Message { dest: "n2".to_owned(), body: "{}".to_owned() };
     let suspects = tasks(names).into_keys().map(|name| (name, 0)).collect();

@@ -10,8 +10,8 @@ enum Role {
 }
 use Role::{Control, Reloaded, Running};
 
-/// Whether something is missing if each copy sends this message in each step. The field `to` is its
-/// destination.
+/// Whether the comparison finds lost data if each copy sends `message` in each step. The message's `to` field
+/// is its destination.
 fn loses(message: impl Fn(Role, u32) -> Value) -> bool {
     let [running, reloaded, control] = [(Running, 12), (Reloaded, 32), (Control, 40)].map(|(role, steps)| {
         let mut traffic = Traffic::default();
