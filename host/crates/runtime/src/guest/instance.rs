@@ -58,18 +58,18 @@ struct Events {
 impl<H: Host> Guest<H> {
     /// Makes a fresh instance. It has run its language's start-up code, but not yet `init`.
     pub fn new(plugin: &Plugin, host: H, limits: Limits) -> Result<Guest<H>, Trap> {
-        Guest::around(plugin, Box::new(host), limits).map_err(|(trap, _)| trap)
+        Guest::instantiate(plugin, Box::new(host), limits).map_err(|(trap, _)| trap)
     }
 
     /// Creates an instance that owns `host`. On failure, returns the host with the trap.
-    fn around(plugin: &Plugin, host: Box<H>, limits: Limits) -> Result<Guest<H>, (Trap, Box<H>)> {
+    fn instantiate(plugin: &Plugin, host: Box<H>, limits: Limits) -> Result<Guest<H>, (Trap, Box<H>)> {
         let find = |instance: &Instance, store: &mut _| Functions::find(instance, store, &plugin.exports);
         let started = Running::start(plugin.code.current(), host, limits, find);
         // The start-up code may have run out of stack or time only because it is unoptimized.
         let started = started.inspect_err(|_| plugin.code.require_optimized());
-        let (mut running, functions) = started.map_err(|(trap, host)| (trap, own(host)))?;
+        let (mut running, functions) = started.map_err(|(trap, host)| (trap, downcast_host(host)))?;
         running.state().set_toolchain(plugin.toolchain);
-        let host = Some(own(running.state().take_host()));
+        let host = Some(downcast_host(running.state().take_host()));
         Ok(Guest { host, running, functions, code: plugin.code.clone() })
     }
 
@@ -82,7 +82,7 @@ impl<H: Host> Guest<H> {
         self.running.state().put_host(host);
         let code = &self.code;
         let result = self.running.enter(|store| call(store).inspect_err(|error| note_failure(code, error)));
-        self.host = Some(own(self.running.state().take_host()));
+        self.host = Some(downcast_host(self.running.state().take_host()));
         result
     }
 
@@ -90,7 +90,7 @@ impl<H: Host> Guest<H> {
     /// back](Guest::give_back), this guest must not be called.
     pub fn successor(&mut self, plugin: &Plugin) -> Result<Guest<H>, Trap> {
         let host = self.host.take().expect("a guest has one successor at a time");
-        Guest::around(plugin, host, self.running.limits()).map_err(|(trap, host)| {
+        Guest::instantiate(plugin, host, self.running.limits()).map_err(|(trap, host)| {
             self.host = Some(host);
             trap
         })
@@ -256,7 +256,7 @@ fn note_failure(code: &Code, error: &wasmtime::Error) {
 }
 
 /// Downcasts a host that was taken back from the store to its concrete type.
-fn own<H: Host>(host: Box<dyn Host>) -> Box<H> {
+fn downcast_host<H: Host>(host: Box<dyn Host>) -> Box<H> {
     let host: Box<dyn Any> = host;
     host.downcast().expect("a guest gives back what it got")
 }

@@ -51,7 +51,7 @@ pub(super) struct Identity {
 /// An alarm that is due, with the data that the guest needs for it.
 pub(super) enum Due {
     /// A call timed out. Holds the call's ID.
-    Unanswered(u64, Identity),
+    TimedOut(u64, Identity),
     /// A disk sync has completed.
     Synced(u64),
     /// A timer fires.
@@ -77,7 +77,7 @@ pub(super) enum CallKind {
 
 /// An outstanding call. There may be a million of these, so it is kept small.
 #[derive(Clone, Debug)]
-struct Open {
+struct OpenCall {
     timeout_ms: u32,
     deadline_ns: u64,
     kind: CallKind,
@@ -87,7 +87,7 @@ struct Open {
     digest: u64,
 }
 
-impl Open {
+impl OpenCall {
     fn opened_ns(&self) -> u64 {
         self.deadline_ns.saturating_sub(deadline_ns(0, self.timeout_ms))
     }
@@ -100,14 +100,14 @@ impl Open {
 /// All outstanding calls and timers. IDs are assigned in increasing order and never reused.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Calls {
-    calls: HashMap<u64, Open, FxBuildHasher>,
+    calls: HashMap<u64, OpenCall, FxBuildHasher>,
     names: Names,
     /// The reachability of each destination, indexed like `names`.
     links: Vec<Link>,
     timers: HashMap<u64, u64, FxBuildHasher>,
     alarms: BTreeSet<(u64, Alarm)>,
-    calls_given: u64,
-    timers_given: u64,
+    last_call_id: u64,
+    last_timer_id: u64,
 }
 
 /// How many call IDs an incarnation of a node can use before they could collide with those of the next
@@ -119,9 +119,9 @@ impl Calls {
     /// an earlier incarnation may still be in flight, so its IDs must not be reused. Each `init` comes from a
     /// new client (spec §3.3), so the client's number identifies the incarnation. For both c0 and c1, IDs
     /// start at 1: transcript tests use these two clients, and they never both initialise the same node.
-    pub fn begin_life(&mut self, client: &str) {
+    pub fn begin_incarnation(&mut self, client: &str) {
         let number = client.strip_prefix('c').and_then(|number| number.parse::<u32>().ok());
-        self.calls_given = u64::from(number.unwrap_or_default().saturating_sub(1)) * CALLS_PER_INCARNATION;
+        self.last_call_id = u64::from(number.unwrap_or_default().saturating_sub(1)) * CALLS_PER_INCARNATION;
     }
 
     /// Opens a call; its number is the `msg_id` of the request.
@@ -135,8 +135,8 @@ impl Calls {
         if self.calls.len() >= MAX_OUTSTANDING {
             wasmtime::bail!("the plugin reached the limit of {MAX_OUTSTANDING} calls in flight");
         }
-        self.calls_given += 1;
-        let (call, deadline_ns) = (self.calls_given, deadline_ns(now_ns, timeout_ms));
+        self.last_call_id += 1;
+        let (call, deadline_ns) = (self.last_call_id, deadline_ns(now_ns, timeout_ms));
         let dest = match self.names.all().len() < MAX_NAMES {
             true => self.names.number(dest),
             false => self.names.known(dest).unwrap_or(u32::MAX),
@@ -147,7 +147,7 @@ impl Calls {
         }
         self.calls.insert(
             call,
-            Open { timeout_ms, deadline_ns, kind, dest: dest.try_into().unwrap_or(u16::MAX), digest: 0 },
+            OpenCall { timeout_ms, deadline_ns, kind, dest: dest.try_into().unwrap_or(u16::MAX), digest: 0 },
         );
         self.alarms.insert((deadline_ns, Alarm::Call(call)));
         Ok(call)
@@ -175,12 +175,12 @@ impl Calls {
     }
 
     pub fn newest_call(&self) -> u64 {
-        self.calls_given
+        self.last_call_id
     }
 
     /// The ID of the newest timer.
     pub fn newest_timer(&self) -> u64 {
-        self.timers_given
+        self.last_timer_id
     }
 
     /// Opens a call for a disk sync. It has no timeout.
@@ -192,7 +192,7 @@ impl Calls {
 
     /// Marks a disk sync as complete, which makes its alarm due.
     pub fn synced(&mut self, now_ns: u64, call: u64) {
-        if let Some(Open { deadline_ns, kind: CallKind::Sync, .. }) = self.calls.get_mut(&call) {
+        if let Some(OpenCall { deadline_ns, kind: CallKind::Sync, .. }) = self.calls.get_mut(&call) {
             *deadline_ns = now_ns;
             self.alarms.insert((now_ns, Alarm::Sync(call)));
         }
@@ -217,8 +217,8 @@ impl Calls {
         if self.timers.len() >= MAX_OUTSTANDING {
             wasmtime::bail!("the plugin reached the limit of {MAX_OUTSTANDING} pending timers");
         }
-        self.timers_given += 1;
-        let (timer, deadline) = (self.timers_given, deadline_ns(now_ns, after_ms.max(1)));
+        self.last_timer_id += 1;
+        let (timer, deadline) = (self.last_timer_id, deadline_ns(now_ns, after_ms.max(1)));
         self.put_timer(timer, deadline);
         Ok(timer)
     }
@@ -235,7 +235,7 @@ impl Calls {
 
     /// Removes a call or a sync, so that no guest gets its outcome.
     pub fn withdraw(&mut self, call: u64) {
-        if let Some(Open { deadline_ns, .. }) = self.calls.remove(&call) {
+        if let Some(OpenCall { deadline_ns, .. }) = self.calls.remove(&call) {
             self.alarms.remove(&(deadline_ns, Alarm::Call(call)));
             self.alarms.remove(&(deadline_ns, Alarm::Sync(call)));
         }
@@ -250,14 +250,14 @@ impl Calls {
     /// Removes and returns all calls and timers. The ID counters are not reset.
     pub fn take(&mut self) -> Calls {
         let empty =
-            Calls { calls_given: self.calls_given, timers_given: self.timers_given, ..Calls::default() };
+            Calls { last_call_id: self.last_call_id, last_timer_id: self.last_timer_id, ..Calls::default() };
         std::mem::replace(self, empty)
     }
 
     /// Restores earlier calls and timers. The ID counters keep their current values.
     pub fn restore(&mut self, earlier: Calls) {
-        let (calls_given, timers_given) = (self.calls_given, self.timers_given);
-        *self = Calls { calls_given, timers_given, ..earlier };
+        let (last_call_id, last_timer_id) = (self.last_call_id, self.last_timer_id);
+        *self = Calls { last_call_id, last_timer_id, ..earlier };
     }
 
     /// Postpones every deadline.
@@ -273,7 +273,8 @@ impl Calls {
     /// Reopens a call whose outcome the guest has not handled. At `at_ns`, the call times out or, if it is a
     /// sync, completes.
     pub fn reopen(&mut self, call: u64, kind: CallKind, at_ns: u64) {
-        self.calls.insert(call, Open { timeout_ms: 0, deadline_ns: at_ns, kind, dest: u16::MAX, digest: 0 });
+        self.calls
+            .insert(call, OpenCall { timeout_ms: 0, deadline_ns: at_ns, kind, dest: u16::MAX, digest: 0 });
         self.alarms
             .insert((at_ns, if kind == CallKind::Sync { Alarm::Sync(call) } else { Alarm::Call(call) }));
     }
@@ -366,7 +367,7 @@ impl Calls {
                 if let Some(link) = self.links.get_mut(open.dest as usize) {
                     link.note_timeout(now_ns);
                 }
-                Due::Unanswered(call, open.identity())
+                Due::TimedOut(call, open.identity())
             }
             Alarm::Sync(call) => {
                 self.calls.remove(&call);

@@ -28,7 +28,7 @@ const MAX_REQUESTS: usize = 1 << 20;
 
 /// How many expired request IDs are kept, to distinguish a late reply from a duplicate. This affects only the
 /// wording of a warning.
-const MAX_FORGOTTEN: usize = 1 << 12;
+const MAX_REMEMBERED_IDS: usize = 1 << 12;
 
 /// The state that the guest's imports can access.
 pub(super) struct Core<E> {
@@ -41,11 +41,11 @@ pub(super) struct Core<E> {
     pub(super) outbox: Outbox,
     pub(super) calls: Calls,
     pub(super) requests: Requests,
-    requests_given: u64,
+    last_request_id: u64,
     /// How long a client's request stays pending before it expires. `None` means no limit.
     request_timeout_ns: Option<u64>,
     /// The IDs of expired client requests that the guest has not replied to since.
-    forgotten: BTreeSet<u64>,
+    expired: BTreeSet<u64>,
     /// The number of dropped replies for each cause.
     dropped: BTreeMap<DropCause, u64>,
     pub(super) last_dropped: Option<DroppedReply>,
@@ -92,9 +92,9 @@ impl<E: Environment> Core<E> {
             outbox,
             calls: Calls::default(),
             requests: Requests::default(),
-            requests_given: 0,
+            last_request_id: 0,
             request_timeout_ns: Some(nanos(request_timeout)).filter(|&timeout_ns| timeout_ns > 0),
-            forgotten: BTreeSet::new(),
+            expired: BTreeSet::new(),
             dropped: BTreeMap::new(),
             last_dropped: None,
             event_log_bytes: 0,
@@ -125,9 +125,9 @@ impl<E: Environment> Core<E> {
         if self.requests.len() >= MAX_REQUESTS {
             self.requests.pop_oldest();
         }
-        self.requests_given += 1;
-        self.requests.push(self.requests_given, Request { src: src.into(), msg_id, arrived_ns });
-        Some(self.requests_given)
+        self.last_request_id += 1;
+        self.requests.push(self.last_request_id, Request { src: src.into(), msg_id, arrived_ns });
+        Some(self.last_request_id)
     }
 
     pub(super) fn close_request(&mut self, request: u64) {
@@ -137,15 +137,15 @@ impl<E: Environment> Core<E> {
     /// When the next client request expires.
     pub(super) fn next_expiry_ns(&self) -> Option<u64> {
         let timeout_ns = self.request_timeout_ns?;
-        self.requests.oldest_of_clients_ns().map(|oldest_ns| oldest_ns.saturating_add(timeout_ns))
+        self.requests.oldest_client_arrival_ns().map(|oldest_ns| oldest_ns.saturating_add(timeout_ns))
     }
 
     /// Removes the oldest client request if it has expired, and returns its ID.
-    pub(super) fn forget_expired(&mut self) -> Option<u64> {
-        let (number, request) = self.requests.pop_of_clients_until(self.expired_until_ns()?)?;
-        self.forgotten.insert(number);
-        if self.forgotten.len() > MAX_FORGOTTEN {
-            self.forgotten.pop_first();
+    pub(super) fn pop_expired(&mut self) -> Option<u64> {
+        let (number, request) = self.requests.pop_client_request_until(self.expired_until_ns()?)?;
+        self.expired.insert(number);
+        if self.expired.len() > MAX_REMEMBERED_IDS {
+            self.expired.pop_first();
         }
         let waited = Duration::from_nanos(self.now_ns - request.arrived_ns);
         let text = format!("a request from {} expired after {waited:?} without a reply", request.src);
@@ -208,7 +208,7 @@ impl<E: Environment> Core<E> {
     /// Fails an open request whose handler has crashed. A later reply to it is dropped without a warning.
     pub(super) fn abandon_request(&mut self, request: u64) {
         self.abandoned.extend(self.requests.get(request).map(|_| request));
-        if self.abandoned.len() > MAX_FORGOTTEN {
+        if self.abandoned.len() > MAX_REMEMBERED_IDS {
             self.abandoned.pop_first();
         }
         self.interrupt_request(request, "the plugin crashed before it finished this request");
@@ -225,7 +225,7 @@ impl<E: Environment> Core<E> {
     /// host has failed after a crash.
     pub(super) fn is_unanswered(&self, request: u64) -> bool {
         self.requests.get(request).is_some()
-            || self.forgotten.contains(&request)
+            || self.expired.contains(&request)
             || self.abandoned.contains(&request)
     }
 

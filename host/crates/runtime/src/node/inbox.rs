@@ -7,12 +7,12 @@ const MAX_BYTES: usize = 64 << 20;
 /// Queued messages, in order of arrival.
 #[derive(Default)]
 pub(super) struct Inbox {
-    messages: Vec<Waiting>,
+    messages: Vec<QueuedMessage>,
     bytes: usize,
 }
 
 /// A message that has not been delivered to the guest yet.
-pub(super) struct Waiting {
+pub(super) struct QueuedMessage {
     pub src: String,
     pub body: String,
     /// The arrival time, on the driver's clock.
@@ -27,12 +27,12 @@ impl Inbox {
             return false;
         }
         self.bytes = bytes;
-        self.messages.push(Waiting { src: src.to_owned(), body: body.to_owned(), arrived_ns });
+        self.messages.push(QueuedMessage { src: src.to_owned(), body: body.to_owned(), arrived_ns });
         true
     }
 
     /// Removes and returns the messages for which `is_wanted` is true.
-    pub fn extract(&mut self, is_wanted: impl Fn(&Waiting) -> bool) -> Vec<Waiting> {
+    pub fn extract(&mut self, is_wanted: impl Fn(&QueuedMessage) -> bool) -> Vec<QueuedMessage> {
         let extracted: Vec<_> = self.messages.extract_if(.., |message| is_wanted(message)).collect();
         self.bytes -= extracted.iter().map(|message| message.body.len()).sum::<usize>();
         extracted
@@ -46,7 +46,7 @@ impl Inbox {
         self.messages.is_empty()
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &Waiting> {
+    pub fn iter(&self) -> impl Iterator<Item = &QueuedMessage> {
         self.messages.iter()
     }
 }

@@ -29,7 +29,7 @@ use self::core::Core;
 pub use self::environment::{Environment, Timeouts};
 use self::event::Event;
 use self::holding::{Holding, InitRequest};
-use self::inbox::{Inbox, Waiting};
+use self::inbox::{Inbox, QueuedMessage};
 use self::init::{Init, intern_node_ids, with_context};
 pub use self::inspection::SHOWING;
 use self::outbox::Mark;
@@ -132,7 +132,7 @@ impl<E: Environment> Node<E> {
 
     /// Whether a client is waiting for a reply from this node.
     pub fn is_awaited(&mut self) -> bool {
-        self.core().requests.oldest_of_clients_ns().is_some()
+        self.core().requests.oldest_client_arrival_ns().is_some()
     }
 
     /// Rejects a request with error 11 because the node is shutting down.
@@ -178,10 +178,10 @@ impl<E: Environment> Node<E> {
     /// The next time at which [`Node::fire`] has work to do, on the same clock as its `now_ns` argument.
     pub fn next_alarm_ns(&mut self) -> Option<u64> {
         let with_timers = !swap::defers_timers(self);
-        let host = self.runner.core();
+        let core = self.runner.core();
         let alarm_ns = match &self.phase {
             Phase::Holding(holding) => Some(holding.next_alarm_ns()),
-            _ => host.calls.next_alarm_ns(with_timers).into_iter().chain(host.next_expiry_ns()).min(),
+            _ => core.calls.next_alarm_ns(with_timers).into_iter().chain(core.next_expiry_ns()).min(),
         };
         swap::next_alarm_ns(self).into_iter().chain(alarm_ns).min()
     }
@@ -214,8 +214,8 @@ impl<E: Environment> Node<E> {
     /// Completes this call of `disk.sync`: the writes that preceded it are now durable.
     pub fn synced(&mut self, now_ns: u64, call: u64) -> Result<(), Trap> {
         self.set_now(now_ns);
-        let host = self.core();
-        host.calls.synced(host.now_ns, call);
+        let core = self.core();
+        core.calls.synced(core.now_ns, call);
         self.fire(now_ns)
     }
 
@@ -261,14 +261,14 @@ impl<E: Environment> Node<E> {
             match due {
                 Due::Timer(timer) => self.run(Event::Timer(timer))?,
                 Due::Synced(call) => self.run(Event::Synced(call))?,
-                Due::Unanswered(call, identity) => {
+                Due::TimedOut(call, identity) => {
                     let text = format!("no answer from {} in time", self.core().calls.destination(identity));
                     swap::run_outcome(self, call, identity, Err(calls::failure(ErrorCode::TIMEOUT, &text)))?;
                 }
             }
         }
         // Requests expire after the timers have fired, because a timer may still reply at the last moment.
-        while let Some(request) = self.core().forget_expired() {
+        while let Some(request) = self.core().pop_expired() {
             self.run(Event::Expired(request))?;
         }
         Ok(())
@@ -304,13 +304,13 @@ impl<E: Environment> Node<E> {
                 return Ok(());
             }
         };
-        let host = self.core();
-        host.id = init.node_id.as_str().into();
-        let now_ns = host.now_ns;
-        let request = host.open_request(src, fields.msg_id.clone(), now_ns);
-        let before = host.outbox.mark();
+        let core = self.core();
+        core.id = init.node_id.as_str().into();
+        let now_ns = core.now_ns;
+        let request = core.open_request(src, fields.msg_id.clone(), now_ns);
+        let before = core.outbox.mark();
         let settings = std::mem::take(&mut self.runner.settings);
-        self.core().calls.begin_life(src);
+        self.core().calls.begin_incarnation(src);
         let started = with_context(&init.node_id, &init.node_ids, &settings, |context| {
             self.event(|guest| {
                 let started = guest.init(context)?;
@@ -352,7 +352,7 @@ impl<E: Environment> Node<E> {
     /// Delivers queued messages to the guest.
     fn deliver(&mut self, inbox: &Inbox) -> Result<(), Trap> {
         let mut waiting = inbox.iter();
-        while let Some(Waiting { src, body, arrived_ns }) = waiting.next() {
+        while let Some(QueuedMessage { src, body, arrived_ns }) = waiting.next() {
             let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
             // An earlier message may have crashed the guest and started a rollback, which holds the remaining
             // requests.
@@ -368,13 +368,13 @@ impl<E: Environment> Node<E> {
     }
 
     /// After a trap, replies with error 13 to the requests that were queued but never delivered.
-    fn fail_queued<'w>(&mut self, waiting: impl Iterator<Item = &'w Waiting>, reason: &str) {
-        let host = self.core();
-        for Waiting { src, body, arrived_ns } in waiting {
+    fn fail_queued<'w>(&mut self, waiting: impl Iterator<Item = &'w QueuedMessage>, reason: &str) {
+        let core = self.core();
+        for QueuedMessage { src, body, arrived_ns } in waiting {
             let msg_id = Body::scan(body).ok().and_then(|fields| fields.msg_id);
-            host.open_request(src, msg_id, *arrived_ns);
+            core.open_request(src, msg_id, *arrived_ns);
         }
-        host.fail_pending(host.outbox.mark(), reason);
+        core.fail_pending(core.outbox.mark(), reason);
     }
 
     fn dispatch(&mut self, src: &str, body: &str, fields: Body<'_>, arrived_ns: u64) -> Result<(), Trap> {
@@ -445,10 +445,10 @@ impl<E: Environment> Node<E> {
     fn end_holding(&mut self, now_ns: u64) {
         self.finish_postponed_init();
         let Phase::Holding(holding) = std::mem::replace(&mut self.phase, Phase::Running) else { return };
-        let host = self.core();
-        host.now_ns = now_ns;
-        host.calls.postpone(now_ns.saturating_sub(holding.since_ns));
-        holding.release(&mut host.outbox);
+        let core = self.core();
+        core.now_ns = now_ns;
+        core.calls.postpone(now_ns.saturating_sub(holding.since_ns));
+        holding.release(&mut core.outbox);
     }
 
     /// Delivers an event. If it traps, the node rolls back or ends.

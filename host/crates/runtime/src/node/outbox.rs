@@ -10,7 +10,7 @@ pub struct Outbox {
     /// The destination names, concatenated. They are stored separately because in `bytes` they may be
     /// escaped.
     names: String,
-    sent: Vec<Sent>,
+    sent: Vec<Lengths>,
 }
 
 /// The bytes that follow the body in each line.
@@ -19,7 +19,7 @@ const LINE_END: &[u8] = b"}\n";
 /// The lengths of one message's parts, in bytes. One event may send a million messages, so this is kept
 /// small.
 #[derive(Clone, Copy, Debug)]
-struct Sent {
+struct Lengths {
     /// The length of the destination in `Outbox::names`.
     dest: u32,
     /// The part of the line that precedes the body.
@@ -50,7 +50,7 @@ impl Outbox {
     }
 
     /// Each message with its destination and its whole line.
-    fn lines(&self) -> impl Iterator<Item = (Sent, &str, &[u8])> {
+    fn lines(&self) -> impl Iterator<Item = (Lengths, &str, &[u8])> {
         let (mut names, mut bytes) = (&self.names[..], &self.bytes[..]);
         self.sent.iter().map(move |&sent| {
             let (dest, line);
@@ -84,7 +84,7 @@ impl Outbox {
         let length =
             |bytes: usize| u32::try_from(bytes).expect("the limits on a message are far below 4 GiB");
         self.names.push_str(dest);
-        self.sent.push(Sent {
+        self.sent.push(Lengths {
             dest: length(dest.len()),
             header: length(body.start - start),
             body: length(body.len()),
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_split_off_and_appended_again_in_parts_is_the_same_bytes() {
+    fn splitting_and_appending_preserve_the_bytes_of_each_message() {
         let messages = [("c1", "{}"), ("n\"2", r#"{"é":1}"#), ("c2", r#"{"a":[]}"#), ("lin-kv", "{ }")];
         let mut all = outbox(&messages);
         let mark = outbox(&messages[..1]).mark();

@@ -90,7 +90,7 @@ impl Requests {
     }
 
     /// The arrival time of the oldest client request.
-    pub fn oldest_of_clients_ns(&self) -> Option<u64> {
+    pub fn oldest_client_arrival_ns(&self) -> Option<u64> {
         match self.of_clients.first_key_value() {
             Some((_, request)) => Some(request.arrived_ns),
             None => {
@@ -101,7 +101,7 @@ impl Requests {
     }
 
     /// Removes and returns the oldest client request, if it arrived no later than `until_ns`.
-    pub fn pop_of_clients_until(&mut self, until_ns: u64) -> Option<(u64, Request)> {
+    pub fn pop_client_request_until(&mut self, until_ns: u64) -> Option<(u64, Request)> {
         if let Some(oldest) = self.of_clients.first_entry() {
             let is_due = oldest.get().arrived_ns <= until_ns;
             return is_due.then(|| oldest.remove_entry());
@@ -132,22 +132,22 @@ mod tests {
     }
 
     #[test]
-    fn what_clients_want_grows_old_and_what_nodes_want_does_not() {
+    fn only_client_requests_expire() {
         let mut requests = requests(&["n2", "c1", "n3", "c2", "c3"]);
-        assert_eq!(requests.oldest_of_clients_ns(), Some(20));
+        assert_eq!(requests.oldest_client_arrival_ns(), Some(20));
         let mut taken = Vec::new();
-        while let Some((number, _)) = requests.pop_of_clients_until(40) {
+        while let Some((number, _)) = requests.pop_client_request_until(40) {
             taken.push(number);
         }
         assert_eq!(taken, [2, 4]);
-        assert_eq!(requests.oldest_of_clients_ns(), Some(50));
-        assert_eq!(requests.pop_of_clients_until(50).map(|(number, _)| number), Some(5));
-        assert_eq!((requests.oldest_of_clients_ns(), requests.len()), (None, 2));
+        assert_eq!(requests.oldest_client_arrival_ns(), Some(50));
+        assert_eq!(requests.pop_client_request_until(50).map(|(number, _)| number), Some(5));
+        assert_eq!((requests.oldest_client_arrival_ns(), requests.len()), (None, 2));
         assert!(requests.iter().map(|request| &*request.src).eq(["n2", "n3"]));
     }
 
     #[test]
-    fn the_oldest_goes_first_whoever_sent_it() {
+    fn the_oldest_request_is_dropped_first_regardless_of_its_sender() {
         let mut requests = requests(&["c1", "n2", "c2", "n3"]);
         assert!(requests.iter().map(|request| &*request.src).eq(["c1", "n2", "c2", "n3"]));
         for left in [3, 2, 1, 0] {

@@ -14,7 +14,7 @@ type Started = Result<(), String>;
 
 /// The prefix with which `start` reports a loss of state, which the operator may accept. `wit/node.wit`
 /// defines it.
-const LOSS: &str = "loss: ";
+const LOSS_PREFIX: &str = "loss: ";
 
 #[derive(Clone, Copy)]
 pub(super) struct Handover {
@@ -78,7 +78,7 @@ impl<H: Host> Guest<H> {
     pub(crate) fn start(&mut self, loss: &mut Option<String>) -> Result<Started, Trap> {
         let start = self.handover()?.start;
         let (started,) = self.enter(|store| start.call(store, ()))?;
-        let Some(lost) = started.as_ref().err().and_then(|reason| reason.strip_prefix(LOSS)) else {
+        let Some(lost) = started.as_ref().err().and_then(|reason| reason.strip_prefix(LOSS_PREFIX)) else {
             return Ok(started);
         };
         *loss = Some(format!("the new plugin would lose state: {lost}"));

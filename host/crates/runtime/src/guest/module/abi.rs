@@ -30,7 +30,7 @@ pub(super) struct Items {
     /// The type of each export, by its name.
     pub exports: BTreeMap<String, String>,
     /// Whether the module defines a struct or array type of WasmGC.
-    pub is_managed: bool,
+    pub uses_wasm_gc: bool,
 }
 
 impl Items {
@@ -43,7 +43,7 @@ impl Items {
         let mut defined =
             (0..types.core_type_count_in_module()).map(|index| types.core_type_at_in_module(index));
         Ok(Items {
-            is_managed: defined.any(|id| {
+            uses_wasm_gc: defined.any(|id| {
                 matches!(
                     types[id].composite_type.inner,
                     CompositeInnerType::Struct(_) | CompositeInnerType::Array(_)

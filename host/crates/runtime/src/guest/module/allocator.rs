@@ -24,7 +24,7 @@ const MEMORY: MemArg = MemArg { offset: 0, align: 0, memory_index: 0 };
 
 /// Rewrites a Go module so that its allocator exports call no imports. Any other module is returned
 /// unchanged.
-pub(super) fn shield(wasm: &[u8]) -> Result<Cow<'_, [u8]>> {
+pub(super) fn wrap_exports(wasm: &[u8]) -> Result<Cow<'_, [u8]>> {
     if go_version(wasm).is_none() {
         return Ok(Cow::Borrowed(wasm));
     }
@@ -93,7 +93,7 @@ impl Rewriter {
                 Payload::ExportSection(exports) => {
                     for export in exports {
                         let export = export?;
-                        if export.kind == ExternalKind::Func && is_shielded(export.name) {
+                        if export.kind == ExternalKind::Func && must_not_call_imports(export.name) {
                             module.wrappers.push(Wrapper { role: Role::Export, original: export.index });
                         }
                     }
@@ -151,7 +151,7 @@ impl Rewriter {
     }
 }
 
-fn is_shielded(export: &str) -> bool {
+fn must_not_call_imports(export: &str) -> bool {
     ["cabi_realloc", "cm32p2_realloc"].contains(&export)
         || export.starts_with("cabi_post_")
         || export.starts_with("cm32p2|") && export.ends_with("_post")
@@ -192,7 +192,7 @@ impl Reencode for Rewriter {
     }
 
     fn parse_export(&mut self, exports: &mut ExportSection, export: wasmparser::Export<'_>) -> Result<()> {
-        let wrapper = self.wrapper_of(export.index, true).filter(|_| is_shielded(export.name));
+        let wrapper = self.wrapper_of(export.index, true).filter(|_| must_not_call_imports(export.name));
         exports.export(export.name, export.kind.into(), wrapper.unwrap_or(export.index));
         Ok(())
     }

@@ -104,7 +104,7 @@ fn check_exports(abi: &Abi, items: &Items, embedded: &Embedded, usage: &mut Usag
         let (interface, name) = (&function.interface, abi.export_name(function));
         if interface == "node" || usage.exports.contains(interface) {
             problems.push(format!("the export {name} is missing"));
-        } else if lists(&embedded.exports, interface) {
+        } else if has_interface(&embedded.exports, interface) {
             problems.push(format!("the export {name} is missing, but the module's embedded world has it"));
         }
     }

@@ -3,7 +3,7 @@
 //!
 //! The module's world is derived from what it imports and exports. `abi` lists the names and signatures that
 //! `wit/node.wit` allows, and `check` compares a module with them. `startup` makes its start-up code run,
-//! `allocator` lets Go collect garbage, and `wasi` adapts a managed module.
+//! `allocator` lets Go collect garbage, and `wasi` adapts a WasmGC module.
 
 mod abi;
 mod allocator;
@@ -111,7 +111,7 @@ impl Embedded {
 }
 
 /// Whether `names`, which are fully qualified, include this interface of `glomers:node`.
-fn lists(names: &[String], interface: &str) -> bool {
+fn has_interface(names: &[String], interface: &str) -> bool {
     let mut parts = names.iter().filter_map(|name| split(name));
     parts.any(|(package, name, _)| package == CONTRACT.package && name == interface)
 }
@@ -142,12 +142,12 @@ fn convert(
     usage: &Usage,
     embedded: &Embedded,
 ) -> Result<Vec<u8>> {
-    let imports = usage.imports.iter().filter(|name| !lists(&embedded.imports, name));
-    let exports = usage.exports.iter().filter(|name| !lists(&embedded.exports, name));
+    let imports = usage.imports.iter().filter(|name| !has_interface(&embedded.imports, name));
+    let exports = usage.exports.iter().filter(|name| !has_interface(&embedded.exports, name));
     let imports = imports.map(|name| format!("import {name}; "));
     let missing: String = imports.chain(exports.map(|name| format!("export {name}; "))).collect();
     let module = rename_exports(&startup::gather(module)?, &usage.renames)?;
-    let mut module = allocator::shield(&module)?.into_owned();
+    let mut module = allocator::wrap_exports(&module)?.into_owned();
     if !missing.is_empty() {
         let mut resolve = Resolve::default();
         let text = format!("{}\nworld core-module {{ {missing}}}\n", wit_at(version));
@@ -155,7 +155,7 @@ fn convert(
         let world = resolve.select_world(&[package], Some("core-module"))?;
         embed_component_metadata(&mut module, &resolve, world, embedded.encoding)?;
     }
-    if items.is_managed { wrap_with(&module, &wasi::stateless_adapter(items)?) } else { wrap(&module) }
+    if items.uses_wasm_gc { wrap_with(&module, &wasi::stateless_adapter(items)?) } else { wrap(&module) }
 }
 
 fn has_code_offsets(section: &wasmparser::CustomSectionReader<'_>) -> bool {

@@ -2,13 +2,13 @@
 
 use rustc_hash::FxHashSet;
 
-use super::{CallKind, Calls, Open, UNSENT_NS, is_service};
+use super::{CallKind, Calls, OpenCall, UNSENT_NS, is_service};
 
 /// A reply counts as lost after this time, or after two round trips if that is longer.
 const LOST_AFTER_NS: u64 = 1_000_000_000;
 
 /// How long a destination counts as lossy after a timeout, or as unreachable after the last call to it.
-const MEMORY_NS: u64 = 5_000_000_000;
+const RETENTION_NS: u64 = 5_000_000_000;
 
 /// A call with a longer timeout than this effectively has none. Go's `RPC`, for example, sets such a timeout
 /// only to bound memory.
@@ -25,7 +25,7 @@ pub(super) struct Link {
 
 impl Link {
     pub fn note_call(&mut self, now_ns: u64) {
-        if self.silent_since_ns.is_none() || now_ns.saturating_sub(self.called_ns) > MEMORY_NS {
+        if self.silent_since_ns.is_none() || now_ns.saturating_sub(self.called_ns) > RETENTION_NS {
             self.silent_since_ns = Some(now_ns);
         }
         self.called_ns = now_ns;
@@ -36,7 +36,7 @@ impl Link {
     }
 
     pub fn note_timeout(&mut self, now_ns: u64) {
-        self.lossy_until_ns = now_ns.saturating_add(MEMORY_NS);
+        self.lossy_until_ns = now_ns.saturating_add(RETENTION_NS);
     }
 
     fn is_overdue(&self, opened_ns: u64, now_ns: u64) -> bool {
@@ -45,7 +45,7 @@ impl Link {
 
     fn is_unreachable(&self, now_ns: u64) -> bool {
         self.silent_since_ns.is_some_and(|since_ns| self.is_overdue(since_ns, now_ns))
-            && now_ns.saturating_sub(self.called_ns) <= MEMORY_NS
+            && now_ns.saturating_sub(self.called_ns) <= RETENTION_NS
     }
 }
 
@@ -67,13 +67,13 @@ impl Calls {
     /// always awaited, because the next version might repeat it. With `skips_lossy`, other calls are ignored
     /// if their destination has lost a call recently, because the plugin must tolerate such losses anyway.
     pub fn oldest_awaited(&self, now_ns: u64, skips_lossy: bool) -> Option<(u64, u64)> {
-        let is_lossy = |open: &&Open| {
+        let is_lossy = |open: &&OpenCall| {
             self.is_lost(open, now_ns)
                 || self.links.get(open.dest as usize).is_some_and(|link| now_ns < link.lossy_until_ns)
         };
         let lossy: FxHashSet<u16> =
             self.calls.values().take_while(|_| skips_lossy).filter(is_lossy).map(|open| open.dest).collect();
-        let is_awaited = |open: &Open| {
+        let is_awaited = |open: &OpenCall| {
             open.opened_ns() != UNSENT_NS
                 && (self.is_write(open) || !self.is_lost(open, now_ns) && !lossy.contains(&open.dest))
         };
@@ -113,13 +113,13 @@ impl Calls {
         }
     }
 
-    fn is_lost(&self, open: &Open, now_ns: u64) -> bool {
+    fn is_lost(&self, open: &OpenCall, now_ns: u64) -> bool {
         self.links
             .get(open.dest as usize)
             .is_some_and(|link| link.is_overdue(open.opened_ns(), now_ns) || link.is_unreachable(now_ns))
     }
 
-    fn is_write(&self, open: &Open) -> bool {
+    fn is_write(&self, open: &OpenCall) -> bool {
         match open.kind {
             CallKind::KvWrite | CallKind::KvCas | CallKind::Sync => true,
             CallKind::Message => is_service(self.destination(open.identity())),

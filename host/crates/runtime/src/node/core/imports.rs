@@ -234,7 +234,7 @@ impl<E: Environment> Core<E> {
             if self.world.is_some() || self.abandoned.remove(&to) {
                 return Ok(());
             }
-            let why = if self.forgotten.remove(&to) { DropCause::TooLate } else { DropCause::SecondReply };
+            let why = if self.expired.remove(&to) { DropCause::TooLate } else { DropCause::SecondReply };
             self.drop_answer(why, body);
             return Ok(());
         };

@@ -70,7 +70,7 @@ pub(super) fn attribute<E: Environment>(
     if !fallbacks.pop().is_some_and(|previous| node.runner.crashes_too(&previous, &reproduction)) {
         return Ok(Attribution::NewCrash);
     }
-    probation::tell_guest(node, false);
+    probation::set_guest_flag(node, false);
     let mark = node.core().begin_event();
     let attribution = if event.deliver(&mut node.runner.guest).is_ok() {
         probation::record(node, event.clone());
@@ -84,7 +84,7 @@ pub(super) fn attribute<E: Environment>(
     } else {
         Attribution::NewCrash
     };
-    probation::announce(node);
+    probation::update_guest_flag(node);
     Ok(attribution)
 }
 
@@ -97,7 +97,7 @@ fn reproduction<'a, E: Environment>(
     if event.wakeup().is_some() {
         return Ok(node.runner.reproduction_of_task(trap, &event.clone().into_owned()));
     }
-    let Readiness::With(state) = dispatch::save(node)? else { return Ok(None) };
+    let Readiness::Saved(state) = dispatch::save(node)? else { return Ok(None) };
     let message = Some(event.clone().into_owned());
     Ok(Some(Reproduction { state, message, outcomes: RecordedOutcomes::default(), later_trap: None }))
 }

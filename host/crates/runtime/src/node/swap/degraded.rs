@@ -123,7 +123,7 @@ pub(super) fn attempt_reload<E: Environment>(
 ) -> Result<Attempt, Trap> {
     let running = node.runner.plugin.clone();
     match readiness::assess(node, &running, occasion)? {
-        Assessment::Clear(Readiness::With(saved)) => reload(node, &running, saved)?,
+        Assessment::Clear(Readiness::Saved(saved)) => reload(node, &running, saved)?,
         Assessment::Clear(_) | Assessment::Obstructed(Obstacle::Lost(..)) => {}
         Assessment::Obstructed(_) if occasion >= Occasion::EndOfHold => {}
         Assessment::Obstructed(obstacle) => return Ok(Attempt::Obstructed(obstacle)),
@@ -152,7 +152,7 @@ fn reload<E: Environment>(node: &mut Node<E>, running: &Plugin, saved: Saved) ->
     // The new recording starts from a state that this version saved, so a rollback cannot treat it as the
     // previous version's own.
     node.runner.baseline = None;
-    probation::announce(node);
+    probation::update_guest_flag(node);
     node.swapper.recovery_mut().tasks.clear();
     Ok(())
 }

@@ -16,7 +16,7 @@ use rand_chacha::ChaCha8Rng;
 const MS: u64 = 1_000_000;
 
 /// How long a swap waits before it reports an outcome. This is less than a client's timeout of 5 s.
-pub(super) const PATIENCE_NS: u64 = 4000 * MS;
+pub(super) const MAX_WAIT_NS: u64 = 4000 * MS;
 
 /// How long requests are queued in one hold. It exceeds the second after which a reply counts as lost.
 const HOLD_NS: u64 = 1200 * MS;
@@ -107,7 +107,7 @@ impl Drain {
         let hold = Hold { end_ns: now_ns + HOLD_NS, window: now_ns..now_ns + 50 * MS, windows: 0 };
         Drain {
             began_ns: now_ns,
-            deadline_ns: Some(now_ns + PATIENCE_NS),
+            deadline_ns: Some(now_ns + MAX_WAIT_NS),
             stage: Stage::Holding(hold),
             completed_holds: 0,
             requests: 0,
@@ -235,7 +235,7 @@ impl Drain {
         }
         let (kind, length_ns) = match (pause.next_hold, peers) {
             (HoldKind::Turn, _) => (HoldKind::Turn, TURN_NS),
-            (HoldKind::Long, Peers::Reachable) => (HoldKind::Long, PATIENCE_NS),
+            (HoldKind::Long, Peers::Reachable) => (HoldKind::Long, MAX_WAIT_NS),
             (HoldKind::Long, Peers::Unreachable) | (HoldKind::Ordinary, _) => (HoldKind::Ordinary, HOLD_NS),
         };
         let end_ns = now_ns + length_ns;

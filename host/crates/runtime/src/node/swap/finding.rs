@@ -12,7 +12,7 @@ use glomers_protocol::json;
 use super::super::core::Core;
 use super::super::outbox::Outbox;
 use super::drain::{Occasion, Peers};
-use super::forecast::{Counts, Forecast, number};
+use super::forecast::{Counts, Forecast, count_of};
 use super::obstacle::{LostWork, Obstacle, summarize};
 
 /// The initial intervals between comparisons. The short one applies after weak evidence that the work has
@@ -127,8 +127,9 @@ impl Finding {
     ) -> Finding {
         let [first, soon, _] = &running.tasks;
         let names = first.iter().flat_map(|(name, count)| std::iter::repeat_n(&**name, *count));
-        let is_brief =
-            |(name, count): (&String, &usize)| number(soon, name) <= *count || running.callers.contains(name);
+        let is_brief = |(name, count): (&String, &usize)| {
+            count_of(soon, name) <= *count || running.callers.contains(name)
+        };
         let may_end = !matches!(work, LostWork::EndlessTasks) && suspects.iter().all(is_brief);
         let surplus = surplus(&suspects, tasks);
         let is_repeated =
@@ -252,5 +253,5 @@ impl Finding {
 }
 
 fn surplus(suspects: &Counts, tasks: &Counts) -> usize {
-    suspects.iter().map(|(name, restarted)| number(tasks, name).saturating_sub(*restarted)).sum()
+    suspects.iter().map(|(name, restarted)| count_of(tasks, name).saturating_sub(*restarted)).sum()
 }

@@ -136,7 +136,7 @@ impl Forecast {
             let due = core.calls.pop_due(core.now_ns, true).map(|due| match due {
                 Due::Timer(timer) => Event::Timer(timer),
                 Due::Synced(call) => Event::Synced(call),
-                Due::Unanswered(call, identity) => {
+                Due::TimedOut(call, identity) => {
                     self.unanswered.insert(core.calls.destination(identity).to_owned());
                     Event::timeout(call)
                 }
@@ -185,7 +185,7 @@ pub(super) fn count_tasks(work: &[Work]) -> Counts {
     count(work.iter().map(|work| &*work.name))
 }
 
-pub(super) fn number(counts: &Counts, name: &str) -> usize {
+pub(super) fn count_of(counts: &Counts, name: &str) -> usize {
     counts.get(name).copied().unwrap_or(0)
 }
 

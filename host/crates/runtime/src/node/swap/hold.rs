@@ -6,7 +6,7 @@ use glomers_protocol::{Body, Envelope, is_client};
 use super::super::Node;
 use super::super::core::StoppedClock;
 use super::super::environment::Environment;
-use super::super::inbox::Waiting;
+use super::super::inbox::QueuedMessage;
 use super::attempt::Next;
 use super::drain::{Drain, HoldKind, MAX_WINDOW_NS, Occasion, Peers};
 use super::finding::Prospect;
@@ -200,7 +200,7 @@ pub(super) fn release_peers<E: Environment>(node: &mut Node<E>) -> Result<(), Tr
     }
     let released = node.swapper.wait_mut().held.extract(|message| !is_client(&message.src));
     let mut messages = released.iter();
-    while let Some(Waiting { src, body, arrived_ns }) = messages.next() {
+    while let Some(QueuedMessage { src, body, arrived_ns }) = messages.next() {
         let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
         if let Err(trap) = node.dispatch(src, body, fields, *arrived_ns) {
             node.fail_queued(messages, &trap.reason);

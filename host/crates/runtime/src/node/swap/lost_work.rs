@@ -7,7 +7,7 @@ use super::copies::{INIT_AHEAD_NS, Instance};
 use super::crashed::CrashedTask;
 use super::drain::Peers;
 use super::finding::Finding;
-use super::forecast::{Changes, Counts, Forecast, STEPS, changes, count, count_tasks, number};
+use super::forecast::{Changes, Counts, Forecast, STEPS, changes, count, count_of, count_tasks};
 use super::obstacle::LostWork;
 use super::runner::Runner;
 use crate::guest::{Plugin, Saved, Work};
@@ -161,7 +161,7 @@ impl<E: Environment> Runner<E> {
             return None;
         }
         let most = |forecast: &Forecast, name: &str| {
-            forecast.tasks.iter().map(|it| number(it, name)).max().unwrap_or(0)
+            forecast.tasks.iter().map(|it| count_of(it, name)).max().unwrap_or(0)
         };
         // Skip the tasks that make calls, because the comparison of messages covers them. That does not apply
         // after a crash, which may have kept a task from sending.
@@ -184,7 +184,7 @@ impl<E: Environment> Runner<E> {
                 .sum()
         };
         if has_more(&|one, other, name| {
-            number(&one.tasks[0], name).min(number(&one.tasks[2], name)).saturating_sub(most(other, name))
+            count_of(&one.tasks[0], name).min(count_of(&one.tasks[2], name)).saturating_sub(most(other, name))
         }) {
             return Some(if own.is_complete() { LostWork::EndlessTasks } else { LostWork::Tasks });
         }
@@ -193,7 +193,7 @@ impl<E: Environment> Runner<E> {
         let may_hide = !own.changes.is_empty();
         (may_hide
             && has_more(&|one, other, name| {
-                if most(other, name) == 0 { number(&one.tasks[0], name) } else { 0 }
+                if most(other, name) == 0 { count_of(&one.tasks[0], name) } else { 0 }
             }))
         .then_some(LostWork::Tasks)
     }
@@ -243,9 +243,9 @@ impl Running<'_> {
         // During an outage, also suspect the start hook's tasks, because one of its loops may have spawned
         // the retries.
         let candidates = if peers == Peers::Unreachable { first.clone() } else { self.own_tasks() };
-        let restarted = candidates.into_keys().map(|name| (number(&reloaded.tasks[0], &name), name));
+        let restarted = candidates.into_keys().map(|name| (count_of(&reloaded.tasks[0], &name), name));
         let suspects: Counts = restarted
-            .filter(|(count, name)| number(first, name) > *count)
+            .filter(|(count, name)| count_of(first, name) > *count)
             .map(|(count, name)| (name, count))
             .collect();
         Finding::new(work, suspects, &count_tasks(self.work), &self.forecast, peers)

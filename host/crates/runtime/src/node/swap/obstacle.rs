@@ -4,7 +4,7 @@ use std::fmt;
 
 use glomers_protocol::quote;
 
-use super::drain::{PATIENCE_NS, Polling};
+use super::drain::{MAX_WAIT_NS, Polling};
 use super::forecast::count;
 use super::traffic::without_id;
 use crate::guest::Work;
@@ -86,7 +86,7 @@ impl fmt::Display for Obstacle {
         let (work, names) = match self {
             Obstacle::Calls(calls) => return write!(f, "is still waiting for {calls}"),
             Obstacle::Handlers(names) => return write!(f, "has not finished {names}"),
-            Obstacle::Busy => return write!(f, "was still busy after {} s", PATIENCE_NS / 1_000_000_000),
+            Obstacle::Busy => return write!(f, "was still busy after {} s", MAX_WAIT_NS / 1_000_000_000),
             Obstacle::HalfUpdate => {
                 return write!(
                     f,

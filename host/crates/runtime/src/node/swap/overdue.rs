@@ -94,7 +94,7 @@ pub(super) fn resolve<E: Environment>(
     // verification must know which changes the guest was about to make.
     if node.runner.rules.examines_first_tick
         && !is_compared
-        && let Readiness::With(saved) = &readiness
+        && let Readiness::Saved(saved) = &readiness
     {
         let world = node.core().present();
         let forecast = node.runner.forecast_running(saved, world).unwrap_or_default();
@@ -102,12 +102,12 @@ pub(super) fn resolve<E: Environment>(
     }
 
     let outlook = outlook(obstacle, request.options, node.swapper.crashed_tasks().len());
-    let sequel = if outlook == Outlook::SwapsLater { ". The node swaps when that has ended" } else { "" };
-    let reason = format!("the running plugin {cause}{}{sequel}", obstacle.remedy());
+    let suffix = if outlook == Outlook::SwapsLater { ". The node swaps when that has ended" } else { "" };
+    let reason = format!("the running plugin {cause}{}{suffix}", obstacle.remedy());
     let refuse = if outlook == Outlook::Final { Resolution::Refuse } else { Resolution::Block };
     let initial = match readiness {
         Readiness::Busy => return Ok(refuse(Refusal::failure(reason))),
-        Readiness::With(saved) if !may_abandon => InitialState::Saved(Arc::new(saved)),
+        Readiness::Saved(saved) if !may_abandon => InitialState::Saved(Arc::new(saved)),
         readiness => return Ok(Resolution::Install(readiness, Abandoned { cause: Some(cause), requests })),
     };
     // Do a dry run, so that one refusal lists everything that force would accept, and suggests force only if
@@ -115,7 +115,7 @@ pub(super) fn resolve<E: Environment>(
     Ok(match dispatch::hand_over(node, &request.plugin, initial, Direction::Check, OnLoss::Refuse) {
         Ok(_) => refuse(Refusal { reason, harm: Some(Harm::AbandonedWork) }),
         Err(failure) if request.otherwise == Otherwise::StartCold => {
-            Resolution::Install(Readiness::Never(failure.reason), Abandoned { cause: None, requests })
+            Resolution::Install(Readiness::CannotMigrate(failure.reason), Abandoned { cause: None, requests })
         }
         Err(failure @ Refusal { harm: None, .. }) => Resolution::Refuse(failure),
         Err(loss) => refuse(Refusal { reason: format!("{reason}. Also, {}", loss.reason), ..loss }),
@@ -151,10 +151,10 @@ fn state_for_force<E: Environment>(
     if (request.options.is_forced || is_busy)
         && let Some((saved, requests)) = node.runner.state_without_handlers(crashed)
     {
-        return (Readiness::With(saved), requests);
+        return (Readiness::Saved(saved), requests);
     }
     if is_busy && let Some(saved) = node.runner.state_without_calls(crashed) {
-        return (Readiness::With(saved), Vec::new());
+        return (Readiness::Saved(saved), Vec::new());
     }
     (readiness, Vec::new())
 }

@@ -29,20 +29,20 @@ pub(super) fn apply_to_guest<E: Environment>(node: &mut Node<E>) {
     if node.swapper.probation().is_none() {
         node.runner.release_recording();
     }
-    announce(node);
+    update_guest_flag(node);
 }
 
 /// Tells the guest whether it is on probation.
-pub(super) fn announce<E: Environment>(node: &mut Node<E>) {
+pub(super) fn update_guest_flag<E: Environment>(node: &mut Node<E>) {
     if node.runner.rules.procedure != Procedure::Current || matches!(node.phase, Phase::Waiting(_)) {
         return;
     }
-    tell_guest(node, node.swapper.probation().is_some_and(|it| it.old_exceptions < MAX_OLD_EXCEPTIONS));
+    set_guest_flag(node, node.swapper.probation().is_some_and(|it| it.old_exceptions < MAX_OLD_EXCEPTIONS));
 }
 
 /// Sets the guest's probation flag. While it is set, the guest traps on uncaught exceptions that it would
 /// otherwise survive.
-pub(super) fn tell_guest<E: Environment>(node: &mut Node<E>, is_on_probation: bool) {
+pub(super) fn set_guest_flag<E: Environment>(node: &mut Node<E>, is_on_probation: bool) {
     let event = Event::Probation(is_on_probation);
     // A trap can be ignored here: the next event then traps too, and the node handles that.
     if event.deliver(&mut node.runner.guest).is_ok() {
@@ -88,7 +88,7 @@ pub(in crate::node) fn record<E: Environment>(node: &mut Node<E>, event: Event<'
     if node.swapper.probation().is_some() {
         node.swapper.end_probation();
         node.log(Level::Debug, "the new plugin has passed its probation");
-        announce(node);
+        update_guest_flag(node);
     }
 }
 

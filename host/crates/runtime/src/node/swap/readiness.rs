@@ -46,7 +46,7 @@ pub(super) fn assess<E: Environment>(
             core.calls.expire_lost(core.now_ns);
             Assessment::Obstructed(Obstacle::Busy)
         }
-        Readiness::With(saved) => match polls::confirm(node) {
+        Readiness::Saved(saved) => match polls::confirm(node) {
             Some(obstacle) => Assessment::Obstructed(obstacle),
             None => compare_copies(node, plugin, saved, work),
         },
@@ -66,13 +66,13 @@ fn without_saving<E: Environment>(node: &Node<E>, plugin: &Plugin) -> Option<Rea
         return Some(Readiness::Rejected);
     }
     if matches!(node.phase, Phase::Waiting(_)) {
-        return Some(Readiness::Without);
+        return Some(Readiness::BeforeInit);
     }
     if node.runner.guest.can_migrate() && plugin.can_migrate() {
         return None;
     }
     let which = if node.runner.guest.can_migrate() { "new" } else { "running" };
-    Some(Readiness::Never(format!("the {which} plugin does not export `migrate`")))
+    Some(Readiness::CannotMigrate(format!("the {which} plugin does not export `migrate`")))
 }
 
 /// An obstacle that is known without a call into the guest.
@@ -130,7 +130,7 @@ fn hands_over_requests<E: Environment>(node: &mut Node<E>, work: &[Work]) -> Res
         work.iter().filter_map(|work| work.request).all(|it| copy.host().core.requests.get(it).is_none())
     };
     let hands_over = match readiness {
-        Readiness::With(saved) => {
+        Readiness::Saved(saved) => {
             node.runner.with_reloaded(&plugin, &saved, world, answers_all) == Some(true)
         }
         _ => false,
@@ -155,5 +155,5 @@ fn compare_copies<E: Environment>(
     wait.caveats.extend(overdue.map(|names| format!("the host gave up an overdue call to {names}")));
     wait.caveats
         .extend(wait.comparison.unchecked.iter().map(|part| format!("the host could not check {part}")));
-    Assessment::Clear(Readiness::With(saved))
+    Assessment::Clear(Readiness::Saved(saved))
 }

@@ -25,7 +25,7 @@ use crate::guest::{Plugin, Saved, Trap};
 const MAX_REPLAY_NS: u64 = 1_000_000_000;
 
 /// How long the node waits for other work after a task has crashed. That work may be waiting for the task.
-const CRASHED_PATIENCE_NS: u64 = 1_200_000_000;
+const WAIT_AFTER_CRASH_NS: u64 = 1_200_000_000;
 
 /// A replica of another version that behaves like the running one.
 pub(super) struct Replayed<E> {
@@ -95,7 +95,7 @@ pub(super) fn contain<E: Environment>(
         return degraded::begin(node, now_ns, "the previous version crashes there too", Retry::Never);
     }
     if !node.swapper.crashed_tasks().is_empty() {
-        node.swapper.wait_mut().drain.give_up_at(now_ns + CRASHED_PATIENCE_NS);
+        node.swapper.wait_mut().drain.give_up_at(now_ns + WAIT_AFTER_CRASH_NS);
     }
     let is_short = node.runner.recording.as_ref().is_some_and(|it| it.work_ns < MAX_REPLAY_NS);
     if may_leave_work
@@ -134,7 +134,7 @@ fn keep_interrupted_work(
     };
     recovery.background_crashes += usize::from(is_in_background);
     let Some(task) = task else { return recovery.defer(event) };
-    recovery.abandon_at_ns.get_or_insert(now_ns + CRASHED_PATIENCE_NS);
+    recovery.abandon_at_ns.get_or_insert(now_ns + WAIT_AFTER_CRASH_NS);
     recovery.tasks.push(task);
 }
 
@@ -147,7 +147,7 @@ pub(super) fn replay_in<E: Environment>(
     let Ok(replica) = node.runner.replica_in(plugin) else { return Ok(None) };
     let (state, replica) = node.runner.state_of(replica);
     let states = match (dispatch::save(node)?, state) {
-        (Readiness::With(before), Some(after)) => Some((Arc::new(before), after)),
+        (Readiness::Saved(before), Some(after)) => Some((Arc::new(before), after)),
         // A guest without `handover` does not save while a task waits, so verify the recording's initial
         // state instead.
         _ => {
@@ -193,7 +193,7 @@ pub(super) fn abandon_blocked_handlers<E: Environment>(node: &mut Node<E>, now_n
     };
     let mut next_ns = None;
     for request in blocked {
-        match node.core().requests.get(request).map(|it| it.arrived_ns + CRASHED_PATIENCE_NS) {
+        match node.core().requests.get(request).map(|it| it.arrived_ns + WAIT_AFTER_CRASH_NS) {
             Some(due_ns) if due_ns > at_ns => next_ns = next_ns.or(Some(due_ns)),
             _ => node.core().abandon_request(request),
         }

@@ -112,9 +112,9 @@ pub(super) fn degradation<E: Environment>(node: &mut Node<E>, trap: Trap, cause:
 }
 
 pub(super) fn old_exception<E: Environment>(node: &mut Node<E>, trap: &Trap, is_last: bool) {
-    let sequel = if is_last { ", and no further exception rolls it back" } else { "" };
+    let suffix = if is_last { ", and no further exception rolls it back" } else { "" };
     let text =
-        format!("the previous version fails there too, so the new plugin stays{sequel}: {}", trap.reason);
+        format!("the previous version fails there too, so the new plugin stays{suffix}: {}", trap.reason);
     node.log(Level::Warn, &text);
 }
 

@@ -77,7 +77,7 @@ pub(super) fn attempt<E: Environment>(
     match choose_response(&obstacle, occasion, request.otherwise) {
         Response::Wait => Ok(Attempt::Obstructed(obstacle)),
         Response::WaitIfSavable => match dispatch::save(node)? {
-            never @ Readiness::Never(_) => complete(node, now_ns, request, never, None),
+            never @ Readiness::CannotMigrate(_) => complete(node, now_ns, request, never, None),
             _ => Ok(Attempt::Obstructed(obstacle)),
         },
         Response::Resolve => match overdue::resolve(node, request, &obstacle)? {

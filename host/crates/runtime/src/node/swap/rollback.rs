@@ -118,11 +118,11 @@ pub(super) fn state_for_previous<E: Environment>(node: &mut Node<E>, readiness: 
     match (readiness, original) {
         (_, Some((original, _))) if recording.inputs == 0 => CurrentState::Known(original, Direction::Resume),
         _ if !runner.guest.can_migrate() => CurrentState::Lost("it does not export `migrate`".to_owned()),
-        (Readiness::With(saved), Some((original, loaded))) if loaded == Some(hash(&saved)) => {
+        (Readiness::Saved(saved), Some((original, loaded))) if loaded == Some(hash(&saved)) => {
             CurrentState::Known(original, Direction::Resume)
         }
-        (Readiness::With(saved), _) => CurrentState::Known(Arc::new(saved), Direction::Back),
-        (Readiness::Never(reason), _) => CurrentState::Lost(reason),
+        (Readiness::Saved(saved), _) => CurrentState::Known(Arc::new(saved), Direction::Back),
+        (Readiness::CannotMigrate(reason), _) => CurrentState::Lost(reason),
         _ => CurrentState::Unsaved,
     }
 }

@@ -32,11 +32,11 @@ pub(super) enum Readiness {
     /// The guest declines to save its state for now.
     Busy,
     /// The guest has saved this state, and can be replaced now.
-    With(Saved),
+    Saved(Saved),
     /// The guest can be replaced now, because it has no state before `init`.
-    Without,
+    BeforeInit,
     /// The state cannot be migrated, for this reason. A swap would have to discard it.
-    Never(String),
+    CannotMigrate(String),
     /// The requested version is refused, because it has crashed before.
     Rejected,
 }
@@ -51,8 +51,10 @@ impl From<SaveResult> for Readiness {
     fn from(result: SaveResult) -> Readiness {
         match result {
             Ok(None) => Readiness::Busy,
-            Ok(Some(saved)) => Readiness::With(saved),
-            Err(reason) => Readiness::Never(format!("the running plugin cannot save its state: {reason}")),
+            Ok(Some(saved)) => Readiness::Saved(saved),
+            Err(reason) => {
+                Readiness::CannotMigrate(format!("the running plugin cannot save its state: {reason}"))
+            }
         }
     }
 }

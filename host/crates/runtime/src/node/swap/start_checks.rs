@@ -87,7 +87,7 @@ impl<E: Environment> Runner<E> {
         if found.is_empty() {
             return FxHashSet::default();
         }
-        let timeless = self
+        let lost_without_expiry = self
             .with_reloaded(incoming, saved, LONG_AGO, snapshot)
             .flatten()
             .map(|it| lost_paths(saved, &it));
@@ -99,7 +99,7 @@ impl<E: Environment> Runner<E> {
         let has_passed_on = first_tick.as_ref().map_or(startup.has_sent, |tick| tick.is_working)
             || lost(started, saved).iter().any(|gain| !gain.was_blank);
         let is_harmless = |loss: &Loss| {
-            let has_expired = timeless.as_ref().map(|paths| !paths.contains(&loss.path));
+            let has_expired = lost_without_expiry.as_ref().map(|paths| !paths.contains(&loss.path));
             let by_running = due_changes.get(container(&loss.path));
             let is_due = by_running.is_some_and(|it| it.is_erasure);
             let is_early =
@@ -130,16 +130,16 @@ impl<E: Environment> Runner<E> {
             return None;
         }
         // Prefer the old version for this test, because a new version may add fields on purpose.
-        let mut witnesses = [self.plugin.clone(), incoming.clone()].into_iter().filter(Plugin::has_handover);
-        let (with_init, witness) = witnesses
+        let mut versions = [self.plugin.clone(), incoming.clone()].into_iter().filter(Plugin::has_handover);
+        let (with_init, version) = versions
             .find_map(|it| Some((self.restored_state(&it, saved, true)?, it)))
             .filter(|(state, _)| state != saved)?;
-        let without = self.restored_state(&witness, saved, false);
+        let without = self.restored_state(&version, saved, false);
         // Ignore the paths that differ even without `init`, such as timestamps.
-        let anyway = without.as_ref().map(|without| lost_paths(without, saved)).unwrap_or_default();
+        let noisy_paths = without.as_ref().map(|without| lost_paths(without, saved)).unwrap_or_default();
         let gain = lost(&with_init, without.as_ref()?)
             .into_iter()
-            .find(|it| !it.was_blank && !anyway.contains(&it.path))?;
+            .find(|it| !it.was_blank && !noisy_paths.contains(&it.path))?;
         Some(format!(
             "`load` keeps what `init` puts into `{}`; let it replace that value",
             quote(gain.path.trim_start_matches('.'))

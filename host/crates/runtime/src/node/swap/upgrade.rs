@@ -40,15 +40,17 @@ fn replace_guest<E: Environment>(
         Readiness::Rejected => {
             failure("this file crashed and was rolled back; fix the plugin and build it again")
         }
-        Readiness::Without if options.is_check => {
+        Readiness::BeforeInit if options.is_check => {
             Ok(Installation { state: Handover::Nothing, warning: None, remark: None })
         }
-        Readiness::Without => dispatch::hand_over(node, plugin, InitialState::BeforeInit, direction, on_loss),
-        Readiness::Never(reason) if otherwise == Otherwise::Refuse => failure(&format!(
+        Readiness::BeforeInit => {
+            dispatch::hand_over(node, plugin, InitialState::BeforeInit, direction, on_loss)
+        }
+        Readiness::CannotMigrate(reason) if otherwise == Otherwise::Refuse => failure(&format!(
             "{reason}; a node with --swap-fresh would swap anyway, but that discards the state"
         )),
-        Readiness::Never(reason) => start_cold(node, plugin, &reason),
-        Readiness::With(saved) => {
+        Readiness::CannotMigrate(reason) => start_cold(node, plugin, &reason),
+        Readiness::Saved(saved) => {
             let initial = InitialState::Saved(Arc::new(saved));
             match dispatch::hand_over(node, plugin, initial, direction, on_loss) {
                 Err(refusal) if refusal.harm == Some(Harm::AbandonedWork) => Err(refusal),

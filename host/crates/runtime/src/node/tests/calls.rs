@@ -44,7 +44,7 @@ fn a_call_without_an_answer_times_out_and_a_late_answer_is_dropped() {
 }
 
 #[test]
-fn an_answer_counts_once() {
+fn a_duplicate_reply_to_a_call_is_dropped() {
     let mut node = Driven::puppet();
     node.script(r#"{"do":"call","dest":"n2","body":"{}","timeout_ms":60000}"#);
     node.expect_sent("n2", r#"{"msg_id":1}"#);
@@ -75,7 +75,7 @@ fn timers_fire_in_order_unless_cancelled() {
 }
 
 #[test]
-fn key_value_operations_speak_the_services_language() {
+fn key_value_operations_use_the_protocol_of_the_services() {
     let mut node = Driven::puppet();
     let operations = [
         (
@@ -115,8 +115,8 @@ fn key_value_operations_speak_the_services_language() {
             r#"{"failed":6,"code":13,"text":"expected read_ok from the service, got {\"type\":\"nonsense\",\"in_reply_to\":6}"}"#,
         ),
     ];
-    for (call, (deed, (service, request), fields, told)) in (1..).zip(operations) {
-        node.script(deed);
+    for (call, (command, (service, request), fields, told)) in (1..).zip(operations) {
+        node.script(command);
         node.expect_sent(service, request);
         node.expect_told(&format!(r#"{{"call":{call}}}"#));
         node.say(&answer(call, fields));
@@ -125,7 +125,7 @@ fn key_value_operations_speak_the_services_language() {
 }
 
 #[test]
-fn an_answer_may_come_later_and_counts_once() {
+fn a_guest_can_reply_in_a_later_event_but_only_once() {
     let mut node = Driven::puppet();
     node.tell("c1", Some(5), "");
     // This request has the ID 2, because `init` was request 1.

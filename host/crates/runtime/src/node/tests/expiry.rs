@@ -15,7 +15,7 @@ fn with_request_timeout(time_ms: u64) -> Driven {
 }
 
 #[test]
-fn a_client_s_request_is_forgotten_in_time_and_a_late_answer_is_dropped_with_a_warning() {
+fn a_client_request_expires_and_a_late_reply_is_dropped_with_a_warning() {
     for (mut node, time_ms) in [(Driven::puppet(), 4900), (with_request_timeout(300), 300)] {
         node.tell("c1", Some(5), "");
         node.pass_in_silence_ms(time_ms);
@@ -29,7 +29,7 @@ fn a_client_s_request_is_forgotten_in_time_and_a_late_answer_is_dropped_with_a_w
 }
 
 #[test]
-fn of_many_late_answers_only_a_few_are_told() {
+fn only_a_few_of_many_late_replies_are_logged() {
     let mut node = Driven::puppet();
     for number in 2..102 {
         node.tell("c1", Some(number), "");
@@ -43,7 +43,7 @@ fn of_many_late_answers_only_a_few_are_told() {
 }
 
 #[test]
-fn an_answer_that_comes_in_time_is_sent_and_the_guest_hears_no_more_of_the_request() {
+fn a_request_with_a_timely_reply_does_not_expire() {
     let mut node = Driven::puppet();
     node.tell("c1", Some(5), "");
     node.pass_ms(4899);
@@ -54,7 +54,7 @@ fn an_answer_that_comes_in_time_is_sent_and_the_guest_hears_no_more_of_the_reque
 }
 
 #[test]
-fn a_node_s_request_is_never_forgotten_nor_is_a_client_s_without_a_limit() {
+fn a_request_never_expires_if_it_is_from_a_peer_or_the_timeout_is_zero() {
     for (mut node, src) in [(Driven::puppet(), "n2"), (with_request_timeout(0), "c1")] {
         node.tell(src, Some(5), "");
         node.pass_ms(3_600_000);
@@ -65,7 +65,7 @@ fn a_node_s_request_is_never_forgotten_nor_is_a_client_s_without_a_limit() {
 }
 
 #[test]
-fn requests_are_forgotten_in_their_order_each_at_its_time() {
+fn requests_expire_in_order_at_their_own_deadlines() {
     let mut node = Driven::puppet();
     for (src, number) in [("n2", 1), ("c1", 2), ("c1", 3)] {
         node.tell(src, Some(number), "");
@@ -84,7 +84,7 @@ fn requests_are_forgotten_in_their_order_each_at_its_time() {
 }
 
 #[test]
-fn the_last_words_of_a_guest_are_for_those_who_still_listen() {
+fn a_crash_fails_only_the_requests_that_have_not_expired() {
     let mut node = Driven::puppet();
     node.tell("c1", Some(5), "");
     node.pass_ms(4900);
@@ -97,7 +97,7 @@ fn the_last_words_of_a_guest_are_for_those_who_still_listen() {
 }
 
 #[test]
-fn a_guest_made_for_0_1_0_runs_as_ever_and_is_not_told() {
+fn a_guest_built_for_0_1_0_runs_without_expiry_events() {
     let mut node = Driven::initialised(&old_guest(), Timeouts::default(), &[]);
     node.say(r#"{"src":"c1","dest":"n1","body":{"type":"any","msg_id":5}}"#);
     node.expect_sent("c1", r#"{"type":"old_ok","in_reply_to":5}"#);

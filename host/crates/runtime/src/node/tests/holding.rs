@@ -55,7 +55,7 @@ fn expect_alarms(node: &mut Driven) {
 }
 
 #[test]
-fn what_init_has_caused_follows_init_ok_and_waits_for_the_first_message() {
+fn messages_from_init_are_held_until_the_first_message_arrives() {
     for (src, msg_id) in [("c1", None), ("n2", None), ("n2", Some(7))] {
         let mut node = started();
         node.pass_ms(9999);
@@ -67,7 +67,7 @@ fn what_init_has_caused_follows_init_ok_and_waits_for_the_first_message() {
 }
 
 #[test]
-fn an_answer_tells_that_the_cluster_is_up_too() {
+fn a_reply_also_shows_that_the_cluster_is_up() {
     let mut node = started();
     node.pass_ms(2000);
     node.say(r#"{"src":"seq-kv","dest":"n1","body":{"type":"read_ok","value":5,"in_reply_to":1}}"#);
@@ -87,7 +87,7 @@ fn after_a_time_the_cluster_is_taken_to_be_up() {
 }
 
 #[test]
-fn a_node_that_is_alone_or_does_not_wait_speaks_right_after_init_ok() {
+fn a_node_that_is_alone_or_does_not_wait_sends_right_after_init_ok() {
     let alone = INIT.replace(r#"["n1","n2"]"#, r#"["n1"]"#);
     for (timeouts, init) in [(waiting_ms(0), INIT), (Timeouts::default(), &alone)] {
         let mut node = Driven::new(puppet(), timeouts, &[("do", AT_START)]);
@@ -101,7 +101,7 @@ fn a_node_that_is_alone_or_does_not_wait_speaks_right_after_init_ok() {
 }
 
 #[test]
-fn what_came_before_init_tells_that_the_cluster_is_up() {
+fn a_message_before_init_shows_that_the_cluster_is_up() {
     let mut node = Driven::new(puppet(), Timeouts::default(), &[("do", AT_START)]);
     node.tell("n2", None, r#"{"do":"send","dest":"n2","body":"{\"early\":1}"}"#);
     node.expect_silence();
@@ -115,7 +115,7 @@ fn what_came_before_init_tells_that_the_cluster_is_up() {
 }
 
 #[test]
-fn a_second_init_is_refused_and_tells_nothing_of_the_cluster() {
+fn a_second_init_is_refused_and_does_not_end_the_hold() {
     let mut node = started();
     node.pass_ms(1000);
     node.say(INIT);

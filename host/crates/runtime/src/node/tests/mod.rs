@@ -75,14 +75,14 @@ impl Driven {
 
     /// Sends commands to the puppet. With a `msg_id`, the message is a request.
     #[track_caller]
-    fn tell(&mut self, src: &str, msg_id: Option<u64>, deeds: &str) {
-        self.say(&script(src, msg_id, deeds));
+    fn tell(&mut self, src: &str, msg_id: Option<u64>, commands: &str) {
+        self.say(&script(src, msg_id, commands));
     }
 
     /// Sends commands to the puppet from client c1, in a message that expects no reply.
     #[track_caller]
-    fn script(&mut self, deeds: &str) {
-        self.tell("c1", None, deeds);
+    fn script(&mut self, commands: &str) {
+        self.tell("c1", None, commands);
     }
 
     /// Asserts that the node's next message is exactly this line.
@@ -119,9 +119,9 @@ impl Driven {
 }
 
 /// Builds a message with commands for the puppet.
-fn script(src: &str, msg_id: Option<u64>, deeds: &str) -> String {
+fn script(src: &str, msg_id: Option<u64>, commands: &str) -> String {
     let msg_id = msg_id.map(|number| format!(r#","msg_id":{number}"#)).unwrap_or_default();
-    format!(r#"{{"src":"{src}","dest":"n1","body":{{"script":[{deeds}]{msg_id}}}}}"#)
+    format!(r#"{{"src":"{src}","dest":"n1","body":{{"script":[{commands}]{msg_id}}}}}"#)
 }
 
 /// Builds a reply from n2 to one of the node's calls. `fields` is the body without `in_reply_to`.

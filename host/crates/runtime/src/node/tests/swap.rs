@@ -34,7 +34,7 @@ impl Driven {
 }
 
 #[test]
-fn requests_calls_and_timers_go_over_to_the_successor() {
+fn the_successor_inherits_requests_calls_and_timers() {
     let mut node = Driven::puppet();
     node.tell(
         "c1",
@@ -75,7 +75,7 @@ fn before_the_cluster_is_up_the_successor_waits_as_the_old_guest_did() {
 }
 
 #[test]
-fn while_a_guest_has_work_in_hand_only_requests_wait() {
+fn only_requests_are_queued_while_a_guest_is_busy() {
     let mut node = Driven::puppet();
     node.keep(r#""busy":true"#);
     node.swap(puppet(), Otherwise::Refuse);
@@ -164,7 +164,7 @@ fn a_state_that_is_refused_for_good_is_given_up_where_that_is_allowed() {
 }
 
 #[test]
-fn a_successor_that_cannot_start_costs_nothing_that_was_waited_for() {
+fn open_requests_and_calls_survive_a_successor_that_cannot_start() {
     let trap = "(func $trap unreachable) (start $trap) (data (;0;)";
     let broken = load(&wat::parse_str(OLD_GUEST.replacen("(data (;0;)", trap, 1)).expect("a component"));
     let mut node = Driven::puppet();

@@ -59,7 +59,7 @@ fn attempt_swap<E: Environment>(
     let readiness = readiness::ignoring_work(node, plugin)?;
     match &readiness {
         Readiness::Busy => return Ok(Some(unfinished::calls_obstacle(node).unwrap_or(Obstacle::Busy))),
-        Readiness::With(saved) if must_drain => {
+        Readiness::Saved(saved) if must_drain => {
             if let Some(obstacle) = unfinished::obstacle_after_save(node, plugin, saved)? {
                 return Ok(Some(obstacle));
             }

@@ -16,7 +16,7 @@ const MIN_WAIT_NS: u64 = 1_000_000_000;
 const SLACK_NS: u64 = 100_000_000;
 
 /// A call that is not repeated within this time is forgotten.
-const MEMORY_NS: u64 = 60_000_000_000;
+const RETENTION_NS: u64 = 60_000_000_000;
 
 /// The limit on remembered failures; a further one replaces the oldest. Few are needed, because one is enough
 /// to delay a swap.
@@ -53,7 +53,7 @@ impl Backoffs {
     /// timers that it set in that event.
     pub fn fail(&mut self, Identity { dest, digest }: Identity, now_ns: u64, wakes_ns: Option<u64>) {
         self.failures
-            .retain(|_, failure| failure.until_ns.max(failure.at_ns).saturating_add(MEMORY_NS) > now_ns);
+            .retain(|_, failure| failure.until_ns.max(failure.at_ns).saturating_add(RETENTION_NS) > now_ns);
         let earlier = self.failures.remove(&digest);
         let period_ns = earlier.as_ref().map_or(0, |earlier| now_ns.saturating_sub(earlier.at_ns));
         let mut until_ns = now_ns

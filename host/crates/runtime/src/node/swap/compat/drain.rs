@@ -8,7 +8,7 @@ const NANOS_PER_MILLI: u64 = 1_000_000;
 
 /// How long clients wait at most. It is less than their timeout of 5 s, so that their requests can still be
 /// served.
-pub(super) const PATIENCE_NS: u64 = 4000 * NANOS_PER_MILLI;
+pub(super) const MAX_WAIT_NS: u64 = 4000 * NANOS_PER_MILLI;
 
 const FIRST_WINDOW_NS: u64 = 50 * NANOS_PER_MILLI;
 
@@ -33,7 +33,7 @@ pub(super) enum Occasion {
 impl Drain {
     pub fn holding(now_ns: u64) -> Drain {
         Drain::Holding {
-            deadline_ns: now_ns.saturating_add(PATIENCE_NS),
+            deadline_ns: now_ns.saturating_add(MAX_WAIT_NS),
             window_ns: FIRST_WINDOW_NS,
             window_end_ns: now_ns.saturating_add(FIRST_WINDOW_NS),
         }

@@ -99,7 +99,7 @@ pub(super) fn next_alarm_ns<E: Environment>(node: &Node<E>) -> Option<u64> {
     if is_draining(node) {
         node.swapper.old.as_ref()?.drain.next_alarm_ns()
     } else {
-        Some(node.swapper.wait().began_ns.saturating_add(undrained::PATIENCE_NS))
+        Some(node.swapper.wait().began_ns.saturating_add(undrained::MAX_WAIT_NS))
     }
 }
 

@@ -100,7 +100,7 @@ pub(super) fn run_ahead<E: Environment>(
         let event = match core.calls.pop_due(due_ns, true) {
             Some(Due::Timer(timer)) => Event::Timer(timer),
             Some(Due::Synced(call)) => Event::Synced(call),
-            Some(Due::Unanswered(call, _)) => Event::timeout(call),
+            Some(Due::TimedOut(call, _)) => Event::timeout(call),
             None => continue,
         };
         if event.deliver(instance).is_err() || is_done(instance) {

@@ -37,7 +37,7 @@ pub(super) fn restart_recording<E: Environment>(node: &mut Node<E>) -> Result<()
         return Ok(());
     }
     node.swapper.degradation_mut().size_at_reload = size;
-    let Readiness::With(saved) = dispatch::save(node)? else { return Ok(()) };
+    let Readiness::Saved(saved) = dispatch::save(node)? else { return Ok(()) };
     let running = node.runner.plugin.clone();
     if unfinished::obstacle_after_save(node, &running, &saved)?.is_none()
         && dispatch::hand_over(

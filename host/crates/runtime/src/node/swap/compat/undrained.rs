@@ -16,13 +16,13 @@ use crate::node::swap::{readiness, reports, rollback, upgrade};
 use crate::node::{Node, calls};
 
 /// How long a swap or a rollback waits for a busy guest.
-pub(super) const PATIENCE_NS: u64 = 5_000_000_000;
+pub(super) const MAX_WAIT_NS: u64 = 5_000_000_000;
 
 /// How often a busy version may crash while its work in flight ends. Each crash costs a replay.
 const MAX_CRASHES: usize = 32;
 
 fn still_busy(plugin: &str) -> String {
-    format!("{plugin} was still busy after {} s", PATIENCE_NS / 1_000_000_000)
+    format!("{plugin} was still busy after {} s", MAX_WAIT_NS / 1_000_000_000)
 }
 
 /// Attempts the pending rollback or swap. Returns [`Next::Later`] if the guest is busy.
@@ -36,7 +36,7 @@ pub(super) fn advance_swap<E: Environment>(node: &mut Node<E>, now_ns: u64) -> R
     }
     if let Some(request) = node.swapper.request().cloned() {
         let installed = match readiness::ignoring_work(node, &request.plugin)? {
-            Readiness::Busy if waited_ns < PATIENCE_NS => return Ok(Next::Later),
+            Readiness::Busy if waited_ns < MAX_WAIT_NS => return Ok(Next::Later),
             Readiness::Busy => Err(still_busy("the running plugin")),
             readiness => upgrade::install(node, &request, readiness).map_err(|refusal| refusal.reason),
         };
@@ -70,7 +70,7 @@ fn advance_rollback<E: Environment>(node: &mut Node<E>, now_ns: u64, waited_ns: 
         return Err(rollback::end_node(node, "its probation ended while it was busy"));
     }
     let state = match recovery::current_state(node)? {
-        CurrentState::Unsaved if waited_ns < PATIENCE_NS => return fail_deferred_call(node),
+        CurrentState::Unsaved if waited_ns < MAX_WAIT_NS => return fail_deferred_call(node),
         CurrentState::Unsaved => CurrentState::Lost(still_busy("it")),
         state => state,
     };

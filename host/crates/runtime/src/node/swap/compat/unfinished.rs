@@ -7,7 +7,7 @@ use std::fmt;
 
 use glomers_protocol::quote;
 
-use super::drain::{Occasion, PATIENCE_NS};
+use super::drain::{MAX_WAIT_NS, Occasion};
 use super::recovery;
 use crate::guest::{Guest, Plugin, Saved, Task, Trap};
 use crate::node::Node;
@@ -37,7 +37,7 @@ pub(super) enum Obstacle {
 impl fmt::Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Obstacle::Busy => write!(f, "was still busy after {} s", PATIENCE_NS / 1_000_000_000),
+            Obstacle::Busy => write!(f, "was still busy after {} s", MAX_WAIT_NS / 1_000_000_000),
             Obstacle::Calls(destinations) => write!(f, "is still waiting for {destinations}"),
             Obstacle::Retry(dest) => {
                 write!(f, "may be about to retry a failed call to {dest}, which is not in its saved state")
