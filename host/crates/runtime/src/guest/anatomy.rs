@@ -12,7 +12,7 @@ use crate::sandbox::wasi;
 /// Pages of linear memory have 64 KiB.
 const PAGE_BYTES: u64 = 1 << 16;
 
-/// A component's parts.
+/// A summary of a component's imports, exports, memory and toolchain.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Anatomy {
     /// Size of the file.

@@ -42,12 +42,12 @@ impl Plugin {
         Ok(Plugin { code, exports, digest: blake3::hash(wasm), toolchain: toolchain::of(&bytes) })
     }
 
-    /// The BLAKE3 hash of its file, by which a node identifies it.
+    /// The BLAKE3 hash of the plugin's file, by which a node identifies this version.
     pub fn version(&self) -> [u8; 32] {
         self.digest.into()
     }
 
-    /// Whether its instances expose their state through `inspect`.
+    /// Whether the plugin exports `inspect`, which exposes its state.
     pub fn can_inspect(&self) -> bool {
         self.exports.inspect.is_some()
     }

@@ -162,7 +162,7 @@ impl<E: Environment> Node<E> {
         }
     }
 
-    /// The latest reply of the guest that was not sent.
+    /// The guest's most recent reply that the node dropped, because it was late or a duplicate.
     pub fn dropped_reply(&mut self) -> Option<&DroppedReply> {
         self.core().last_dropped.as_ref()
     }

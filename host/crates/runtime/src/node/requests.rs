@@ -49,7 +49,7 @@ impl Requests {
         self.recent.push_back((number, request));
     }
 
-    /// Adds a request that was removed.
+    /// Reinserts a removed request at the position of its ID.
     pub fn put_back(&mut self, number: u64, request: Request) {
         if self.recent.front().is_some_and(|(first, _)| *first < number) {
             let place = self.recent.partition_point(|(other, _)| *other < number);

@@ -74,7 +74,8 @@ impl<H: Host> Guest<H> {
         self.enter(|store| restore.call(store, (saved,))).map(|(result,)| result)
     }
 
-    /// If the guest reports a loss of state, this stores it in `loss`, and starts the guest anyway.
+    /// `handover.start`. If the guest reports a loss of state, stores that in `loss`, and calls `start` again
+    /// to proceed anyway.
     pub(crate) fn start(&mut self, loss: &mut Option<String>) -> Result<Started, Trap> {
         let start = self.handover()?.start;
         let (started,) = self.enter(|store| start.call(store, ()))?;

@@ -85,7 +85,7 @@ pub(super) struct Function {
     pub interface: String,
     pub name: String,
     pub signature: String,
-    /// The signature of the optional export that frees its results.
+    /// The signature of the optional export that frees the function's results.
     pub post_return: String,
 }
 

@@ -49,7 +49,8 @@ pub(super) fn check(abi: &Abi, items: &Items, embedded: &Embedded) -> Result<Usa
     Err(Mismatch { export_problems, import_problems, has_plugin_exports: !usage.exports.is_empty() })
 }
 
-/// The interface of the node's package that an import module or the first part of an export name refers to.
+/// Extracts the interface from an import's module name or an export's prefix. Returns `None` unless it
+/// belongs to a compatible version of `glomers:node`.
 fn interface_of(name: &str) -> Option<&str> {
     let (package, interface, version) = split(name.strip_prefix(STANDARD).unwrap_or(name))?;
     let fits = match name.starts_with(STANDARD) {

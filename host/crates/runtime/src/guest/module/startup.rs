@@ -140,7 +140,7 @@ impl Rewriter {
         self.has_written_tags = true;
     }
 
-    /// Adds the flag that is set after start-up.
+    /// Adds the global flag that tells the exit hook that start-up has finished.
     fn add_global(&mut self, globals: &mut GlobalSection) {
         if self.exit.is_some() {
             let flag = GlobalType { val_type: ValType::I32, mutable: true, shared: false };

@@ -19,6 +19,8 @@ pub(in crate::node) struct Gate {
     /// Whether new calls are sent although `withheld` is set. Only [`Core::withhold_sent`] then withholds
     /// calls.
     pub passes_calls: bool,
+    /// Set while the timers of a Go guest are deferred. It stays set between two windows of a hold, when
+    /// `withheld` is briefly `None`.
     pub clock: Option<StoppedClock>,
     /// The peers whose messages a degraded node drops, in both directions.
     pub silenced: FxHashSet<String>,

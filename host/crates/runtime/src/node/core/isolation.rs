@@ -8,7 +8,7 @@ use crate::guest::{Change, Entries};
 #[derive(Default)]
 pub(in crate::node) struct ScratchDisk {
     pub values: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
-    /// The writes in order, until a forecast collects them.
+    /// The writes in order. The search for lost work drains this log to compare two instances.
     pub log: Vec<Change>,
 }
 

@@ -63,7 +63,8 @@ impl<E: Environment> Node<E> {
         self.runner.plugin.version()
     }
 
-    /// The last version that crashed and was replaced. The node refuses it until another has been swapped in.
+    /// The last version that crashed and was replaced. The node refuses to swap to it until another version
+    /// has been swapped in.
     pub fn rejected_version(&self) -> Option<[u8; 32]> {
         self.swapper.rejected().map(Into::into)
     }

@@ -17,7 +17,7 @@ pub(super) enum Attempt {
     Obstructed(Obstacle),
 }
 
-/// When the next attempt may be due.
+/// When to check whether another attempt is due.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Next {
     /// Check again immediately, because the goal, the deadline or the guest's work has changed.

@@ -193,9 +193,10 @@ fn leaves(text: &str, depth: usize, keys: bool, visit: &mut dyn FnMut(u64)) {
 #[derive(Default)]
 struct Comparison<'a> {
     losses: Vec<Loss>,
-    /// Values that are no longer in their place, and may have moved.
+    /// Values of the first state that are missing at their paths. They are not lost if they appear in
+    /// `added`.
     displaced: Vec<(Loss, &'a str)>,
-    /// Values in places that only the second state has.
+    /// Values at paths that only the second state has.
     added: Vec<&'a str>,
     uses_shapes: bool,
 }

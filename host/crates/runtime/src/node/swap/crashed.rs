@@ -64,7 +64,7 @@ enum Evidence {
     HadEffect,
     /// A call has failed, so the task may hold its data for a retry.
     MayRetry,
-    /// A loop may be waiting for one of the task's open calls.
+    /// A background loop may be waiting for one of the task's open calls.
     BlocksLoop,
 }
 
@@ -246,7 +246,8 @@ impl<E: Environment> Runner<E> {
         Some(CrashedTask { event, timers, calls, outcomes, request, is_of_client, risk, has_changed_state })
     }
 
-    /// Whether dropping these tasks, and the handlers of these requests, could expose half of an update.
+    /// Whether dropping these tasks, and the handlers of these requests, could leave a half-finished update
+    /// in the state.
     pub(super) fn may_show_half_update(&mut self, tasks: &[CrashedTask], requests: &BTreeSet<u64>) -> bool {
         if Risk::of(tasks) == Risk::HalfUpdate {
             return true;

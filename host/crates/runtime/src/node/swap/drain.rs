@@ -117,7 +117,8 @@ impl Drain {
         }
     }
 
-    /// Starts the schedule again. A hold in progress keeps its end, so that its requests wait no longer.
+    /// Restarts the schedule. A hold in progress keeps its end time, so that queued requests are not delayed
+    /// further.
     pub fn restart(&mut self, now_ns: u64) {
         let earlier = std::mem::replace(self, Drain::new(now_ns, self.index));
         if earlier.is_holding() {
@@ -189,7 +190,7 @@ impl Drain {
         hold.windows += 1;
     }
 
-    /// Whether a call was opened during the current window. The short window that starts a wait is ignored.
+    /// Whether a call was opened during the current window. Always false in the initial window of 50 ms.
     pub fn is_in_window(&self, opened_ns: u64) -> bool {
         matches!(&self.stage, Stage::Holding(hold) if hold.windows > 0 && opened_ns > hold.window.start)
     }

@@ -70,13 +70,14 @@ pub(super) struct Finding {
     unreachable_ns: Option<u64>,
 }
 
-/// Whether the suspects are tasks that retry the missing message.
+/// Whether the tasks that a swap would lose are retrying the missing message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Retries {
     None,
-    /// There are suspects, and the running copy repeats the message.
+    /// The running copy has extra tasks, and sends the message repeatedly.
     Likely,
-    /// The number of suspects also varies, so the list of tasks will show when the work has ended.
+    /// The number of extra tasks also varies over time, so the task list will show when the retries have
+    /// ended.
     Confirmed,
 }
 
@@ -98,7 +99,7 @@ enum Sign {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Validity {
     Holds,
-    /// Another comparison is due.
+    /// The finding may be stale, so the copies must be compared again.
     Outdated,
 }
 
@@ -244,7 +245,8 @@ impl Finding {
     fn has_expired(&self, peers: Peers, now_ns: u64) -> bool {
         let interval_ns = match (self.retries, peers) {
             (Retries::Confirmed, _) => LONG_INTERVAL_NS,
-            // Tasks that retry are unlikely to end before their peer is back, and the list shows if they do.
+            // Retries are unlikely to finish while their peer is unreachable, so compare rarely. If they do
+            // finish, the guest's task list shows it.
             (_, Peers::Unreachable) if self.surplus > 0 => LONG_INTERVAL_NS,
             _ => INTERVAL_NS,
         };

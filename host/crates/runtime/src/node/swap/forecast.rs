@@ -21,7 +21,7 @@ pub(super) const STEPS: u32 = 12;
 const FIRST_STEP_NS: u64 = 250_000_000;
 const MAX_STEP_NS: u64 = 3_600_000_000_000;
 
-/// After this step, about as much time has passed as clients can wait.
+/// The number of steps that take about as long as the node queues client requests in one hold.
 const SHORT_STEPS: u32 = 2;
 
 /// The budget of the running copy, which stops after the step that exceeds either limit. Other copies get

@@ -50,12 +50,13 @@ pub(super) enum OnLoss {
     Warn,
 }
 
-/// How the state of a new instance is judged.
+/// The settings for verifying the state of a new instance.
 #[derive(Clone, Copy)]
 pub(super) struct Criteria<'a> {
     pub direction: Direction,
     pub on_loss: OnLoss,
-    /// A return to one of these versions may drop new fields that still have their defaults.
+    /// The versions that the node can roll back to. A swap to one of them may drop newer fields that still
+    /// have their default values.
     pub fallbacks: &'a [Plugin],
     /// The changes that the running instance would soon make to its state even without a swap.
     pub due_changes: &'a Changes,

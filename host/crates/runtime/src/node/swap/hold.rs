@@ -50,7 +50,8 @@ fn choose_action(drain: &Drain, obstacle: &Obstacle, occasion: Occasion, prospec
 /// one.
 fn prospect(obstacle: &Obstacle, occasion: Occasion, peers: Peers, found: Option<Prospect>) -> Prospect {
     match (obstacle, occasion, peers) {
-        // A handler that outlasts a window is probably waiting for the unreachable peer.
+        // A handler that is still open after a whole window is probably waiting for the unreachable peer, so
+        // queueing requests will not help.
         (Obstacle::Handlers(_) | Obstacle::Busy, Occasion::EndOfWindow, Peers::Unreachable) => {
             Prospect::Futile
         }
@@ -142,7 +143,8 @@ fn may_withhold<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
     Ok(readiness::open_handlers(node.core(), &work).is_none())
 }
 
-/// Defers the timers, and starts to withhold the calls that the model selects.
+/// Defers the guest's timers, and starts to withhold its calls: all of them or only polls, depending on the
+/// swap model.
 fn withhold<E: Environment>(node: &mut Node<E>) {
     debug_assert!(node.swapper.is_holding(), "only the end of a hold sends the withheld calls for certain");
     node.core().gate.withheld.get_or_insert_default();

@@ -23,7 +23,7 @@ pub(super) struct Comparison {
     pub finding: Option<Finding>,
     /// What the running copy changed in its state. The start hook of a successor may do the same.
     pub changes: Changes,
-    /// The work that the comparison could not see.
+    /// Describes any work that the comparison could not observe, for the log.
     pub unchecked: Option<String>,
 }
 
@@ -214,7 +214,8 @@ impl Running<'_> {
     ) -> (Forecast, Changes) {
         let (own, mut reloaded) = (&self.forecast, Forecast::new(plugin));
         let mut erased: Option<Changes> = None;
-        // A value may come and go with the phase of a loop, so a difference must show in several steps.
+        // A loop may set and clear a value periodically, so an erasure counts only if it persists over
+        // several steps.
         for step in STEPS..STEPS + 4 {
             reloaded.run_until(instance, step);
             let may_erase = reloaded.traffic.has_calls

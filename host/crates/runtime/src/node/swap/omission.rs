@@ -25,7 +25,7 @@ type Recorded = (Option<Box<Recording>>, Option<Box<Tape>>);
 struct Handlers<'a> {
     recording: &'a Recording,
     tape: &'a Tape,
-    /// The index of the first event that is assigned.
+    /// The index of the first event to consider. Earlier events are ignored.
     first: usize,
     /// The handler of each event from `first` on. Background work that `init` or `load` started has none.
     of_events: Vec<Option<usize>>,

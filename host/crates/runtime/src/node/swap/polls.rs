@@ -30,7 +30,8 @@ pub(super) struct Polls {
     /// The last reply to each call, by the hash of its arguments.
     replies: FxHashMap<u64, Reply>,
     bytes: usize,
-    /// Whether a copy has shown, in this window, that a withheld call was not a poll.
+    /// Whether a withheld call has turned out not to be a poll. If so, no further calls are withheld in this
+    /// window.
     pub is_refuted: bool,
 }
 

@@ -18,7 +18,7 @@ use crate::guest::{Guest, Plugin, Saved, Trap, Work};
 const MAX_REQUEST_AGE_NS: u64 = 5_000_000_000;
 
 pub(super) enum Assessment {
-    /// There is nothing to wait for.
+    /// No unfinished work blocks the replacement.
     Clear(Readiness),
     Obstructed(Obstacle),
 }
@@ -75,7 +75,8 @@ fn without_saving<E: Environment>(node: &Node<E>, plugin: &Plugin) -> Option<Rea
     Some(Readiness::CannotMigrate(format!("the {which} plugin does not export `migrate`")))
 }
 
-/// An obstacle that is known without a call into the guest.
+/// Returns an obstacle that can be found without calling the guest: recently found lost work, or an open
+/// call.
 fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>, skips_lossy: bool) -> Option<Obstacle> {
     if let Some(finding) = finding.filter(|it| it.is_recent(it.work.peers(core), core.now_ns)) {
         return Some(finding.obstacle());

@@ -120,7 +120,7 @@ fn stop_task<E: Environment>(
     Ok(node.runner.stop_task(event.clone(), &work))
 }
 
-/// Keeps the task that crashed, or else the event, for another version.
+/// Stores the crashed task, or the event if no task waited for it, so that another version can handle it.
 fn keep_interrupted_work(
     recovery: &mut Recovery,
     now_ns: u64,
@@ -174,7 +174,7 @@ pub(super) fn blocked_requests<E: Environment>(node: &mut Node<E>) -> Result<BTr
     Ok(requests.filter(|it| node.runner.core().is_unanswered(*it) && !has_crashed(*it)).collect())
 }
 
-/// Whether dropping the crashed tasks, and the handlers that still wait, could expose half of an update.
+/// Whether dropping the crashed tasks and the open handlers could leave a half-finished update in the state.
 pub(super) fn has_half_update<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
     let requests = blocked_requests(node)?;
     Ok(node.runner.may_show_half_update(node.swapper.crashed_tasks(), &requests))

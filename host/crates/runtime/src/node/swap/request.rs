@@ -94,7 +94,8 @@ pub(super) fn attempt<E: Environment>(
     }
 }
 
-/// Adds the obstacles of a degraded node to [`readiness::assess`].
+/// Like [`readiness::assess`], but also checks for the half-finished updates and blocked handlers that a
+/// crash can leave.
 fn assess<E: Environment>(
     node: &mut Node<E>,
     request: &Request,

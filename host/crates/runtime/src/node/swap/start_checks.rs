@@ -63,7 +63,8 @@ impl<E: Environment> Runner<E> {
         }
     }
 
-    /// The paths that `load` has kept, and that the start hook has changed without losing anything.
+    /// Returns the paths of the state that `load` restored and that the start hook then changed harmlessly,
+    /// for example by expiring a lease.
     fn harmless_changes(
         &mut self,
         incoming: &Plugin,

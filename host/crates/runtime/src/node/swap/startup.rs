@@ -64,7 +64,8 @@ pub(super) struct Startup {
     pub init_problem: Option<String>,
     /// The number of imports that the instance called in `init`.
     init_imports: usize,
-    /// A loss that the guest has reported, because the saved bytes do not show it.
+    /// A loss of state that the guest itself reported from `start`. The host cannot see it in the saved
+    /// bytes.
     pub loss: Option<String>,
     pub has_sent: bool,
     pub has_skipped_write: bool,

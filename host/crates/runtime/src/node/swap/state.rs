@@ -92,9 +92,9 @@ pub(super) struct Probation {
     /// The versions that the node can roll back to, oldest first. There are 1 to [`MAX_FALLBACKS`], and the
     /// running version is not among them.
     pub fallbacks: Vec<Plugin>,
-    /// Whether the last fallback saved the state that the running instance loaded.
+    /// Whether the running instance loaded its state directly from the version that it would roll back to.
     pub is_direct: bool,
-    /// What a rollback does if the fallback cannot get the state.
+    /// What a rollback does if the previous version cannot load the state.
     pub otherwise: Otherwise,
     pub began_ns: u64,
     /// The number of exceptions of the running version that the previous one raises too.
@@ -314,7 +314,8 @@ impl Swapper {
         };
     }
 
-    /// Notes that the last fallback has replaced the version with the hash `failed`.
+    /// Records a completed rollback from the version with the hash `failed`, and returns the record of its
+    /// crashes.
     pub(super) fn roll_back(&mut self, now_ns: u64, failed: blake3::Hash) -> Recovery {
         let (mut probation, recovery) = take(&mut self.health).into_parts();
         if let Some(probation) = &mut probation {
@@ -326,7 +327,7 @@ impl Swapper {
         *recovery.expect("only a crash is rolled back")
     }
 
-    /// Starts a wait with its first hold, unless one is in progress.
+    /// Creates the wait, which begins by queueing requests. Does nothing if there already is one.
     fn begin_wait(&mut self, now_ns: u64, node_index: u64) {
         if self.wait.is_some() {
             return;

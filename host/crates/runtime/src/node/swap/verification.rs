@@ -159,7 +159,8 @@ impl Control {
         Err(change_message(saved, resaved))
     }
 
-    /// Refuses the differences that the control does not show, and those that erase or reset a value.
+    /// Verifies a JSON state. A difference is refused if the old version's `load` does not cause it too, or
+    /// if it erases or resets a value.
     fn judge_losses(
         &self,
         found: &[Loss],

@@ -12,7 +12,7 @@ use crate::node::calls::Identity;
 /// share one short timer.
 const MIN_WAIT_NS: u64 = 1_000_000_000;
 
-/// How late a timer may fire.
+/// The margin that is added to a timer's deadline, because the timer may fire late.
 const SLACK_NS: u64 = 100_000_000;
 
 /// A call that is not repeated within this time is forgotten.

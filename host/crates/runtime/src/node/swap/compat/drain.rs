@@ -18,7 +18,7 @@ const RETRY_INTERVAL_NS: u64 = 100 * NANOS_PER_MILLI;
 pub(super) enum Drain {
     /// The node queues new requests.
     Holding { deadline_ns: u64, window_ns: u64, window_end_ns: u64 },
-    /// The node serves as usual. A retry is due if an event has left it without open calls.
+    /// The node serves as usual, and retries the swap after an event that leaves no call open.
     Retrying { not_before_ns: u64, is_due: bool },
 }
 

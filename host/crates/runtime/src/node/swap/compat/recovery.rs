@@ -23,8 +23,8 @@ use crate::node::swap::saving::Readiness;
 use crate::node::swap::state::Retry;
 use crate::node::swap::{degraded, dispatch, rollback};
 
-/// The delay before a timer or an outcome that crashed is delivered again. It doubles with each crash, up to
-/// 64 times this.
+/// The delay before redelivering a timer or a call's outcome on which the guest crashed. It doubles with each
+/// crash, up to 64 times this value.
 const BACKOFF_NS: u64 = 1_000_000_000;
 
 /// Swaps a degraded node's version for itself at an idle moment. Otherwise each further crash would replay
@@ -152,7 +152,8 @@ pub(super) fn attempt_rollback<E: Environment>(
     if let CurrentState::Known(saved, _) = &state
         && let Some(obstacle) = unfinished::obstacle_after_save(node, &previous, saved)?
     {
-        // The retry may wait for the timer that crashed, which fires again only when the node is degraded.
+        // The guest's retry may depend on the timer on which it crashed. That timer fires again only on a
+        // degraded node, so give up now.
         if matches!(obstacle, Obstacle::Retry(_)) && waits_for_deferred_timer(node) {
             return give_up_rollback(node, now_ns, &format!("it {obstacle}"), Retry::WhenIdle).map(|()| None);
         }
