@@ -8,7 +8,7 @@ use wasi_preview1_component_adapter_provider::{
 
 use super::abi::{Abi, Function, Items, MEMORY, REALLOC, is_compatible};
 use super::startup::INITIALIZERS;
-use super::{Embedded, lists};
+use super::{Embedded, has_interface};
 use crate::guest::contract::CONTRACT;
 use crate::sandbox::contract::split;
 
