@@ -11,8 +11,8 @@ use crate::host::{Operation, Outcome, Store};
 use crate::message::from_value;
 use crate::runtime::Runtime;
 
-/// A client of one key-value service. Keys and values are anything that serialises to JSON; the service compares them
-/// by structure, so that the keys `1` and `"1"` differ.
+/// A client of one key-value service. Keys and values are anything that serialises to JSON; the service
+/// compares them by structure, so that the keys `1` and `"1"` differ.
 ///
 /// # Panics
 /// Every method panics if a key or value cannot be written as JSON, such as a map whose keys are not strings.
@@ -42,7 +42,10 @@ impl Kv {
 
     /// Sets a key.
     pub fn write(&self, key: impl Serialize, value: impl Serialize) -> Call<()> {
-        self.start(Operation::Write { store: self.store, key: json(&key), value: json(&value) }, nothing)
+        self.start(
+            Operation::Write { store: self.store, key: json(&key), value: json(&value) },
+            discard_value,
+        )
     }
 
     /// Sets a key to `to` if it holds `from`. Error 22 if it holds something else, 20 if it does not exist.
@@ -50,8 +53,8 @@ impl Kv {
         self.compare_and_set(&key, &from, &to, false)
     }
 
-    /// Sets a key to `to` if it holds `from` or does not exist. Error 22 if it holds something else. (`lww-kv` does not
-    /// create keys: there a missing one is error 20.)
+    /// Sets a key to `to` if it holds `from` or does not exist. Error 22 if it holds something else.
+    /// (`lww-kv` does not create keys: there a missing one is error 20.)
     pub fn cas_or_create(&self, key: impl Serialize, from: impl Serialize, to: impl Serialize) -> Call<()> {
         self.compare_and_set(&key, &from, &to, true)
     }
@@ -64,7 +67,7 @@ impl Kv {
         create: bool,
     ) -> Call<()> {
         let (key, from, to) = (json(key), json(from), json(to));
-        self.start(Operation::Cas { store: self.store, key, from, to, create }, nothing)
+        self.start(Operation::Cas { store: self.store, key, from, to, create }, discard_value)
     }
 
     fn start<T>(&self, operation: Operation, decode: fn(Outcome) -> Result<T>) -> Call<T> {
@@ -72,7 +75,7 @@ impl Kv {
     }
 }
 
-fn nothing(outcome: Outcome) -> Result<()> {
+fn discard_value(outcome: Outcome) -> Result<()> {
     outcome.map(drop)
 }
 

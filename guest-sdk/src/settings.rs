@@ -1,5 +1,5 @@
-//! A plugin's settings: the `--set key=value` of the command line, parsed into typed values. An invalid setting keeps
-//! the node from starting, with an error that names the key.
+//! A plugin's settings: the `--set key=value` of the command line, parsed into typed values. An invalid
+//! setting keeps the node from starting, with an error that names the key.
 
 use std::fmt::Display;
 use std::str::FromStr;
@@ -19,7 +19,8 @@ impl Settings {
     /// The value of a key, if it is set. An error when it does not parse as a `T`.
     pub fn get<T: FromStr<Err: Display>>(&self, key: &str) -> Result<Option<T>> {
         let Some((_, value)) = self.0.iter().rev().find(|(name, _)| name == key) else { return Ok(None) };
-        let parsed = value.parse().map_err(|reason| wrong(format!("setting {key}={value}: {reason}")))?;
+        let parsed =
+            value.parse().map_err(|reason| invalid_setting(format!("setting {key}={value}: {reason}")))?;
         Ok(Some(parsed))
     }
 
@@ -28,22 +29,22 @@ impl Settings {
         Ok(self.get(key)?.unwrap_or(default))
     }
 
-    /// An error if there is a key that is not `known`, so that a misspelt one does not go unnoticed.
+    /// Fails if a setting's key is not in `known`, so that a misspelt key does not go unnoticed.
     pub fn expect_only(&self, known: &[&str]) -> Result<()> {
         match self.0.iter().find(|(key, _)| !known.contains(&key.as_str())) {
             Some((key, _)) if known.is_empty() => {
-                Err(wrong(format!("setting {key}: this plugin has no settings")))
+                Err(invalid_setting(format!("setting {key}: this plugin has no settings")))
             }
             Some((key, _)) => {
                 let known = known.join(", ");
-                Err(wrong(format!("setting {key}: unknown; this plugin's settings are: {known}")))
+                Err(invalid_setting(format!("setting {key}: unknown; this plugin's settings are: {known}")))
             }
             None => Ok(()),
         }
     }
 }
 
-fn wrong(text: String) -> Error {
+fn invalid_setting(text: String) -> Error {
     Error::new(ErrorCode::MalformedRequest, text)
 }
 

@@ -49,7 +49,7 @@ pub(crate) fn message_type(text: &str) -> Option<Cow<'_, str>> {
         }
     }
     let mut found = None;
-    // The visitor stops at the type; that the rest is left unread is an error to serde_json, but not to us.
+    // The visitor stops once it has the type. Ignore serde_json's error about the unread members.
     let _ = serde_json::Deserializer::from_str(text).deserialize_map(FindType(&mut found));
     found
 }
@@ -101,7 +101,8 @@ impl<'de> Deserialize<'de> for Text<'de> {
     }
 }
 
-/// A whole body. Enums are read by type; everything else as the plain object that it is.
+/// Deserializes a whole body. For an enum, `type` selects the variant; any other target reads the plain
+/// object.
 struct Body<'a, 'de> {
     text: &'de str,
     json: &'a mut Json<'de>,
@@ -143,7 +144,7 @@ impl<'de> Deserializer<'de> for Body<'_, 'de> {
     }
 }
 
-/// A body whose type chooses the variant.
+/// Presents a body to serde as an enum, with its `type` as the variant's name.
 struct Variant<'a, 'de> {
     kind: Cow<'de, str>,
     json: &'a mut Json<'de>,
@@ -187,7 +188,7 @@ impl<'de> VariantAccess<'de> for Fields<'_, 'de> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Self::Error> {
-        self.0.deserialize_map(WithoutReserved { of: visitor, fields })
+        self.0.deserialize_map(WithoutReserved { inner: visitor, fields })
     }
 }
 
@@ -225,9 +226,9 @@ impl<'de> Deserializer<'de> for Fields<'_, 'de> {
     }
 }
 
-/// An object, or a visitor of one, without the reserved fields that `fields` does not ask for.
+/// Wraps a visitor or a `MapAccess`, and hides each reserved field that is not listed in `fields`.
 struct WithoutReserved<T> {
-    of: T,
+    inner: T,
     fields: &'static [&'static str],
 }
 
@@ -235,11 +236,11 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for WithoutReserved<V> {
     type Value = V::Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.of.expecting(f)
+        self.inner.expecting(f)
     }
 
     fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<V::Value, A::Error> {
-        self.of.visit_map(WithoutReserved { of: map, fields: self.fields })
+        self.inner.visit_map(WithoutReserved { inner: map, fields: self.fields })
     }
 }
 
@@ -247,16 +248,16 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for WithoutReserved<A> {
     type Error = A::Error;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
-        while let Some(Text(key)) = self.of.next_key()? {
+        while let Some(Text(key)) = self.inner.next_key()? {
             if !RESERVED.contains(&&*key) || self.fields.contains(&&*key) {
                 return seed.deserialize(CowStrDeserializer::new(key)).map(Some);
             }
-            self.of.next_value::<IgnoredAny>()?;
+            self.inner.next_value::<IgnoredAny>()?;
         }
         Ok(None)
     }
 
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, A::Error> {
-        self.of.next_value_seed(seed)
+        self.inner.next_value_seed(seed)
     }
 }

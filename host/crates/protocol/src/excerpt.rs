@@ -1,12 +1,13 @@
-//! Escapes foreign text for a terminal. [`excerpt`] puts it into one line of a message; [`printable`] guards whole outputs.
+//! Escapes untrusted text for a terminal. [`excerpt`] shortens it to fit one line of a message, and
+//! [`printable`] escapes a whole output.
 
 use std::borrow::Cow;
 use std::fmt::Write;
 
-/// Escapes everything that a terminal would act on, except newlines and tabs. The escapes are JSON's, so a JSON document keeps its
-/// meaning.
+/// Escapes everything that a terminal would act on, except newlines and tabs. The escapes are JSON's, so a
+/// JSON document keeps its meaning.
 pub fn printable(text: &str) -> Cow<'_, str> {
-    let is_escaped = |letter: char| is_acted_on(letter) && !matches!(letter, '\n' | '\t');
+    let is_escaped = |letter: char| is_terminal_control(letter) && !matches!(letter, '\n' | '\t');
     if !text.contains(is_escaped) {
         return Cow::Borrowed(text);
     }
@@ -20,7 +21,7 @@ pub fn printable(text: &str) -> Cow<'_, str> {
     Cow::Owned(shown)
 }
 
-/// A text on one line, cut after `most` characters, with escapes for what a terminal would act on.
+/// Truncates `text` to `most` characters, and escapes newlines and other terminal control characters.
 pub fn excerpt(text: &str, most: usize) -> String {
     let mut shown = String::new();
     for (count, letter) in text.chars().enumerate() {
@@ -28,18 +29,19 @@ pub fn excerpt(text: &str, most: usize) -> String {
             shown.push('…');
             break;
         }
-        if is_acted_on(letter) { shown.extend(letter.escape_default()) } else { shown.push(letter) }
+        if is_terminal_control(letter) { shown.extend(letter.escape_default()) } else { shown.push(letter) }
     }
     shown
 }
 
-/// A message, or what was to be one, as it is quoted in a line: its beginning.
+/// Returns the escaped beginning of a message or of malformed input, for quoting in an error or a log line.
 pub fn quote(text: &str) -> String {
     excerpt(text, 200)
 }
 
-/// Controls, and the marks that end lines, turn the direction of writing or begin a file.
-fn is_acted_on(letter: char) -> bool {
+/// Whether `letter` is a control character, a Unicode line separator, a bidirectional mark or a byte-order
+/// mark.
+fn is_terminal_control(letter: char) -> bool {
     let is_mark = matches!(
         letter,
         '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}'
@@ -47,14 +49,14 @@ fn is_acted_on(letter: char) -> bool {
     letter.is_control() || is_mark
 }
 
-/// A URL without the user, the password or the token that it may have.
+/// Removes any user name, password or token from a URL, so that it can be printed.
 pub fn without_secrets(url: &str) -> String {
     let host = url.find("://").map_or(0, |scheme| scheme + "://".len());
     let secrets = url.rfind('@').filter(|at| *at > host).map_or(0, |at| at + 1 - host);
     [&url[..host], &url[host + secrets..]].concat()
 }
 
-/// A text with `#` for each number in it: what is the same but for its numbers is said once.
+/// Replaces each number with `#`, so that callers can deduplicate texts that differ only in their numbers.
 pub fn without_numbers(text: &str) -> String {
     let mut plain = String::new();
     for letter in text.chars() {
@@ -84,17 +86,20 @@ mod tests {
     }
 
     #[test]
-    fn what_is_shown_is_short_and_changes_no_terminal() {
+    fn an_excerpt_is_truncated_and_escaped() {
         assert_eq!(excerpt("café\n\u{1b}[2J\u{202e}", 99), r"café\n\u{1b}[2J\u{202e}");
         assert_eq!(excerpt("ééé", 2), "éé…");
         assert_eq!(excerpt("éé", 2), "éé");
     }
 
     #[test]
-    fn no_secret_of_a_url_is_told() {
+    fn credentials_are_removed_from_a_url() {
         for url in ["me:secret@h:4222", "nats://me:s@cret@h:4222", "tls://secret@h:4222", "h:4222"] {
-            let told = without_secrets(url);
-            assert!(told.ends_with("h:4222") && !told.contains('@') && !told.contains("cret"), "{told}");
+            let redacted = without_secrets(url);
+            assert!(
+                redacted.ends_with("h:4222") && !redacted.contains('@') && !redacted.contains("cret"),
+                "{redacted}"
+            );
         }
         assert_eq!(without_secrets("nats://me:secret@h"), "nats://h");
     }

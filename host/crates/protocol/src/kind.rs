@@ -1,5 +1,5 @@
-//! The `type` of a body that has been scanned before. What is known to be JSON need not be checked again: long values are passed
-//! over at the speed of memory.
+//! Finds the `type` of a body that has already been validated. This is faster than a second scan, because it
+//! can skip long values with `memchr`.
 
 use std::borrow::Cow;
 
@@ -7,25 +7,26 @@ use memchr::{memchr2, memchr3};
 
 use super::Body;
 
-/// The last `type` of a body, if that is a string. Of a text that is no JSON object any answer is possible.
+/// Returns the last `type` of a body, if that is a string. The result is unspecified if `body` is not a JSON
+/// object.
 pub fn kind(body: &str) -> Option<Cow<'_, str>> {
     let bytes = body.as_bytes();
-    let (mut kind, mut at) = (None, token(bytes, 0));
+    let (mut kind, mut at) = (None, skip_space(bytes, 0));
     while let Some(b'{' | b',') = bytes.get(at) {
-        let key = token(bytes, at + 1);
+        let key = skip_space(bytes, at + 1);
         if bytes.get(key) != Some(&b'"') {
             break; // An empty object.
         }
         let end = end_of_string(bytes, key)?;
-        let value = token(bytes, token(bytes, end) + 1);
+        let value = skip_space(bytes, skip_space(bytes, end) + 1);
         let after = end_of_value(bytes, value)?;
         match &bytes[key + 1..end - 1] {
-            // Whoever writes keys like that may mean any.
+            // A key with escapes could decode to `type`, so fall back to the full scanner.
             name if name.contains(&b'\\') => return Body::scan(body).ok()?.kind?.decode(),
             b"type" => kind = body.get(value..after),
             _ => {}
         }
-        at = token(bytes, after);
+        at = skip_space(bytes, after);
     }
     match kind?.strip_prefix('"')?.strip_suffix('"')? {
         escaped if escaped.contains('\\') => Body::scan(body).ok()?.kind?.decode(),
@@ -33,13 +34,13 @@ pub fn kind(body: &str) -> Option<Cow<'_, str>> {
     }
 }
 
-/// The first place from here on that is not white space.
-fn token(bytes: &[u8], at: usize) -> usize {
+/// Returns the offset of the first byte at or after `at` that is not white space.
+fn skip_space(bytes: &[u8], at: usize) -> usize {
     let rest = bytes.get(at..).unwrap_or_default();
     at + rest.iter().take_while(|byte| byte.is_ascii_whitespace()).count()
 }
 
-/// Where a string ends that begins here, its closing quote included.
+/// Returns the offset after the closing quote of the string that begins at `start`.
 fn end_of_string(bytes: &[u8], start: usize) -> Option<usize> {
     let mut at = start + 1;
     loop {
@@ -51,7 +52,7 @@ fn end_of_string(bytes: &[u8], start: usize) -> Option<usize> {
     }
 }
 
-/// Where a value ends that begins here.
+/// Returns the offset after the value that begins at `start`.
 fn end_of_value(bytes: &[u8], start: usize) -> Option<usize> {
     let (open, close) = match bytes.get(start)? {
         b'"' => return end_of_string(bytes, start),
@@ -107,11 +108,11 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_what_a_scan_finds(text in r#"\{("(type|a|\\u0074ype)": ?("[a-c\\\\]{0,2}"|1|\[("[\]\[]"|[{}]){0,2}\]|\{\}),?){0,4}\}"#, any in ".{0,20}") {
+        fn the_type_matches_that_of_a_full_scan(text in r#"\{("(type|a|\\u0074ype)": ?("[a-c\\\\]{0,2}"|1|\[("[\]\[]"|[{}]){0,2}\]|\{\}),?){0,4}\}"#, any in ".{0,20}") {
             if Body::scan(&text).is_ok() {
                 prop_assert_eq!(kind(&text), scanned(&text));
             }
-            // Nonsense in, anything out, but no panic.
+            // The result for invalid JSON is unspecified, but the call must not panic.
             let _anything = (kind(&text), kind(&any));
         }
     }

@@ -3,7 +3,7 @@
 use glomers_runtime::guest::Trap;
 use glomers_runtime::node::{Environment, Node, SwapOptions};
 
-use super::disk::Stored;
+use super::disk::FileDisk;
 use super::environment::Process;
 use super::fallback;
 use super::reload::{Reload, Version};
@@ -11,7 +11,8 @@ use super::reload::{Reload, Version};
 /// A description of what the node was doing, and the trap that ended its plugin.
 pub(crate) type Fatal = (String, Trap);
 
-/// Switches to a new version of the plugin, or logs why it cannot. Returns the options of that swap, if there was a version.
+/// Switches to a new version of the plugin, or logs why it cannot. Returns the options of that swap, if there
+/// was a version.
 pub(crate) fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<Option<SwapOptions>, Fatal> {
     let Some(Version { plugin, options }) = reload.take() else { return Ok(None) };
     match plugin {
@@ -32,7 +33,7 @@ pub(crate) fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<Option<S
 /// Reports completed disk syncs to the node. A disk failure ends the node.
 pub(crate) fn finish_syncs(node: &mut Node<Process>) -> Result<(), Fatal> {
     let while_syncing = |trap| ("after a disk sync".to_owned(), trap);
-    while let Some(done) = node.environment().stored().and_then(Stored::take_done) {
+    while let Some(done) = node.environment().file_disk().and_then(FileDisk::take_done) {
         let call = done
             .map_err(|error| {
                 Trap::new(format!(

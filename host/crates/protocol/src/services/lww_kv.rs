@@ -1,7 +1,8 @@
-//! `lww-kv`: replicas of which the last write wins; deliberately bad (spec §8.4). Lost updates, stale reads and values
-//! that rise from the dead are its normal behaviour. Maelstrom means its replicas to gossip, which would make them
-//! eventually consistent, but computes each merge and drops it (spec §19.9), so a replica only ever knows what was written
-//! to it. So it is here, unless merging is asked for.
+//! `lww-kv`: a deliberately weak last-write-wins store (spec §8.4). It loses updates, serves stale reads, and
+//! lets overwritten values reappear.
+//!
+//! Maelstrom intends its replicas to converge through gossip, but discards the result of each merge
+//! (spec §19.9), so a replica sees only its own writes. This store does the same unless merging is enabled.
 
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use super::{Choices, Service, Unanswered};
 /// The last-write-wins key-value store.
 #[derive(Debug)]
 pub struct LwwKv {
-    /// The cell of each key, the same in all replicas: they merge cell by cell.
+    /// Each key's index in `Replica::cells`. All replicas share the indices, so a merge needs no key lookups.
     cell_of: FxHashMap<Value, usize>,
     replicas: Vec<Replica>,
     is_merging: bool,
@@ -35,8 +36,8 @@ struct Stamped {
 }
 
 impl LwwKv {
-    /// So many empty replicas, which learn from each other as Maelstrom means them to (spec §8.4), or never, as there
-    /// (spec §19.9).
+    /// Creates empty replicas. With `is_merging`, they gossip as Maelstrom intends (spec §8.4). Without it
+    /// they never do, which is Maelstrom's actual behaviour (spec §19.9).
     pub fn new(replicas: NonZeroUsize, is_merging: bool) -> LwwKv {
         let replicas = vec![Replica::default(); replicas.get()];
         LwwKv { cell_of: FxHashMap::default(), replicas, is_merging }
@@ -53,10 +54,10 @@ impl LwwKv {
         self.apply(choices.replica(replicas), request)
     }
 
-    /// Tells one replica all that another knows.
+    /// Merges the clock and the values of replica `src` into replica `dst`.
     fn merge(&mut self, src: usize, dst: usize) {
         let Ok([src, dst]) = self.replicas.get_disjoint_mut([src, dst]) else {
-            return; // It tells itself.
+            return; // Merging a replica into itself changes nothing.
         };
         dst.clock = dst.clock.max(src.clock);
         dst.cells.resize(dst.cells.len().max(src.cells.len()), None);
@@ -91,7 +92,7 @@ impl Replica {
 }
 
 impl Stamped {
-    /// Whether this replaces `other` in a merge. Of two with the same timestamp the one that arrives stays.
+    /// Whether this incoming value replaces `other` in a merge. The incoming value wins a tie.
     fn wins_over(&self, other: Option<&Stamped>) -> bool {
         other.is_none_or(|other| self.timestamp >= other.timestamp && !Arc::ptr_eq(&self.value, &other.value))
     }
@@ -108,7 +109,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::super::LWW_REPLICAS;
-    use super::super::kv::tests::Talk;
+    use super::super::kv::tests::TestClient;
     use super::*;
 
     fn write(kv: &mut LwwKv, replica: usize, key: i64, value: i64) {
@@ -151,7 +152,7 @@ mod tests {
 
     #[test]
     fn a_written_value_may_be_lost_and_an_old_one_read() {
-        let mut kv = Talk::to(LwwKv::new(LWW_REPLICAS, true));
+        let mut kv = TestClient::new(LwwKv::new(LWW_REPLICAS, true));
         kv.write("n1", "1", 0);
         let stale = (1..500).filter(|&value| {
             kv.write("n1", "1", value);
@@ -162,7 +163,7 @@ mod tests {
 
     #[test]
     fn replicas_that_do_not_merge_never_agree() {
-        let mut kv = Talk::to(LwwKv::new(LWW_REPLICAS, false));
+        let mut kv = TestClient::new(LwwKv::new(LWW_REPLICAS, false));
         kv.write("n1", "1", 7);
         let missed = (0..10_000).filter(|_| kv.read("n1", "1").is_none()).count();
         assert!((4_000..6_000).contains(&missed), "{missed} of 10,000 reads miss the one value ever written");
@@ -171,7 +172,7 @@ mod tests {
     #[test]
     fn replicas_that_merge_agree_once_writing_stops() {
         for replicas in 1..6 {
-            let mut kv = Talk::to(LwwKv::new(NonZeroUsize::new(replicas).unwrap(), true));
+            let mut kv = TestClient::new(LwwKv::new(NonZeroUsize::new(replicas).unwrap(), true));
             (0..50).for_each(|value| kv.write("n1", "1", value));
             (0..200).for_each(|_| drop(kv.read("n1", "1")));
             let values: BTreeSet<_> = (0..50).map(|_| kv.read("n1", "1")).collect();
@@ -181,13 +182,13 @@ mod tests {
 
     #[test]
     fn a_cas_never_creates_a_key() {
-        let mut kv = Talk::to(LwwKv::new(LWW_REPLICAS, true));
+        let mut kv = TestClient::new(LwwKv::new(LWW_REPLICAS, true));
         assert_eq!(kv.cas("n1", "1", "null", "2", true), 20);
     }
 
     #[test]
     fn one_replica_is_a_plain_map() {
-        let mut kv = Talk::to(LwwKv::new(NonZeroUsize::MIN, false));
+        let mut kv = TestClient::new(LwwKv::new(NonZeroUsize::MIN, false));
         for value in 0..50 {
             kv.write("n1", "1", value);
             assert_eq!(kv.cas("n2", "1", &value.to_string(), "-1", false), 0);

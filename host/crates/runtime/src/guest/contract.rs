@@ -1,12 +1,12 @@
-//! Whether a component fits `wit/node.wit`: which of its interfaces it exports, and whether their functions have the right
-//! types.
+//! Checks a component against `wit/node.wit`: which interfaces it exports, and whether their functions have
+//! the right types.
 
 use std::collections::BTreeMap;
 
 use wasmtime::Result;
 use wasmtime::component::InstancePre;
 
-use super::types::{Answers, Context, Entry, Failure, Message, Saved, Task, Work};
+use super::types::{Answers, Context, Entry, Failure, ListedWork, Message, Saved, Task};
 use crate::sandbox::{Contract, Rejected};
 
 /// The WIT package and version that this host implements for nodes.
@@ -40,8 +40,8 @@ impl From<BTreeMap<String, String>> for Exports {
     }
 }
 
-/// Checks the types of the exports, so that a mismatch is found when a plugin is loaded and not when it is first
-/// called.
+/// Checks the types of the exports, so that a mismatch is found when a plugin is loaded and not when it is
+/// first called.
 pub(super) fn check_exports<T: 'static>(pre: &InstancePre<T>, exports: &Exports) -> Result<(), Rejected> {
     CONTRACT.check_export::<T, (Context<'_>,), (Result<(), String>,)>(pre, &exports.node, "init")?;
     CONTRACT.check_export::<T, (Message<'_>,), ()>(pre, &exports.node, "on-message")?;
@@ -68,7 +68,7 @@ pub(super) fn check_exports<T: 'static>(pre: &InstancePre<T>, exports: &Exports)
     if let Some(handover) = &exports.handover {
         type Started = (Result<(), String>,);
         CONTRACT.check_export::<T, (), (Result<Option<Saved>, String>,)>(pre, handover, "snapshot")?;
-        CONTRACT.check_export::<T, (), (Vec<Work>,)>(pre, handover, "pending")?;
+        CONTRACT.check_export::<T, (), (Vec<ListedWork>,)>(pre, handover, "pending")?;
         CONTRACT.check_export::<T, (Context<'_>, bool), Started>(pre, handover, "prepare")?;
         CONTRACT.check_export::<T, (&Saved,), Started>(pre, handover, "restore")?;
         CONTRACT.check_export::<T, (), Started>(pre, handover, "start")?;

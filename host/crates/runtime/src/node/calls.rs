@@ -10,13 +10,15 @@ use rustc_hash::FxBuildHasher;
 use self::links::Link;
 use crate::guest::Failure;
 
-/// The limit on outstanding calls, and separately on timers. It far exceeds what an algorithm needs, at little memory.
+/// The limit on outstanding calls, and separately on timers. It far exceeds what an algorithm needs, at
+/// little memory.
 const MAX_OUTSTANDING: usize = 1 << 20;
 
 /// The limit on interned destination names. A timeout message does not name a destination beyond this limit.
 const MAX_NAMES: usize = u16::MAX as usize;
 
-/// The opening time of a call that has not left the node.
+/// The placeholder for the opening time of a withheld call. It is so far in the future that the call cannot
+/// time out.
 pub(super) const UNSENT_NS: u64 = u64::MAX / 2;
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
@@ -39,7 +41,7 @@ pub(super) enum Wakeup {
     Timer(u64),
 }
 
-/// A call's destination and arguments.
+/// Identifies a call by its content: the index of its destination's name, and the hash of its arguments.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Identity {
     pub dest: u32,
@@ -49,7 +51,7 @@ pub(super) struct Identity {
 /// An alarm that is due, with the data that the guest needs for it.
 pub(super) enum Due {
     /// A call timed out. Holds the call's ID.
-    Unanswered(u64, Identity),
+    TimedOut(u64, Identity),
     /// A disk sync has completed.
     Synced(u64),
     /// A timer fires.
@@ -59,15 +61,15 @@ pub(super) enum Due {
 /// What kind of answer a call expects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum CallKind {
-    /// Any body.
+    /// Any reply. The guest gets its whole body.
     Message,
-    /// `read_ok`, of which the guest gets `value`.
+    /// A `read_ok` reply. The guest gets its `value` field.
     KvRead,
-    /// `write_ok`.
+    /// A `write_ok` reply.
     KvWrite,
-    /// `cas_ok`.
+    /// A `cas_ok` reply.
     KvCas,
-    /// `ts_ok`, of which the guest gets `ts`.
+    /// A `ts_ok` reply. The guest gets its `ts` field.
     Timestamp,
     /// A disk sync, which the disk completes instead of a reply.
     Sync,
@@ -75,17 +77,17 @@ pub(super) enum CallKind {
 
 /// An outstanding call. There may be a million of these, so it is kept small.
 #[derive(Clone, Debug)]
-struct Open {
+struct OpenCall {
     timeout_ms: u32,
     deadline_ns: u64,
     kind: CallKind,
     /// The index of the destination's interned name; see [`MAX_NAMES`].
     dest: u16,
-    /// The hash of its arguments.
+    /// The hash of the call's arguments.
     digest: u64,
 }
 
-impl Open {
+impl OpenCall {
     fn opened_ns(&self) -> u64 {
         self.deadline_ns.saturating_sub(deadline_ns(0, self.timeout_ms))
     }
@@ -98,27 +100,28 @@ impl Open {
 /// All outstanding calls and timers. IDs are assigned in increasing order and never reused.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Calls {
-    calls: HashMap<u64, Open, FxBuildHasher>,
+    calls: HashMap<u64, OpenCall, FxBuildHasher>,
     names: Names,
-    /// By the index of the name.
+    /// The reachability of each destination, indexed like `names`.
     links: Vec<Link>,
     timers: HashMap<u64, u64, FxBuildHasher>,
     alarms: BTreeSet<(u64, Alarm)>,
-    calls_given: u64,
-    timers_given: u64,
+    last_call_id: u64,
+    last_timer_id: u64,
 }
 
-/// How many call IDs an incarnation of a node can use before they could collide with those of the next incarnation.
+/// How many call IDs an incarnation of a node can use before they could collide with those of the next
+/// incarnation.
 const CALLS_PER_INCARNATION: u64 = 1 << 20;
 
 impl Calls {
-    /// Chooses the first call ID for a new incarnation of the node, that is, a start or restart. Replies to an earlier
-    /// incarnation may still be in flight, so its IDs must not be reused. Each `init` comes from a new client
-    /// (spec §3.3), so the client's number identifies the incarnation. For both c0 and c1, IDs start at 1: transcript
-    /// tests use these two clients, and they never both initialise the same node.
-    pub fn begin_life(&mut self, client: &str) {
+    /// Chooses the first call ID for a new incarnation of the node, that is, a start or restart. Replies to
+    /// an earlier incarnation may still be in flight, so its IDs must not be reused. Each `init` comes from a
+    /// new client (spec §3.3), so the client's number identifies the incarnation. For both c0 and c1, IDs
+    /// start at 1: transcript tests use these two clients, and they never both initialise the same node.
+    pub fn begin_incarnation(&mut self, client: &str) {
         let number = client.strip_prefix('c').and_then(|number| number.parse::<u32>().ok());
-        self.calls_given = u64::from(number.unwrap_or_default().saturating_sub(1)) * CALLS_PER_INCARNATION;
+        self.last_call_id = u64::from(number.unwrap_or_default().saturating_sub(1)) * CALLS_PER_INCARNATION;
     }
 
     /// Opens a call; its number is the `msg_id` of the request.
@@ -132,8 +135,8 @@ impl Calls {
         if self.calls.len() >= MAX_OUTSTANDING {
             wasmtime::bail!("the plugin reached the limit of {MAX_OUTSTANDING} calls in flight");
         }
-        self.calls_given += 1;
-        let (call, deadline_ns) = (self.calls_given, deadline_ns(now_ns, timeout_ms));
+        self.last_call_id += 1;
+        let (call, deadline_ns) = (self.last_call_id, deadline_ns(now_ns, timeout_ms));
         let dest = match self.names.all().len() < MAX_NAMES {
             true => self.names.number(dest),
             false => self.names.known(dest).unwrap_or(u32::MAX),
@@ -144,7 +147,7 @@ impl Calls {
         }
         self.calls.insert(
             call,
-            Open { timeout_ms, deadline_ns, kind, dest: dest.try_into().unwrap_or(u16::MAX), digest: 0 },
+            OpenCall { timeout_ms, deadline_ns, kind, dest: dest.try_into().unwrap_or(u16::MAX), digest: 0 },
         );
         self.alarms.insert((deadline_ns, Alarm::Call(call)));
         Ok(call)
@@ -163,7 +166,7 @@ impl Calls {
         self.calls.get(&call).map(|open| (open.kind, open.digest))
     }
 
-    /// Changes the times of a call. Returns false if it is not open.
+    /// Sets a call's opening time and timeout, and moves its alarm. Returns false if the call is not open.
     pub fn reschedule(&mut self, call: u64, opened_ns: u64, timeout_ms: u32) -> bool {
         let Some(open) = self.calls.get_mut(&call) else { return false };
         self.alarms.remove(&(open.deadline_ns, Alarm::Call(call)));
@@ -172,12 +175,12 @@ impl Calls {
     }
 
     pub fn newest_call(&self) -> u64 {
-        self.calls_given
+        self.last_call_id
     }
 
     /// The ID of the newest timer.
     pub fn newest_timer(&self) -> u64 {
-        self.timers_given
+        self.last_timer_id
     }
 
     /// Opens a call for a disk sync. It has no timeout.
@@ -189,13 +192,13 @@ impl Calls {
 
     /// Marks a disk sync as complete, which makes its alarm due.
     pub fn synced(&mut self, now_ns: u64, call: u64) {
-        if let Some(Open { deadline_ns, kind: CallKind::Sync, .. }) = self.calls.get_mut(&call) {
+        if let Some(OpenCall { deadline_ns, kind: CallKind::Sync, .. }) = self.calls.get_mut(&call) {
             *deadline_ns = now_ns;
             self.alarms.insert((now_ns, Alarm::Sync(call)));
         }
     }
 
-    /// Closes a call because its answer is here; `None` if there is no such call (any more).
+    /// Closes a call whose reply has arrived. Returns `None` if the call is not open.
     pub fn close(&mut self, call: u64, now_ns: u64) -> Option<(CallKind, Identity)> {
         // A message cannot complete a disk sync, even if its `in_reply_to` matches the sync's ID.
         if self.calls.get(&call).is_none_or(|open| open.kind == CallKind::Sync) {
@@ -214,8 +217,8 @@ impl Calls {
         if self.timers.len() >= MAX_OUTSTANDING {
             wasmtime::bail!("the plugin reached the limit of {MAX_OUTSTANDING} pending timers");
         }
-        self.timers_given += 1;
-        let (timer, deadline) = (self.timers_given, deadline_ns(now_ns, after_ms.max(1)));
+        self.last_timer_id += 1;
+        let (timer, deadline) = (self.last_timer_id, deadline_ns(now_ns, after_ms.max(1)));
         self.put_timer(timer, deadline);
         Ok(timer)
     }
@@ -232,7 +235,7 @@ impl Calls {
 
     /// Removes a call or a sync, so that no guest gets its outcome.
     pub fn withdraw(&mut self, call: u64) {
-        if let Some(Open { deadline_ns, .. }) = self.calls.remove(&call) {
+        if let Some(OpenCall { deadline_ns, .. }) = self.calls.remove(&call) {
             self.alarms.remove(&(deadline_ns, Alarm::Call(call)));
             self.alarms.remove(&(deadline_ns, Alarm::Sync(call)));
         }
@@ -247,14 +250,14 @@ impl Calls {
     /// Removes and returns all calls and timers. The ID counters are not reset.
     pub fn take(&mut self) -> Calls {
         let empty =
-            Calls { calls_given: self.calls_given, timers_given: self.timers_given, ..Calls::default() };
+            Calls { last_call_id: self.last_call_id, last_timer_id: self.last_timer_id, ..Calls::default() };
         std::mem::replace(self, empty)
     }
 
     /// Restores earlier calls and timers. The ID counters keep their current values.
     pub fn restore(&mut self, earlier: Calls) {
-        let (calls_given, timers_given) = (self.calls_given, self.timers_given);
-        *self = Calls { calls_given, timers_given, ..earlier };
+        let (last_call_id, last_timer_id) = (self.last_call_id, self.last_timer_id);
+        *self = Calls { last_call_id, last_timer_id, ..earlier };
     }
 
     /// Postpones every deadline.
@@ -267,9 +270,11 @@ impl Calls {
         self.alarms = alarms.into_iter().map(|(deadline_ns, alarm)| (later(deadline_ns), alarm)).collect();
     }
 
-    /// Opens a call again whose outcome the guest has not handled. It times out at `at_ns`; a sync completes then.
+    /// Reopens a call whose outcome the guest has not handled. At `at_ns`, the call times out or, if it is a
+    /// sync, completes.
     pub fn reopen(&mut self, call: u64, kind: CallKind, at_ns: u64) {
-        self.calls.insert(call, Open { timeout_ms: 0, deadline_ns: at_ns, kind, dest: u16::MAX, digest: 0 });
+        self.calls
+            .insert(call, OpenCall { timeout_ms: 0, deadline_ns: at_ns, kind, dest: u16::MAX, digest: 0 });
         self.alarms
             .insert((at_ns, if kind == CallKind::Sync { Alarm::Sync(call) } else { Alarm::Call(call) }));
     }
@@ -321,7 +326,8 @@ impl Calls {
         self.timers.values().copied().max()
     }
 
-    /// Names what the oldest of the selected calls waits for, if there is one.
+    /// Describes the oldest selected call for the log, such as "a reply from n2". Returns `None` if no call
+    /// is selected.
     pub fn describe(&self, is_selected: impl Fn(u64) -> bool) -> Option<String> {
         let (_, oldest) =
             self.calls.iter().filter(|(call, _)| is_selected(**call)).min_by_key(|(call, _)| **call)?;
@@ -361,7 +367,7 @@ impl Calls {
                 if let Some(link) = self.links.get_mut(open.dest as usize) {
                     link.note_timeout(now_ns);
                 }
-                Due::Unanswered(call, open.identity())
+                Due::TimedOut(call, open.identity())
             }
             Alarm::Sync(call) => {
                 self.calls.remove(&call);
@@ -395,7 +401,7 @@ impl CallKind {
             CallKind::KvWrite => expect_kind(body, fields, "write_ok").map(|()| "null"),
             CallKind::KvCas => expect_kind(body, fields, "cas_ok").map(|()| "null"),
             CallKind::Timestamp => field_of(body, fields, "ts_ok", "ts"),
-            // No message is a real reply to a sync: its sender would have invented the ID.
+            // `Calls::close` never matches a reply to a sync, so this arm is only for completeness.
             CallKind::Sync => Ok("null"),
         }
     }

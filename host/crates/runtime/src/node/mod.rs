@@ -1,7 +1,7 @@
-//! One node, sans I/O: `(now, message or alarm) → messages`. The node numbers requests, matches replies to calls, times
-//! out calls, runs timers and key-value operations, and passes everything else to the guest. It has no thread, clock or
-//! random source. A driver supplies the clock and the randomness as an [`Environment`], so the same code runs under
-//! `stdio` in real time and in the simulator in virtual time.
+//! One node, sans I/O: `(now, message or alarm) → messages`. The node numbers requests, matches replies to
+//! calls, times out calls, runs timers and key-value operations, and passes everything else to the guest. It
+//! has no thread, clock or random source. A driver supplies the clock and the randomness as an
+//! [`Environment`], so the same code runs under `stdio` in real time and in the simulator in virtual time.
 
 mod batch;
 mod calls;
@@ -29,7 +29,7 @@ use self::core::Core;
 pub use self::environment::{Environment, Timeouts};
 use self::event::Event;
 use self::holding::{Holding, InitRequest};
-use self::inbox::{Inbox, Waiting};
+use self::inbox::{Inbox, QueuedMessage};
 use self::init::{Init, intern_node_ids, with_context};
 pub use self::inspection::SHOWING;
 use self::outbox::Mark;
@@ -51,7 +51,8 @@ pub struct Node<E: Environment> {
     /// Messages to deliver to the guest in one call.
     batch: Batch,
     swapper: Swapper,
-    /// Whether the guest's state exceeded the size limit of `inspect`. Finding that out is slow, so it is not retried.
+    /// Whether the guest's state exceeded the size limit of `inspect`. Finding that out is slow, so it is not
+    /// retried.
     is_too_large: bool,
     has_trapped_in_inspect: bool,
 }
@@ -59,12 +60,14 @@ pub struct Node<E: Environment> {
 enum Phase {
     /// The node has not received `init`. Earlier messages are queued here.
     Waiting(Inbox),
-    /// The node is initialised. Its messages to other nodes and services are held here until the cluster is up.
+    /// The node is initialised. Its messages to other nodes and services are held here until the cluster is
+    /// up.
     Holding(Box<Holding>),
     Running,
 }
 
-/// [`Node::new`] with a choice of the rules and the protection of swaps, for the simulator and the drivers.
+/// Like [`Node::new`], but the caller chooses the swap model and how the node survives a crash in `save`. The
+/// simulator and the drivers use it.
 pub fn new_node<E: Environment>(
     plugin: &Plugin,
     environment: E,
@@ -98,7 +101,8 @@ impl<E: Environment> Node<E> {
         timeouts: Timeouts,
         settings: Vec<(String, String)>,
     ) -> Result<Node<E>, Trap> {
-        // A swap compares a copy of the running instance, and a library must not fork its caller to get one.
+        // A swap needs a copy of the running instance. A library must not fork its caller's process, so the
+        // node makes that copy by replay.
         new_node(plugin, environment, limits, timeouts, settings, (SwapModel::CURRENT, Protection::Replay))
     }
 
@@ -128,7 +132,7 @@ impl<E: Environment> Node<E> {
 
     /// Whether a client is waiting for a reply from this node.
     pub fn is_awaited(&mut self) -> bool {
-        self.core().requests.oldest_of_clients_ns().is_some()
+        self.core().requests.oldest_client_arrival_ns().is_some()
     }
 
     /// Rejects a request with error 11 because the node is shutting down.
@@ -148,7 +152,7 @@ impl<E: Environment> Node<E> {
         self.core().log_line(level, Origin::Host, text);
     }
 
-    /// Why the plugin has trapped, if it has and the cause has a name.
+    /// The cause of the plugin's trap, if it exceeded a limit or trapped during inspection.
     pub fn trap_cause(&mut self) -> Option<TrapCause> {
         let limit = self.runner.guest.exceeded_limit();
         if self.has_trapped_in_inspect && limit != Some(TrapCause::MemoryLimit) {
@@ -158,12 +162,12 @@ impl<E: Environment> Node<E> {
         }
     }
 
-    /// The latest reply of the guest that was not sent.
+    /// The guest's most recent reply that the node dropped, because it was late or a duplicate.
     pub fn dropped_reply(&mut self) -> Option<&DroppedReply> {
         self.core().last_dropped.as_ref()
     }
 
-    /// How many messages wait for an `init` that has not come.
+    /// The number of messages that are queued because `init` has not arrived.
     pub fn uninitialised(&self) -> usize {
         match &self.phase {
             Phase::Waiting(inbox) => inbox.len(),
@@ -174,16 +178,16 @@ impl<E: Environment> Node<E> {
     /// The next time at which [`Node::fire`] has work to do, on the same clock as its `now_ns` argument.
     pub fn next_alarm_ns(&mut self) -> Option<u64> {
         let with_timers = !swap::defers_timers(self);
-        let host = self.runner.core();
+        let core = self.runner.core();
         let alarm_ns = match &self.phase {
             Phase::Holding(holding) => Some(holding.next_alarm_ns()),
-            _ => host.calls.next_alarm_ns(with_timers).into_iter().chain(host.next_expiry_ns()).min(),
+            _ => core.calls.next_alarm_ns(with_timers).into_iter().chain(core.next_expiry_ns()).min(),
         };
         swap::next_alarm_ns(self).into_iter().chain(alarm_ns).min()
     }
 
-    /// Handles one message. After a trap, the outbox holds an error 13 for every pending request, and the node must not
-    /// be used again.
+    /// Handles one message. After a trap, the outbox holds an error 13 for every pending request, and the
+    /// node must not be used again.
     pub fn receive(&mut self, now_ns: u64, message: &Envelope<'_>) -> Result<(), Trap> {
         self.set_now(now_ns);
         let fields = message.fields.clone();
@@ -210,12 +214,12 @@ impl<E: Environment> Node<E> {
     /// Completes this call of `disk.sync`: the writes that preceded it are now durable.
     pub fn synced(&mut self, now_ns: u64, call: u64) -> Result<(), Trap> {
         self.set_now(now_ns);
-        let host = self.core();
-        host.calls.synced(host.now_ns, call);
+        let core = self.core();
+        core.calls.synced(core.now_ns, call);
         self.fire(now_ns)
     }
 
-    /// Fires every timer, times out every call, and forgets every request that is due at `now_ns`.
+    /// Fires the timers, times out the calls and expires the requests that are due at `now_ns`.
     pub fn fire(&mut self, now_ns: u64) -> Result<(), Trap> {
         if let Phase::Holding(holding) = &self.phase
             && holding.until_ns <= now_ns
@@ -248,7 +252,8 @@ impl<E: Environment> Node<E> {
         swap::invariants::check(self);
     }
 
-    /// `ends_window` also fires the timers that a swap has deferred.
+    /// Delivers the timers, syncs, timeouts and expiries that are due. With `ends_window`, that includes the
+    /// timers that a swap has deferred.
     fn fire_alarms(&mut self, now_ns: u64, ends_window: bool) -> Result<(), Trap> {
         loop {
             let with_timers = ends_window || !swap::defers_timers(self);
@@ -256,20 +261,20 @@ impl<E: Environment> Node<E> {
             match due {
                 Due::Timer(timer) => self.run(Event::Timer(timer))?,
                 Due::Synced(call) => self.run(Event::Synced(call))?,
-                Due::Unanswered(call, identity) => {
+                Due::TimedOut(call, identity) => {
                     let text = format!("no answer from {} in time", self.core().calls.destination(identity));
                     swap::run_outcome(self, call, identity, Err(calls::failure(ErrorCode::TIMEOUT, &text)))?;
                 }
             }
         }
         // Requests expire after the timers have fired, because a timer may still reply at the last moment.
-        while let Some(request) = self.core().forget_expired() {
+        while let Some(request) = self.core().pop_expired() {
             self.run(Event::Expired(request))?;
         }
         Ok(())
     }
 
-    /// Takes a message before the node is initialised.
+    /// Handles `init`, or queues any other message until `init` arrives.
     fn receive_early(&mut self, message: &Envelope<'_>, fields: Body<'_>) -> Result<(), Trap> {
         if fields.is("init") {
             return self.init(message, fields);
@@ -299,13 +304,13 @@ impl<E: Environment> Node<E> {
                 return Ok(());
             }
         };
-        let host = self.core();
-        host.id = init.node_id.as_str().into();
-        let now_ns = host.now_ns;
-        let request = host.open_request(src, fields.msg_id.clone(), now_ns);
-        let before = host.outbox.mark();
+        let core = self.core();
+        core.id = init.node_id.as_str().into();
+        let now_ns = core.now_ns;
+        let request = core.open_request(src, fields.msg_id.clone(), now_ns);
+        let before = core.outbox.mark();
         let settings = std::mem::take(&mut self.runner.settings);
-        self.core().calls.begin_life(src);
+        self.core().calls.begin_incarnation(src);
         let started = with_context(&init.node_id, &init.node_ids, &settings, |context| {
             self.event(|guest| {
                 let started = guest.init(context)?;
@@ -347,9 +352,10 @@ impl<E: Environment> Node<E> {
     /// Delivers queued messages to the guest.
     fn deliver(&mut self, inbox: &Inbox) -> Result<(), Trap> {
         let mut waiting = inbox.iter();
-        while let Some(Waiting { src, body, arrived_ns }) = waiting.next() {
+        while let Some(QueuedMessage { src, body, arrived_ns }) = waiting.next() {
             let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
-            // An earlier message may have started a rollback.
+            // An earlier message may have crashed the guest and started a rollback, which holds the remaining
+            // requests.
             if fields.in_reply_to.is_none() && self.swapper.hold(src, body, *arrived_ns) {
                 continue;
             }
@@ -362,13 +368,13 @@ impl<E: Environment> Node<E> {
     }
 
     /// After a trap, replies with error 13 to the requests that were queued but never delivered.
-    fn fail_queued<'w>(&mut self, waiting: impl Iterator<Item = &'w Waiting>, reason: &str) {
-        let host = self.core();
-        for Waiting { src, body, arrived_ns } in waiting {
+    fn fail_queued<'w>(&mut self, waiting: impl Iterator<Item = &'w QueuedMessage>, reason: &str) {
+        let core = self.core();
+        for QueuedMessage { src, body, arrived_ns } in waiting {
             let msg_id = Body::scan(body).ok().and_then(|fields| fields.msg_id);
-            host.open_request(src, msg_id, *arrived_ns);
+            core.open_request(src, msg_id, *arrived_ns);
         }
-        host.fail_pending(host.outbox.mark(), reason);
+        core.fail_pending(core.outbox.mark(), reason);
     }
 
     fn dispatch(&mut self, src: &str, body: &str, fields: Body<'_>, arrived_ns: u64) -> Result<(), Trap> {
@@ -434,14 +440,15 @@ impl<E: Environment> Node<E> {
         }
     }
 
-    /// Sends the held messages and resumes the guest's timers, because the cluster is up or the wait has timed out.
+    /// Sends the held messages and resumes the guest's timers, because the cluster is up or the wait has
+    /// timed out.
     fn end_holding(&mut self, now_ns: u64) {
         self.finish_postponed_init();
         let Phase::Holding(holding) = std::mem::replace(&mut self.phase, Phase::Running) else { return };
-        let host = self.core();
-        host.now_ns = now_ns;
-        host.calls.postpone(now_ns.saturating_sub(holding.since_ns));
-        holding.release(&mut host.outbox);
+        let core = self.core();
+        core.now_ns = now_ns;
+        core.calls.postpone(now_ns.saturating_sub(holding.since_ns));
+        holding.release(&mut core.outbox);
     }
 
     /// Delivers an event. If it traps, the node rolls back or ends.

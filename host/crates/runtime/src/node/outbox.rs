@@ -7,18 +7,20 @@ use glomers_protocol::{Stamp, write_message};
 #[derive(Debug, Default)]
 pub struct Outbox {
     bytes: Vec<u8>,
-    /// The destination names, concatenated. They are stored separately because in `bytes` they may be escaped.
+    /// The destination names, concatenated. They are stored separately because in `bytes` they may be
+    /// escaped.
     names: String,
-    sent: Vec<Sent>,
+    sent: Vec<Lengths>,
 }
 
 /// The bytes that follow the body in each line.
 const LINE_END: &[u8] = b"}\n";
 
-/// The lengths of one message's parts, in bytes. One event may send a million messages, so this is kept small.
+/// The lengths of one message's parts, in bytes. One event may send a million messages, so this is kept
+/// small.
 #[derive(Clone, Copy, Debug)]
-struct Sent {
-    /// The destination in `names`.
+struct Lengths {
+    /// The length of the destination in `Outbox::names`.
     dest: u32,
     /// The part of the line that precedes the body.
     header: u32,
@@ -39,7 +41,7 @@ impl Outbox {
         &self.bytes
     }
 
-    /// All messages, with their bodies as text.
+    /// The destination and the body of each message.
     pub fn messages(&self) -> impl Iterator<Item = (&str, &str)> {
         self.lines().map(|(sent, dest, line)| {
             let body = std::str::from_utf8(&line[sent.header as usize..][..sent.body as usize]);
@@ -48,7 +50,7 @@ impl Outbox {
     }
 
     /// Each message with its destination and its whole line.
-    fn lines(&self) -> impl Iterator<Item = (Sent, &str, &[u8])> {
+    fn lines(&self) -> impl Iterator<Item = (Lengths, &str, &[u8])> {
         let (mut names, mut bytes) = (&self.names[..], &self.bytes[..]);
         self.sent.iter().map(move |&sent| {
             let (dest, line);
@@ -82,7 +84,7 @@ impl Outbox {
         let length =
             |bytes: usize| u32::try_from(bytes).expect("the limits on a message are far below 4 GiB");
         self.names.push_str(dest);
-        self.sent.push(Sent {
+        self.sent.push(Lengths {
             dest: length(dest.len()),
             header: length(body.start - start),
             body: length(body.len()),
@@ -102,7 +104,7 @@ impl Outbox {
         self.sent.len() - mark.sent
     }
 
-    /// Each message in an outbox of its own.
+    /// Splits the outbox into one outbox per message.
     pub(super) fn separate(&self) -> impl Iterator<Item = Outbox> {
         self.lines().map(|(sent, dest, line)| Outbox {
             bytes: line.into(),
@@ -149,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_split_off_and_appended_again_in_parts_is_the_same_bytes() {
+    fn splitting_and_appending_preserve_the_bytes_of_each_message() {
         let messages = [("c1", "{}"), ("n\"2", r#"{"é":1}"#), ("c2", r#"{"a":[]}"#), ("lin-kv", "{ }")];
         let mut all = outbox(&messages);
         let mark = outbox(&messages[..1]).mark();

@@ -1,4 +1,4 @@
-//! Requests that wait for this node's answer.
+//! The requests that this node has received and not yet replied to.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,7 +10,7 @@ use smol_str::SmolStr;
 pub(super) struct Request {
     pub src: SmolStr,
     pub msg_id: MsgId,
-    /// When it came, on the driver's clock.
+    /// The arrival time, on the driver's clock.
     pub arrived_ns: u64,
 }
 
@@ -21,12 +21,12 @@ impl Request {
     }
 }
 
-/// How many of the latest requests stay out of the trees. A batch of messages fits.
+/// The capacity of [`Requests::recent`]. It is large enough for a whole batch of messages.
 const RECENT: usize = 32;
 
-/// Pending requests by ID. IDs and arrival times only increase, so the newest request is the last. Most requests get
-/// their reply while they are in `recent`, and never reach a tree. Only client requests expire, so they have their own
-/// tree, where the oldest is quick to find.
+/// Pending requests by ID. IDs and arrival times only increase, so the newest request is the last. Most
+/// requests get their reply while they are in `recent`, and never reach a tree. Only client requests expire,
+/// so they have their own tree, where the oldest is quick to find.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Requests {
     recent: VecDeque<(u64, Request)>,
@@ -39,7 +39,7 @@ impl Requests {
         self.of_clients.len() + self.of_nodes.len() + self.recent.len()
     }
 
-    /// Adds a request with a number above all others.
+    /// Adds a request, whose ID must be higher than all earlier ones.
     pub fn push(&mut self, number: u64, request: Request) {
         if self.recent.len() >= RECENT
             && let Some((number, request)) = self.recent.pop_front()
@@ -49,7 +49,7 @@ impl Requests {
         self.recent.push_back((number, request));
     }
 
-    /// Adds a request that was removed.
+    /// Reinserts a removed request at the position of its ID.
     pub fn put_back(&mut self, number: u64, request: Request) {
         if self.recent.front().is_some_and(|(first, _)| *first < number) {
             let place = self.recent.partition_point(|(other, _)| *other < number);
@@ -89,8 +89,8 @@ impl Requests {
         }
     }
 
-    /// When the oldest request of a client came.
-    pub fn oldest_of_clients_ns(&self) -> Option<u64> {
+    /// The arrival time of the oldest client request.
+    pub fn oldest_client_arrival_ns(&self) -> Option<u64> {
         match self.of_clients.first_key_value() {
             Some((_, request)) => Some(request.arrived_ns),
             None => {
@@ -100,8 +100,8 @@ impl Requests {
         }
     }
 
-    /// Takes out the oldest request of a client that came no later than `until_ns`.
-    pub fn pop_of_clients_until(&mut self, until_ns: u64) -> Option<(u64, Request)> {
+    /// Removes and returns the oldest client request, if it arrived no later than `until_ns`.
+    pub fn pop_client_request_until(&mut self, until_ns: u64) -> Option<(u64, Request)> {
         if let Some(oldest) = self.of_clients.first_entry() {
             let is_due = oldest.get().arrived_ns <= until_ns;
             return is_due.then(|| oldest.remove_entry());
@@ -132,22 +132,22 @@ mod tests {
     }
 
     #[test]
-    fn what_clients_want_grows_old_and_what_nodes_want_does_not() {
+    fn only_client_requests_expire() {
         let mut requests = requests(&["n2", "c1", "n3", "c2", "c3"]);
-        assert_eq!(requests.oldest_of_clients_ns(), Some(20));
+        assert_eq!(requests.oldest_client_arrival_ns(), Some(20));
         let mut taken = Vec::new();
-        while let Some((number, _)) = requests.pop_of_clients_until(40) {
+        while let Some((number, _)) = requests.pop_client_request_until(40) {
             taken.push(number);
         }
         assert_eq!(taken, [2, 4]);
-        assert_eq!(requests.oldest_of_clients_ns(), Some(50));
-        assert_eq!(requests.pop_of_clients_until(50).map(|(number, _)| number), Some(5));
-        assert_eq!((requests.oldest_of_clients_ns(), requests.len()), (None, 2));
+        assert_eq!(requests.oldest_client_arrival_ns(), Some(50));
+        assert_eq!(requests.pop_client_request_until(50).map(|(number, _)| number), Some(5));
+        assert_eq!((requests.oldest_client_arrival_ns(), requests.len()), (None, 2));
         assert!(requests.iter().map(|request| &*request.src).eq(["n2", "n3"]));
     }
 
     #[test]
-    fn the_oldest_goes_first_whoever_sent_it() {
+    fn the_oldest_request_is_dropped_first_regardless_of_its_sender() {
         let mut requests = requests(&["c1", "n2", "c2", "n3"]);
         assert!(requests.iter().map(|request| &*request.src).eq(["c1", "n2", "c2", "n3"]));
         for left in [3, 2, 1, 0] {

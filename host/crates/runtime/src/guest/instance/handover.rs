@@ -1,23 +1,25 @@
-//! The exports of the interface `handover`. Where `migrate` or `tasks` can stand in for one, a guest without it gets that call.
+//! Calls the exports of the `handover` interface. For a guest without that interface, `snapshot` falls back
+//! to `migrate.save`, and `pending` to `tasks.pending`.
 
 use wasmtime::component::{Instance, TypedFunc};
 use wasmtime::{Result, Store};
 
 use super::super::host::Host;
-use super::super::types::{Context, Saved, Task, Work};
+use super::super::types::{Context, ListedWork, Saved, Work};
 use super::Guest;
 use crate::sandbox::{State, Trap, function};
 
-/// The error is the guest's own refusal.
+/// The result of a start-up export. The error is the guest's reason for refusing to start.
 type Started = Result<(), String>;
 
-/// Begins an error of `start` that the operator may overrule. `wit/node.wit` defines it.
-const LOSS: &str = "loss: ";
+/// The prefix with which `start` reports a loss of state, which the operator may accept. `wit/node.wit`
+/// defines it.
+const LOSS_PREFIX: &str = "loss: ";
 
 #[derive(Clone, Copy)]
 pub(super) struct Handover {
     snapshot: TypedFunc<(), (Result<Option<Saved>, String>,)>,
-    pending: TypedFunc<(), (Vec<Work>,)>,
+    pending: TypedFunc<(), (Vec<ListedWork>,)>,
     prepare: TypedFunc<(Context<'static>, bool), (Started,)>,
     restore: TypedFunc<(&'static Saved,), (Started,)>,
     start: TypedFunc<(), (Started,)>,
@@ -54,12 +56,12 @@ impl<H: Host> Guest<H> {
     }
 
     pub(crate) fn work(&mut self) -> Result<Vec<Work>, Trap> {
-        if let Some(handover) = self.functions.handover {
-            return self.call_with_headroom(handover.pending);
-        }
-        let convert =
-            |Task { name, is_from_start }| Work { name, is_from_start, is_calling: false, request: None };
-        Ok(self.tasks()?.into_iter().map(convert).collect())
+        Ok(match self.functions.handover {
+            Some(handover) => {
+                self.call_with_headroom(handover.pending)?.into_iter().map(Work::from).collect()
+            }
+            None => self.tasks()?.into_iter().map(Work::from).collect(),
+        })
     }
 
     pub(crate) fn prepare(&mut self, context: Context<'_>, with_init: bool) -> Result<Started, Trap> {
@@ -72,11 +74,12 @@ impl<H: Host> Guest<H> {
         self.enter(|store| restore.call(store, (saved,))).map(|(result,)| result)
     }
 
-    /// If the guest reports a loss of state, this stores it in `loss`, and starts the guest anyway.
+    /// `handover.start`. If the guest reports a loss of state, stores that in `loss`, and calls `start` again
+    /// to proceed anyway.
     pub(crate) fn start(&mut self, loss: &mut Option<String>) -> Result<Started, Trap> {
         let start = self.handover()?.start;
         let (started,) = self.enter(|store| start.call(store, ()))?;
-        let Some(lost) = started.as_ref().err().and_then(|reason| reason.strip_prefix(LOSS)) else {
+        let Some(lost) = started.as_ref().err().and_then(|reason| reason.strip_prefix(LOSS_PREFIX)) else {
             return Ok(started);
         };
         *loss = Some(format!("the new plugin would lose state: {lost}"));

@@ -2,15 +2,16 @@
 
 use rustc_hash::FxHashSet;
 
-use super::{CallKind, Calls, Open, UNSENT_NS, is_service};
+use super::{CallKind, Calls, OpenCall, UNSENT_NS, is_service};
 
 /// A reply counts as lost after this time, or after two round trips if that is longer.
 const LOST_AFTER_NS: u64 = 1_000_000_000;
 
-/// How long an observation of a destination holds.
-const MEMORY_NS: u64 = 5_000_000_000;
+/// How long a destination counts as lossy after a timeout, or as unreachable after the last call to it.
+const RETENTION_NS: u64 = 5_000_000_000;
 
-/// A timeout that is further away than this only bounds memory, as that of Go's `RPC` does.
+/// A call with a longer timeout than this effectively has none. Go's `RPC`, for example, sets such a timeout
+/// only to bound memory.
 const NO_DEADLINE_NS: u64 = 120_000_000_000;
 
 #[derive(Clone, Debug, Default)]
@@ -24,7 +25,7 @@ pub(super) struct Link {
 
 impl Link {
     pub fn note_call(&mut self, now_ns: u64) {
-        if self.silent_since_ns.is_none() || now_ns.saturating_sub(self.called_ns) > MEMORY_NS {
+        if self.silent_since_ns.is_none() || now_ns.saturating_sub(self.called_ns) > RETENTION_NS {
             self.silent_since_ns = Some(now_ns);
         }
         self.called_ns = now_ns;
@@ -35,7 +36,7 @@ impl Link {
     }
 
     pub fn note_timeout(&mut self, now_ns: u64) {
-        self.lossy_until_ns = now_ns.saturating_add(MEMORY_NS);
+        self.lossy_until_ns = now_ns.saturating_add(RETENTION_NS);
     }
 
     fn is_overdue(&self, opened_ns: u64, now_ns: u64) -> bool {
@@ -44,7 +45,7 @@ impl Link {
 
     fn is_unreachable(&self, now_ns: u64) -> bool {
         self.silent_since_ns.is_some_and(|since_ns| self.is_overdue(since_ns, now_ns))
-            && now_ns.saturating_sub(self.called_ns) <= MEMORY_NS
+            && now_ns.saturating_sub(self.called_ns) <= RETENTION_NS
     }
 }
 
@@ -62,17 +63,17 @@ impl Calls {
         self.links.iter().map(|link| link.round_trip_ns).max().unwrap_or(0)
     }
 
-    /// The oldest call for which a swap must wait, and when it was opened. A write or a sync always counts, because the next version
-    /// might repeat it. With `skips_lossy`, other calls do not count if their destination has lost one recently: the plugin has to
-    /// cope with that anyway.
+    /// Returns the ID and the opening time of the oldest call that a swap must wait for. A write or a sync is
+    /// always awaited, because the next version might repeat it. With `skips_lossy`, other calls are ignored
+    /// if their destination has lost a call recently, because the plugin must tolerate such losses anyway.
     pub fn oldest_awaited(&self, now_ns: u64, skips_lossy: bool) -> Option<(u64, u64)> {
-        let is_lossy = |open: &&Open| {
+        let is_lossy = |open: &&OpenCall| {
             self.is_lost(open, now_ns)
                 || self.links.get(open.dest as usize).is_some_and(|link| now_ns < link.lossy_until_ns)
         };
         let lossy: FxHashSet<u16> =
             self.calls.values().take_while(|_| skips_lossy).filter(is_lossy).map(|open| open.dest).collect();
-        let is_awaited = |open: &Open| {
+        let is_awaited = |open: &OpenCall| {
             open.opened_ns() != UNSENT_NS
                 && (self.is_write(open) || !self.is_lost(open, now_ns) && !lossy.contains(&open.dest))
         };
@@ -89,7 +90,7 @@ impl Calls {
         sent.map(|open| self.destination(open.identity()))
     }
 
-    /// Stops the clock of an open call that is withheld after all. Returns its timeout.
+    /// Suspends the timeout of a call that has been taken back out of the outbox. Returns that timeout.
     pub fn mark_unsent(&mut self, call: u64) -> u32 {
         let open = self.calls[&call].clone();
         if let Some(link) = self.links.get_mut(open.dest as usize) {
@@ -99,7 +100,7 @@ impl Calls {
         open.timeout_ms
     }
 
-    /// Makes the lost calls time out that would otherwise stay open for minutes.
+    /// Times out the calls whose replies are presumed lost, if they would otherwise stay open for minutes.
     pub fn expire_lost(&mut self, now_ns: u64) {
         for (call, _) in self.open_calls() {
             let open = &self.calls[&call];
@@ -112,13 +113,13 @@ impl Calls {
         }
     }
 
-    fn is_lost(&self, open: &Open, now_ns: u64) -> bool {
+    fn is_lost(&self, open: &OpenCall, now_ns: u64) -> bool {
         self.links
             .get(open.dest as usize)
             .is_some_and(|link| link.is_overdue(open.opened_ns(), now_ns) || link.is_unreachable(now_ns))
     }
 
-    fn is_write(&self, open: &Open) -> bool {
+    fn is_write(&self, open: &OpenCall) -> bool {
         match open.kind {
             CallKind::KvWrite | CallKind::KvCas | CallKind::Sync => true,
             CallKind::Message => is_service(self.destination(open.identity())),

@@ -39,7 +39,7 @@ impl<E: Environment> Node<E> {
         self.end_input(now_ns)
     }
 
-    /// Logs and reports a refusal like the node's own. Use it for a new file that does not load.
+    /// Logs and reports a refused swap on behalf of the driver. Use it if a new plugin file does not load.
     pub fn refuse_swap(&mut self, reason: String) {
         self.log(Level::Error, &format!("hot swap failed, so the old plugin keeps running: {reason}"));
         self.swapper.reports.push(SwapEvent::Refused(reason.clone()));
@@ -63,7 +63,8 @@ impl<E: Environment> Node<E> {
         self.runner.plugin.version()
     }
 
-    /// The last version that crashed and was replaced. The node refuses it until another has been swapped in.
+    /// The last version that crashed and was replaced. The node refuses to swap to it until another version
+    /// has been swapped in.
     pub fn rejected_version(&self) -> Option<[u8; 32]> {
         self.swapper.rejected().map(Into::into)
     }

@@ -8,23 +8,27 @@ use super::super::environment::Environment;
 use super::super::event::Event;
 use super::copies::Instance;
 use super::forecast::{Forecast, STEPS};
+use super::recorded_outcomes::RecordedOutcomes;
 use super::runner::Runner;
 use super::saving::Readiness;
 use super::state::Health;
 use super::{dispatch, probation, reports};
 use crate::guest::{Plugin, Saved, Trap};
 
-/// Each old exception costs a replay. After this many, a guest handles its exceptions as it does outside a
-/// probation.
+/// The limit on exceptions that the previous version raises too, each of which costs a replay. After this
+/// many, the guest handles exceptions as it does outside a probation.
 pub(super) const MAX_OLD_EXCEPTIONS: usize = 8;
 
-/// A crash after an `await` needs whole replays, so it is examined only if they take less than this.
+/// Reproducing a crash after an `await` replays the whole recording, so the node tries it only if a replay
+/// takes less than this.
 const MAX_REPLAY_NS: u64 = 250_000_000;
 
-/// A task with more events since its message is taken for a loop.
+/// How many events the node follows back from a crash to find the task's message. A longer chain is treated
+/// as a background loop.
 const MAX_EVENTS: usize = 32;
 
-/// Whose fault a crash is. Unless that is `Unknown`, the instance has been rebuilt.
+/// Which version is to blame for a crash. For every result but `Unknown`, the crashed instance has already
+/// been rebuilt.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Attribution {
     Unknown,
@@ -36,18 +40,20 @@ pub(super) enum Attribution {
     OldException,
 }
 
-/// What another version needs to reach the place of a crash.
+/// The state and the inputs with which another version can try to reproduce a crash.
 struct Reproduction<'a> {
     /// The state before the task began, or before it last woke from a sleep.
     state: Saved,
     message: Option<Event<'static>>,
-    /// The outcomes of calls since then, each with the hash of its call.
-    outcomes: Vec<(u64, Event<'static>)>,
-    /// The crash, if it followed an `await`. Other tasks run meanwhile, and their crashes must not count.
+    /// The outcomes of the calls that completed between that state and the crash.
+    outcomes: RecordedOutcomes,
+    /// The original trap, if it followed an `await`. Other tasks also run during such a reproduction, so only
+    /// a similar trap counts.
     later_trap: Option<&'a Trap>,
 }
 
-/// Examines the first crash of a version, after its effects were taken back.
+/// Tests whether the earlier versions also fail on the event that crashed the new one. The event's effects
+/// must have been undone.
 pub(super) fn attribute<E: Environment>(
     node: &mut Node<E>,
     trap: &Trap,
@@ -64,7 +70,7 @@ pub(super) fn attribute<E: Environment>(
     if !fallbacks.pop().is_some_and(|previous| node.runner.crashes_too(&previous, &reproduction)) {
         return Ok(Attribution::NewCrash);
     }
-    probation::tell_guest(node, false);
+    probation::set_guest_flag(node, false);
     let mark = node.core().begin_event();
     let attribution = if event.deliver(&mut node.runner.guest).is_ok() {
         probation::record(node, event.clone());
@@ -78,11 +84,11 @@ pub(super) fn attribute<E: Environment>(
     } else {
         Attribution::NewCrash
     };
-    probation::announce(node);
+    probation::update_guest_flag(node);
     Ok(attribution)
 }
 
-/// There is none if the guest does not save its state.
+/// Collects the inputs that reproduce a crash. Returns `None` if the state before the crash is not available.
 fn reproduction<'a, E: Environment>(
     node: &mut Node<E>,
     trap: &'a Trap,
@@ -91,9 +97,9 @@ fn reproduction<'a, E: Environment>(
     if event.wakeup().is_some() {
         return Ok(node.runner.reproduction_of_task(trap, &event.clone().into_owned()));
     }
-    let Readiness::With(state) = dispatch::save(node)? else { return Ok(None) };
+    let Readiness::Saved(state) = dispatch::save(node)? else { return Ok(None) };
     let message = Some(event.clone().into_owned());
-    Ok(Some(Reproduction { state, message, outcomes: Vec::new(), later_trap: None }))
+    Ok(Some(Reproduction { state, message, outcomes: RecordedOutcomes::default(), later_trap: None }))
 }
 
 impl<E: Environment> Runner<E> {
@@ -109,9 +115,14 @@ impl<E: Environment> Runner<E> {
         let message = matches!(root, Event::Message { .. }).then(|| root.clone());
         let woken = chain.iter().rfind(|(_, event)| message.is_none() && matches!(event, Event::Timer(_)));
         let first = woken.map_or(oldest, |(index, _)| *index);
-        let replies =
-            causes.events[first..].iter().chain([last]).filter(|it| matches!(it, Event::Reply { .. }));
-        let outcomes = replies.filter_map(|it| Some((causes.import(it)?.arguments, it.clone()))).collect();
+        let mut outcomes = RecordedOutcomes::default();
+        for event in causes.events[first..].iter().chain([last]) {
+            if let Event::Reply { outcome, .. } = event
+                && let Some(import) = causes.import(event)
+            {
+                outcomes.push(import.arguments, outcome.as_deref());
+            }
+        }
         let replica = self.replay_until(first).ok()?.guest.lend_host(&mut self.guest);
         Some(Reproduction { state: self.state_of(replica).0?, message, outcomes, later_trap: Some(trap) })
     }
@@ -142,22 +153,17 @@ impl Reproduction<'_> {
     }
 }
 
-/// Closes the newest call of a copy that has a recorded outcome. Older ones may be those of the running guest.
+/// Answers the copy's newest call that has a recorded outcome. The newest comes first, because the copy may
+/// have inherited older calls from the running guest.
 fn take_reply<E: Environment>(
     copy: &mut Instance<E>,
-    outcomes: &mut Vec<(u64, Event<'static>)>,
+    outcomes: &mut RecordedOutcomes,
 ) -> Option<Event<'static>> {
     let calls = &mut copy.host().core.calls;
-    calls.open_calls().into_iter().rev().find_map(|(call, _)| {
-        let (_, digest) = calls.get(call)?;
-        let (_, recorded) = outcomes.extract_if(.., |(known, _)| *known == digest).next()?;
-        let Event::Reply { outcome, .. } = recorded else { return None };
-        calls.withdraw(call);
-        Some(Event::Reply { call, outcome })
-    })
+    calls.open_calls().into_iter().rev().find_map(|(call, _)| outcomes.answer(calls, call))
 }
 
-/// An edit moves lines, so numbers do not count.
+/// Whether two traps have the same reason. Digits are ignored, because an edit changes line numbers.
 fn is_alike(one: &Trap, other: &Trap) -> bool {
     let [one, other] = [one, other].map(|trap| trap.reason.chars().filter(|it| !it.is_ascii_digit()));
     one.eq(other)

@@ -1,7 +1,8 @@
-//! Decides for how long the result of a comparison stays valid.
+//! Decides when to check again for work that a swap would lose.
 //!
-//! A comparison is expensive, and listing the guest's tasks is cheap. A finding therefore holds until that
-//! list or the guest's output gives a sign that the work has ended, or until an interval has passed.
+//! Comparing copies of the guest is expensive, but listing its tasks is cheap. The result of a comparison, a
+//! finding, therefore stays valid until the task list or the guest's output suggests that the work has ended,
+//! or until an interval has passed.
 
 #[cfg(test)]
 mod tests;
@@ -11,11 +12,11 @@ use glomers_protocol::json;
 use super::super::core::Core;
 use super::super::outbox::Outbox;
 use super::drain::{Occasion, Peers};
-use super::forecast::{Counts, Forecast, number};
+use super::forecast::{Counts, Forecast, count_of};
 use super::obstacle::{LostWork, Obstacle, summarize};
 
-/// The first interval between comparisons: after a sign that the work has ended, without such a sign, and if
-/// the list of tasks is expected to give one.
+/// The initial intervals between comparisons. The short one applies after weak evidence that the work has
+/// ended. The long one applies if the task list is expected to show when it ends.
 const SHORT_INTERVAL_NS: u64 = 50_000_000;
 const INTERVAL_NS: u64 = 1_000_000_000;
 const LONG_INTERVAL_NS: u64 = 8_000_000_000;
@@ -29,7 +30,7 @@ struct Backoff {
 
 impl Backoff {
     const MAX_DOUBLINGS: u32 = 5;
-    /// Bounds the delay of a swap whose work has ended without any sign.
+    /// The longest interval. It bounds the delay of a swap if the blocking work ends unnoticed.
     const MAX_INTERVAL_NS: u64 = 32_000_000_000;
 
     fn new(since_ns: u64) -> Backoff {
@@ -52,11 +53,13 @@ pub(super) struct Finding {
     pub work: LostWork,
     /// The tasks that may hold the work, for the log.
     names: Option<String>,
-    /// The name of each suspect, with the number of such tasks in the reloaded copy.
+    /// The names of the tasks that may hold the work, each with the number of such tasks in the reloaded
+    /// copy.
     suspects: Counts,
-    /// How many more of these tasks the running instance had at the comparison.
+    /// How many more suspect tasks the running instance had than the reloaded copy, at the time of the
+    /// comparison.
     surplus: usize,
-    /// The same number when the tasks were last listed.
+    /// The surplus of suspect tasks when the guest last listed its tasks.
     last_surplus: usize,
     retries: Retries,
     prospect: Prospect,
@@ -67,17 +70,18 @@ pub(super) struct Finding {
     unreachable_ns: Option<u64>,
 }
 
-/// Whether the suspects are tasks that retry the missing message.
+/// Whether the tasks that a swap would lose are retrying the missing message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Retries {
     None,
-    /// There are suspects, and the running copy repeats the message.
+    /// The running copy has extra tasks, and sends the message repeatedly.
     Likely,
-    /// The number of suspects also varies, so the list of tasks will show when the work has ended.
+    /// The number of extra tasks also varies over time, so the task list will show when the retries have
+    /// ended.
     Confirmed,
 }
 
-/// Whether holding requests can let some work end.
+/// Whether queueing new requests can help the blocking work to finish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Prospect {
     MayEnd,
@@ -95,12 +99,13 @@ enum Sign {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Validity {
     Holds,
-    /// Another comparison is due.
+    /// The finding may be stale, so the copies must be compared again.
     Outdated,
 }
 
 impl LostWork {
-    /// Whether the destination of a missing message answers. Other work needs no peer.
+    /// Whether the destination of a missing message is reachable. Other kinds of work need no peer, and count
+    /// as reachable.
     pub fn peers<E>(&self, core: &Core<E>) -> Peers {
         match self {
             LostWork::Message { dest, .. } if core.calls.is_unreachable(dest, core.now_ns) => {
@@ -112,7 +117,8 @@ impl LostWork {
 }
 
 impl Finding {
-    /// `tasks` are those of the running instance, and `running` is the forecast of its copy.
+    /// Creates a finding. `tasks` are those of the running instance, and `running` is the forecast of its
+    /// copy.
     pub fn new(
         work: LostWork,
         suspects: Counts,
@@ -122,8 +128,9 @@ impl Finding {
     ) -> Finding {
         let [first, soon, _] = &running.tasks;
         let names = first.iter().flat_map(|(name, count)| std::iter::repeat_n(&**name, *count));
-        let is_brief =
-            |(name, count): (&String, &usize)| number(soon, name) <= *count || running.callers.contains(name);
+        let is_brief = |(name, count): (&String, &usize)| {
+            count_of(soon, name) <= *count || running.callers.contains(name)
+        };
         let may_end = !matches!(work, LostWork::EndlessTasks) && suspects.iter().all(is_brief);
         let surplus = surplus(&suspects, tasks);
         let is_repeated =
@@ -156,17 +163,18 @@ impl Finding {
         self.retries != Retries::None
     }
 
-    /// Whether a hold can help, after an attempt has met `obstacle`.
+    /// Whether queueing requests can help, after an attempt was blocked by `obstacle`.
     pub fn prospect(&self, obstacle: &Obstacle, peers: Peers, now_ns: u64) -> Prospect {
         match (obstacle, peers) {
-            // While calls are open, only a hold leads to the next comparison.
+            // Another comparison is due, but it cannot run until a hold has let the open calls finish.
             (Obstacle::Calls(_), _) if self.has_expired(peers, now_ns) => Prospect::MayEnd,
             (_, Peers::Reachable) => self.prospect,
             (_, Peers::Unreachable) => Prospect::Futile,
         }
     }
 
-    /// Returns true when the guest first sends a message like the missing one. Its batch is empty then.
+    /// Returns true the first time that the guest sends a message with the missing one's type and
+    /// destination. It has probably just flushed its buffer, so this is a good moment to swap.
     pub fn note_output(&mut self, outbox: &Outbox) -> bool {
         let LostWork::Message { dest, body } = &self.work else { return false };
         let is_alike =
@@ -176,25 +184,28 @@ impl Finding {
         is_new
     }
 
-    /// Whether even listing the tasks would be wasted, because their peer is still unreachable.
+    /// Whether the tasks were listed recently and their peer is still unreachable, so that listing them again
+    /// would show nothing new.
     pub fn is_recent(&self, peers: Peers, now_ns: u64) -> bool {
         peers == Peers::Unreachable && self.unreachable_ns.is_some_and(|at_ns| now_ns < at_ns + INTERVAL_NS)
     }
 
-    /// Takes account of a new list of the guest's tasks.
+    /// Updates the finding with a new list of the guest's tasks.
     pub fn note_tasks(&mut self, tasks: &Counts, peers: Peers, now_ns: u64) {
         let surplus = surplus(&self.suspects, tasks);
-        // Retries never end in a copy, which has no network. A varying number shows that the real ones do.
+        // Retries never finish in a copy, which has no network. If the number of real tasks varies, they do
+        // finish.
         if surplus != self.surplus && matches!(self.work, LostWork::Message { .. }) {
             self.prospect = Prospect::MayEnd;
         }
         if peers == Peers::Unreachable {
             self.unreachable_ns = Some(now_ns);
         } else if self.unreachable_ns.take().is_some() {
-            // The retries need a moment after their peer is back.
+            // The peer is reachable again. Restart the interval, so that the retries have time to succeed.
             self.backoff = Backoff::new(now_ns);
         } else if self.is_retried() && surplus != self.last_surplus {
-            // During an outage, the callbacks of lost calls would change the number too.
+            // A varying number confirms retries only while the peer is reachable. During an outage, the
+            // callbacks of lost calls would change it too.
             self.retries = Retries::Confirmed;
         }
         self.last_surplus = surplus;
@@ -210,7 +221,8 @@ impl Finding {
     }
 
     fn sign(&self, tasks: &Counts, peers: Peers, occasion: Occasion) -> Sign {
-        // Without a surplus of tasks, the work is a batch in a loop that both copies have.
+        // If the running copy has no extra tasks, the work must be data that is buffered in a loop that both
+        // copies run.
         let is_batch = self.surplus == 0;
         if !is_batch && surplus(&self.suspects, tasks) == 0 {
             return Sign::Strong;
@@ -224,7 +236,8 @@ impl Finding {
         if is_batch && self.has_sent {
             return Sign::Weak;
         }
-        // Some suspects may be harmless and last, such as the callbacks of lost calls.
+        // Do not wait for all suspects to end. Some may be harmless and long-lived, such as the callbacks of
+        // lost calls.
         let has_one_ended = self.suspects.keys().any(|name| !tasks.contains_key(name));
         if has_one_ended { Sign::Weak } else { Sign::None }
     }
@@ -232,7 +245,8 @@ impl Finding {
     fn has_expired(&self, peers: Peers, now_ns: u64) -> bool {
         let interval_ns = match (self.retries, peers) {
             (Retries::Confirmed, _) => LONG_INTERVAL_NS,
-            // Tasks that retry are unlikely to end before their peer is back, and the list shows if they do.
+            // Retries are unlikely to finish while their peer is unreachable, so compare rarely. If they do
+            // finish, the guest's task list shows it.
             (_, Peers::Unreachable) if self.surplus > 0 => LONG_INTERVAL_NS,
             _ => INTERVAL_NS,
         };
@@ -241,5 +255,5 @@ impl Finding {
 }
 
 fn surplus(suspects: &Counts, tasks: &Counts) -> usize {
-    suspects.iter().map(|(name, restarted)| number(tasks, name).saturating_sub(*restarted)).sum()
+    suspects.iter().map(|(name, restarted)| count_of(tasks, name).saturating_sub(*restarted)).sum()
 }

@@ -1,11 +1,12 @@
-//! Holds requests and withholds calls, so that an obstacle can end. `drain` supplies the times.
+//! Queues new requests and withholds calls, so that the work that blocks a swap can finish. `drain` decides
+//! when.
 
 use glomers_protocol::{Body, Envelope, is_client};
 
 use super::super::Node;
 use super::super::core::StoppedClock;
 use super::super::environment::Environment;
-use super::super::inbox::Waiting;
+use super::super::inbox::QueuedMessage;
 use super::attempt::Next;
 use super::drain::{Drain, HoldKind, MAX_WINDOW_NS, Occasion, Peers};
 use super::finding::Prospect;
@@ -45,10 +46,12 @@ fn choose_action(drain: &Drain, obstacle: &Obstacle, occasion: Occasion, prospec
     }
 }
 
-/// Whether a hold can end an obstacle. `found` is the prospect of the last finding, if there is one.
+/// Whether queueing requests can remove an obstacle. `found` is the prospect of the last finding, if there is
+/// one.
 fn prospect(obstacle: &Obstacle, occasion: Occasion, peers: Peers, found: Option<Prospect>) -> Prospect {
     match (obstacle, occasion, peers) {
-        // A handler that outlasts a window is probably waiting for the unreachable peer.
+        // A handler that is still open after a whole window is probably waiting for the unreachable peer, so
+        // queueing requests will not help.
         (Obstacle::Handlers(_) | Obstacle::Busy, Occasion::EndOfWindow, Peers::Unreachable) => {
             Prospect::Futile
         }
@@ -97,15 +100,17 @@ fn begin_if_due<E: Environment>(
         return Ok(());
     };
     drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
-    // A turn has no second window in which to withhold.
+    // Withholding normally begins with a hold's second window. A turn has only one, so begin now.
     if matches!((kind, obstacle), (HoldKind::Turn, Obstacle::Calls(_))) && may_withhold(node)? {
         withhold(node);
     }
     Ok(())
 }
 
-/// Serves the peers, and starts the next window. That one withholds if loops keep opening new calls, or if
-/// the open calls may be lost: each new one could be lost too before they are overdue.
+/// Delivers the queued requests of peers, and starts the next window.
+///
+/// The next window withholds calls if loops keep opening new ones. It also does so if all open calls go to
+/// lossy peers, because a new call could be lost before the old ones become overdue.
 fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     let awaits_lossy = node.runner.rules.awaits_lossy_calls;
     let (core, drain) = (node.runner.core(), &mut node.swapper.wait_mut().drain);
@@ -116,7 +121,8 @@ fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tra
     drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
     let clock = core.gate.clock;
     core.send_withheld();
-    // Timers stay deferred from one window to the next.
+    // Keep the clock stopped while the peers are served, so that timers stay deferred if the next window
+    // withholds too.
     core.gate.clock = clock;
     let withholds = (are_all_new || are_all_lossy) && may_withhold(node)?;
     node.core().gate.clock.take_if(|_| !withholds);
@@ -127,7 +133,8 @@ fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tra
     Ok(())
 }
 
-/// Handlers need their calls. So does the work of a finding, which gets to make them in every other hold.
+/// Whether the node may withhold calls. It must not while a handler is open, because the handler needs its
+/// calls to finish. Work that a swap would lose may need them too, so every other hold lets them through.
 fn may_withhold<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
     let work = saving::list_work(node)?;
     if node.swapper.finding().is_some() && !node.swapper.wait().drain.completed_holds().is_multiple_of(2) {
@@ -136,7 +143,8 @@ fn may_withhold<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
     Ok(readiness::open_handlers(node.core(), &work).is_none())
 }
 
-/// Defers the timers, and starts to withhold the calls that the model selects.
+/// Defers the guest's timers, and starts to withhold its calls: all of them or only polls, depending on the
+/// swap model.
 fn withhold<E: Environment>(node: &mut Node<E>) {
     debug_assert!(node.swapper.is_holding(), "only the end of a hold sends the withheld calls for certain");
     node.core().gate.withheld.get_or_insert_default();
@@ -147,13 +155,15 @@ fn withhold<E: Environment>(node: &mut Node<E>) {
     let (has_own_timers, core) = (node.runner.plugin.polls_timers(), node.core());
     core.gate.passes_calls = true;
     if has_own_timers && core.gate.clock.is_none() {
-        // The clock jumps when the window ends, which shortens the guest's timeouts as a peer's window does.
+        // The clock jumps forward when it resumes, which shortens the guest's timeouts. Limit the jump to one
+        // window, the delay that a swapping peer can cause anyway.
         let (since_ns, reading_ns) = (core.now_ns, core.environment.now_ns());
         core.gate.clock = Some(StoppedClock { since_ns, until_ns: since_ns + MAX_WINDOW_NS, reading_ns });
     }
 }
 
-/// Ends the hold, if there is one, and delivers its requests. A wait without a goal ends too.
+/// Ends the current hold, if any, and delivers the queued requests. Also ends the wait if no swap or recovery
+/// is pending.
 pub(super) fn end<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     if !node.swapper.has_wait() {
         return Ok(());
@@ -166,7 +176,7 @@ pub(super) fn end<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(),
     node.deliver(&held)
 }
 
-/// Queues a request during a hold, and drops a peer's message on a silent node. Returns false if the message
+/// Queues a request during a hold, and drops a message from a silenced peer. Returns false if the message
 /// must be delivered now.
 #[inline]
 pub(in crate::node) fn intercept<E: Environment>(node: &mut Node<E>, message: &Envelope<'_>) -> bool {
@@ -192,7 +202,7 @@ pub(super) fn release_peers<E: Environment>(node: &mut Node<E>) -> Result<(), Tr
     }
     let released = node.swapper.wait_mut().held.extract(|message| !is_client(&message.src));
     let mut messages = released.iter();
-    while let Some(Waiting { src, body, arrived_ns }) = messages.next() {
+    while let Some(QueuedMessage { src, body, arrived_ns }) = messages.next() {
         let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
         if let Err(trap) = node.dispatch(src, body, fields, *arrived_ns) {
             node.fail_queued(messages, &trap.reason);

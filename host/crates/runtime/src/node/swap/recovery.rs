@@ -25,12 +25,12 @@ use crate::guest::{Plugin, Saved, Trap};
 const MAX_REPLAY_NS: u64 = 1_000_000_000;
 
 /// How long the node waits for other work after a task has crashed. That work may be waiting for the task.
-const CRASHED_PATIENCE_NS: u64 = 1_200_000_000;
+const WAIT_AFTER_CRASH_NS: u64 = 1_200_000_000;
 
 /// A replica of another version that behaves like the running one.
 pub(super) struct Replayed<E> {
     pub replica: Instance<E>,
-    /// The state that it was compared with.
+    /// The running version's state, against which the replica was verified.
     pub saved: Arc<Saved>,
 }
 
@@ -46,13 +46,13 @@ pub(in crate::node) fn recover<E: Environment>(
     }
     let (cause, now_ns) = (node.trap_cause(), node.core().now_ns);
     let undone = node.runner.undo_event(mark);
-    // Another run into a limit would take as long again.
+    // Do not reproduce a crash that exceeded a limit, because reaching the limit again would be just as slow.
     let is_examined = node.runner.rules.attributes_crashes && undone.is_ok() && cause.is_none();
     let attribution = if is_examined { attribute(node, &trap, &event)? } else { Attribution::Unknown };
     if attribution == Attribution::OldException {
         return Ok(());
     }
-    // The examination can fill the recording, which ends the probation.
+    // Check again: the attribution can fill the recording, which ends the probation.
     if node.swapper.probation().is_none() {
         return Err(node.die(mark, trap));
     }
@@ -81,7 +81,7 @@ pub(super) fn contain<E: Environment>(
     }
     let event = omitted.unwrap_or(event);
     let task = stop_task(node, &event)?;
-    // Only a harmless handler is known to leave nothing undone.
+    // A crashed task may leave work unfinished, unless it is a request handler that is safe to drop.
     let may_leave_work = task.as_ref().is_some_and(|task| task.request.is_none() || task.risk > Risk::None);
     let recovery = node.swapper.recovery_mut();
     keep_interrupted_work(recovery, now_ns, event, task);
@@ -95,7 +95,7 @@ pub(super) fn contain<E: Environment>(
         return degraded::begin(node, now_ns, "the previous version crashes there too", Retry::Never);
     }
     if !node.swapper.crashed_tasks().is_empty() {
-        node.swapper.wait_mut().drain.give_up_at(now_ns + CRASHED_PATIENCE_NS);
+        node.swapper.wait_mut().drain.give_up_at(now_ns + WAIT_AFTER_CRASH_NS);
     }
     let is_short = node.runner.recording.as_ref().is_some_and(|it| it.work_ns < MAX_REPLAY_NS);
     if may_leave_work
@@ -107,7 +107,8 @@ pub(super) fn contain<E: Environment>(
     attempt::advance(node, now_ns)
 }
 
-/// Stops the task that waits for `event`. No task waits for a message.
+/// Stops the task that waits for `event`. Returns `None` for an event that wakes no task, such as a new
+/// message.
 fn stop_task<E: Environment>(
     node: &mut Node<E>,
     event: &Event<'static>,
@@ -119,7 +120,7 @@ fn stop_task<E: Environment>(
     Ok(node.runner.stop_task(event.clone(), &work))
 }
 
-/// Keeps the task that crashed, or else the event, for another version.
+/// Stores the crashed task, or the event if no task waited for it, so that another version can handle it.
 fn keep_interrupted_work(
     recovery: &mut Recovery,
     now_ns: u64,
@@ -133,12 +134,12 @@ fn keep_interrupted_work(
     };
     recovery.background_crashes += usize::from(is_in_background);
     let Some(task) = task else { return recovery.defer(event) };
-    recovery.abandon_at_ns.get_or_insert(now_ns + CRASHED_PATIENCE_NS);
+    recovery.abandon_at_ns.get_or_insert(now_ns + WAIT_AFTER_CRASH_NS);
     recovery.tasks.push(task);
 }
 
-/// Replays the recording in another version. If that version does and saves the same, it is as if it had been
-/// running all along, so it can finish the crashed tasks with their real outcomes.
+/// Replays the recording in another version. If that version calls the same imports and reaches the same
+/// state, it can take the guest's place, and finish the crashed tasks with their real outcomes.
 pub(super) fn replay_in<E: Environment>(
     node: &mut Node<E>,
     plugin: &Plugin,
@@ -146,8 +147,9 @@ pub(super) fn replay_in<E: Environment>(
     let Ok(replica) = node.runner.replica_in(plugin) else { return Ok(None) };
     let (state, replica) = node.runner.state_of(replica);
     let states = match (dispatch::save(node)?, state) {
-        (Readiness::With(before), Some(after)) => Some((Arc::new(before), after)),
-        // A guest without `handover` does not save while a task waits.
+        (Readiness::Saved(before), Some(after)) => Some((Arc::new(before), after)),
+        // A guest without `handover` does not save while a task waits, so verify the recording's initial
+        // state instead.
         _ => {
             let start = node.runner.recording.as_ref().and_then(|recording| recording.start.clone());
             start
@@ -172,14 +174,14 @@ pub(super) fn blocked_requests<E: Environment>(node: &mut Node<E>) -> Result<BTr
     Ok(requests.filter(|it| node.runner.core().is_unanswered(*it) && !has_crashed(*it)).collect())
 }
 
-/// Whether dropping the crashed tasks, and the handlers that still wait, could expose half of an update.
+/// Whether dropping the crashed tasks and the open handlers could leave a half-finished update in the state.
 pub(super) fn has_half_update<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
     let requests = blocked_requests(node)?;
     Ok(node.runner.may_show_half_update(node.swapper.crashed_tasks(), &requests))
 }
 
-/// Fails the requests whose handlers have not ended in time since a task crashed. They may be waiting for
-/// that task, or have crashed in its event.
+/// Fails the requests whose handlers are still open some time after a task crashed. They may be waiting for
+/// that task, or may have been running in the event that crashed.
 pub(super) fn abandon_blocked_handlers<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     let at_ns = node.swapper.recovery().and_then(|recovery| recovery.abandon_at_ns);
     let Some(at_ns) = at_ns.filter(|at_ns| now_ns >= *at_ns) else { return Ok(()) };
@@ -191,7 +193,7 @@ pub(super) fn abandon_blocked_handlers<E: Environment>(node: &mut Node<E>, now_n
     };
     let mut next_ns = None;
     for request in blocked {
-        match node.core().requests.get(request).map(|it| it.arrived_ns + CRASHED_PATIENCE_NS) {
+        match node.core().requests.get(request).map(|it| it.arrived_ns + WAIT_AFTER_CRASH_NS) {
             Some(due_ns) if due_ns > at_ns => next_ns = next_ns.or(Some(due_ns)),
             _ => node.core().abandon_request(request),
         }

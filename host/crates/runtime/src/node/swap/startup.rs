@@ -7,11 +7,12 @@ use super::super::event::Event;
 use super::super::recorder::Recorder;
 use super::super::with_context;
 use super::obstacle::summarize;
+use super::recorded_outcomes::RecordedOutcomes;
 use super::runner::Runner;
 use crate::guest::{Failure, Guest, Saved};
 use crate::sandbox::Trap;
 
-/// The number of calls of `init` whose outcomes are kept, and the size of each.
+/// The limits on the recorded outcomes of `init`'s calls: their number, and the size of each.
 const MAX_CALLS: usize = 32;
 const MAX_BYTES: usize = 64 << 10;
 
@@ -30,12 +31,11 @@ pub(super) enum Step {
 #[derive(Default)]
 pub(super) struct InitCalls {
     open: Vec<u64>,
-    /// Each with the hash of the call's arguments.
-    pub outcomes: Vec<(u64, Result<String, Failure>)>,
+    pub outcomes: RecordedOutcomes,
 }
 
 impl InitCalls {
-    /// Keeps the outcome of a call, if it is one of these calls. Returns whether it was kept.
+    /// Records the outcome of a call that belongs to `init`. Returns whether it was recorded.
     #[inline]
     pub fn keep(&mut self, call: u64, identity: Identity, outcome: &Result<&str, Failure>) -> bool {
         let Some(index) = self.open.iter().position(|open| *open == call) else { return false };
@@ -43,11 +43,11 @@ impl InitCalls {
         if outcome.as_ref().is_ok_and(|body| body.len() > MAX_BYTES) {
             return false;
         }
-        self.outcomes.push((identity.digest, outcome.clone().map(str::to_owned)));
+        self.outcomes.push(identity.digest, outcome.as_deref());
         true
     }
 
-    /// Adds the calls that have followed from an outcome that was kept.
+    /// Adds the calls that the guest made while it handled a recorded outcome. They belong to `init` too.
     pub fn add(&mut self, calls: impl Iterator<Item = u64>) {
         let room = MAX_CALLS.saturating_sub(self.open.len() + self.outcomes.len());
         self.open.extend(calls.take(room));
@@ -62,13 +62,14 @@ pub(super) struct Startup {
     pub steps: Vec<Step>,
     /// Why the instance must be replaced by one that has not run `init`.
     pub init_problem: Option<String>,
-    /// The number of imports that it called in `init`.
+    /// The number of imports that the instance called in `init`.
     init_imports: usize,
-    /// A loss that the guest has reported, because the saved bytes do not show it.
+    /// A loss of state that the guest itself reported from `start`. The host cannot see it in the saved
+    /// bytes.
     pub loss: Option<String>,
     pub has_sent: bool,
     pub has_skipped_write: bool,
-    /// The hashes of its unconditional writes to services.
+    /// The hashes of the instance's unconditional writes to services.
     pub writes: Vec<u64>,
 }
 
@@ -82,14 +83,14 @@ impl<E: Environment> Runner<E> {
     /// Notes that the open calls are those of `init`.
     pub(in crate::node) fn note_init(&mut self) {
         let open = self.core().calls.open_calls().into_iter().map(|(call, _)| call).take(MAX_CALLS).collect();
-        self.init_calls = InitCalls { open, outcomes: Vec::new() };
+        self.init_calls = InitCalls { open, outcomes: RecordedOutcomes::default() };
     }
 
     pub(super) fn has_called_in_init(&self) -> bool {
         !self.init_calls.outcomes.is_empty()
     }
 
-    /// Gives a new instance the state. Its calls are withheld until [`Runner::start`].
+    /// Loads the state into a new instance. Its calls are withheld until [`Runner::start`].
     pub(super) fn restore(
         &self,
         instance: &mut Guest<Recorder<E>>,
@@ -125,19 +126,16 @@ impl<E: Environment> Runner<E> {
         for _ in 0..=MAX_CALLS {
             work = instance.work().map_err(|trap| trap.reason)?;
             startup.steps.push(Step::Event(Event::ListWork));
-            // Background work that calls its peers needs their real replies.
+            // Do not answer calls to peers from the record while a background task is calling, because it
+            // needs current replies.
             let is_polling = work.iter().any(|work| work.is_from_start && work.is_calling);
             let calls = &mut instance.host().core.calls;
+            let mut new_calls = newest + 1..=calls.newest_call();
             let answer = |call| match calls.get(call)? {
-                (CallKind::Sync, _) => Some((call, Event::Synced(call))),
                 (CallKind::Message, _) if is_polling => None,
-                (_, digest) => {
-                    let (_, outcome) = outcomes.extract_if(.., |(known, _)| *known == digest).next()?;
-                    Some((call, Event::Reply { call, outcome: outcome.map(Into::into) }))
-                }
+                _ => outcomes.answer_or_sync(calls, call),
             };
-            let Some((call, event)) = (newest + 1..=calls.newest_call()).find_map(answer) else { break };
-            calls.withdraw(call);
+            let Some(event) = new_calls.find_map(answer) else { break };
             self.take_step(instance, Step::Event(event), saved, startup)?;
         }
         let left = work.iter().filter(|work| startup.with_init && !work.is_from_start);
@@ -148,8 +146,8 @@ impl<E: Environment> Runner<E> {
         })
     }
 
-    /// Runs the start hook, and sends the calls. A write that `init` has made before would undo later writes,
-    /// so it only seems to succeed.
+    /// Runs the start hook, and sends the withheld calls. A write that the node already made in `init` would
+    /// overwrite newer values, so it gets its recorded reply instead of being sent.
     pub(super) fn start(
         &self,
         instance: &mut Guest<Recorder<E>>,
@@ -165,15 +163,14 @@ impl<E: Environment> Runner<E> {
             })?;
             startup.steps.push(Step::Start);
         }
-        for (digest, outcome) in &self.init_calls.outcomes {
-            let Ok(reply) = outcome else { continue };
+        for (digest, reply) in self.init_calls.outcomes.successes() {
             let core = &mut instance.host().core;
-            let Some((call, _)) = withheld_writes(core).find(|(_, write)| write == digest) else { continue };
+            let Some((call, _)) = withheld_writes(core).find(|(_, write)| *write == digest) else { continue };
             core.calls.withdraw(call);
             startup.has_skipped_write = true;
             self.take_step(
                 instance,
-                Step::Event(Event::Reply { call, outcome: Ok(reply.clone().into()) }),
+                Step::Event(Event::Reply { call, outcome: Ok(reply.to_owned().into()) }),
                 saved,
                 startup,
             )?;
@@ -226,7 +223,7 @@ fn step_result(step: &Step, started: Result<Result<(), String>, Trap>) -> Result
     }
 }
 
-/// Each with its hash.
+/// Returns the ID and the hash of each withheld call that writes to a service unconditionally.
 fn withheld_writes<E>(core: &Core<E>) -> impl Iterator<Item = (u64, u64)> {
     let writes = core.gate.withheld.iter().flatten().filter(|unsent| unsent.is_write());
     writes.filter_map(|unsent| core.calls.get(unsent.call).map(|(_, digest)| (unsent.call, digest)))

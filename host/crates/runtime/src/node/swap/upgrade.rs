@@ -11,7 +11,8 @@ use super::state::Request;
 use super::{dispatch, probation, recovery};
 use crate::guest::{Level, Plugin, Trap};
 
-/// Installs the version and starts its probation. A check only finds out whether that would succeed.
+/// Installs the requested version and starts its probation. If the request is a check, only tests whether
+/// that would succeed.
 pub(super) fn install<E: Environment>(
     node: &mut Node<E>,
     request: &Request,
@@ -39,15 +40,17 @@ fn replace_guest<E: Environment>(
         Readiness::Rejected => {
             failure("this file crashed and was rolled back; fix the plugin and build it again")
         }
-        Readiness::Without if options.is_check => {
+        Readiness::BeforeInit if options.is_check => {
             Ok(Installation { state: Handover::Nothing, warning: None, remark: None })
         }
-        Readiness::Without => dispatch::hand_over(node, plugin, InitialState::BeforeInit, direction, on_loss),
-        Readiness::Never(reason) if otherwise == Otherwise::Refuse => failure(&format!(
+        Readiness::BeforeInit => {
+            dispatch::hand_over(node, plugin, InitialState::BeforeInit, direction, on_loss)
+        }
+        Readiness::CannotMigrate(reason) if otherwise == Otherwise::Refuse => failure(&format!(
             "{reason}; a node with --swap-fresh would swap anyway, but that discards the state"
         )),
-        Readiness::Never(reason) => start_cold(node, plugin, &reason),
-        Readiness::With(saved) => {
+        Readiness::CannotMigrate(reason) => start_cold(node, plugin, &reason),
+        Readiness::Saved(saved) => {
             let initial = InitialState::Saved(Arc::new(saved));
             match dispatch::hand_over(node, plugin, initial, direction, on_loss) {
                 Err(refusal) if refusal.harm == Some(Harm::AbandonedWork) => Err(refusal),
@@ -71,7 +74,8 @@ pub(super) fn start_cold<E: Environment>(
     dispatch::hand_over(node, plugin, InitialState::Fresh, Direction::Forward, OnLoss::Refuse)
 }
 
-/// Tries, once for each request, to install the version so that it can finish the crashed tasks.
+/// Tries to install the requested version by replaying the recording in it, so that it can finish the crashed
+/// tasks. Each request gets one try.
 pub(super) fn install_by_replay<E: Environment>(
     node: &mut Node<E>,
     request: &Request,

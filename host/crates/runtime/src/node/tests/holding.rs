@@ -1,17 +1,18 @@
-//! Nobody speaks before the cluster is there (spec §19.1).
+//! Tests that a node sends nothing to peers or services until the cluster is up (spec §19.1).
 
 use std::time::Duration;
 
 use super::{Driven, INIT, INIT_OK, Timeouts, puppet, script};
 
-/// What the puppet does in `init`: to a node, to a client, to a service, with a timer and a call that time out.
+/// The puppet's commands for `init`: send to a peer and to a client, read from a service, set a timer, and
+/// call a peer.
 const AT_START: &str = r#"{"do":"send","dest":"n2","body":"{\"to\":\"n2\"}"},
     {"do":"send","dest":"c9","body":"{\"to\":\"c9\"}"},
     {"do":"read","store":"seq-kv","key":"1","timeout_ms":1000},
     {"do":"set_timer","after_ms":400},
     {"do":"call","dest":"n2","body":"{\"ask\":1}","timeout_ms":300}"#;
 
-/// A node that has answered `init` and sent what is for clients.
+/// Returns a node that has replied to `init`, and has sent only its message to a client.
 #[track_caller]
 fn started() -> Driven {
     let mut node = Driven::initialised(puppet(), Timeouts::default(), &[("do", AT_START)]);
@@ -24,7 +25,7 @@ fn waiting_ms(time_ms: u64) -> Timeouts {
     Timeouts { cluster_wait: Duration::from_millis(time_ms), ..Timeouts::default() }
 }
 
-/// What is for others than clients, in order, after the message to n2.
+/// Expects the messages of [`AT_START`] that follow its two `send` commands.
 #[track_caller]
 fn expect_rest(node: &mut Driven) {
     node.expect_sent("seq-kv", r#"{"type":"read","key":1,"msg_id":1}"#);
@@ -40,7 +41,7 @@ fn expect_held(node: &mut Driven) {
     expect_rest(node);
 }
 
-/// What follows, in its time from the moment at which all that was sent.
+/// Expects the timer and the timeouts of [`AT_START`], timed from the release of the held messages.
 #[track_caller]
 fn expect_alarms(node: &mut Driven) {
     node.pass_in_silence_ms(300);
@@ -54,7 +55,7 @@ fn expect_alarms(node: &mut Driven) {
 }
 
 #[test]
-fn what_init_has_caused_follows_init_ok_and_waits_for_the_first_message() {
+fn messages_from_init_are_held_until_the_first_message_arrives() {
     for (src, msg_id) in [("c1", None), ("n2", None), ("n2", Some(7))] {
         let mut node = started();
         node.pass_ms(9999);
@@ -66,7 +67,7 @@ fn what_init_has_caused_follows_init_ok_and_waits_for_the_first_message() {
 }
 
 #[test]
-fn an_answer_tells_that_the_cluster_is_up_too() {
+fn a_reply_also_shows_that_the_cluster_is_up() {
     let mut node = started();
     node.pass_ms(2000);
     node.say(r#"{"src":"seq-kv","dest":"n1","body":{"type":"read_ok","value":5,"in_reply_to":1}}"#);
@@ -86,7 +87,7 @@ fn after_a_time_the_cluster_is_taken_to_be_up() {
 }
 
 #[test]
-fn a_node_that_is_alone_or_does_not_wait_speaks_right_after_init_ok() {
+fn a_node_that_is_alone_or_does_not_wait_sends_right_after_init_ok() {
     let alone = INIT.replace(r#"["n1","n2"]"#, r#"["n1"]"#);
     for (timeouts, init) in [(waiting_ms(0), INIT), (Timeouts::default(), &alone)] {
         let mut node = Driven::new(puppet(), timeouts, &[("do", AT_START)]);
@@ -100,7 +101,7 @@ fn a_node_that_is_alone_or_does_not_wait_speaks_right_after_init_ok() {
 }
 
 #[test]
-fn what_came_before_init_tells_that_the_cluster_is_up() {
+fn a_message_before_init_shows_that_the_cluster_is_up() {
     let mut node = Driven::new(puppet(), Timeouts::default(), &[("do", AT_START)]);
     node.tell("n2", None, r#"{"do":"send","dest":"n2","body":"{\"early\":1}"}"#);
     node.expect_silence();
@@ -114,7 +115,7 @@ fn what_came_before_init_tells_that_the_cluster_is_up() {
 }
 
 #[test]
-fn a_second_init_is_refused_and_tells_nothing_of_the_cluster() {
+fn a_second_init_is_refused_and_does_not_end_the_hold() {
     let mut node = started();
     node.pass_ms(1000);
     node.say(INIT);

@@ -42,7 +42,7 @@ pub(super) fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) ->
     Ok(Next::Now)
 }
 
-/// Swaps, refuses for good, or returns what is in the way.
+/// Attempts the requested swap. Returns the obstacle, or `None` if the swap is done or permanently refused.
 fn attempt_swap<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
@@ -59,7 +59,7 @@ fn attempt_swap<E: Environment>(
     let readiness = readiness::ignoring_work(node, plugin)?;
     match &readiness {
         Readiness::Busy => return Ok(Some(unfinished::calls_obstacle(node).unwrap_or(Obstacle::Busy))),
-        Readiness::With(saved) if must_drain => {
+        Readiness::Saved(saved) if must_drain => {
             if let Some(obstacle) = unfinished::obstacle_after_save(node, plugin, saved)? {
                 return Ok(Some(obstacle));
             }

@@ -8,7 +8,7 @@ const NANOS_PER_MILLI: u64 = 1_000_000;
 
 /// How long clients wait at most. It is less than their timeout of 5 s, so that their requests can still be
 /// served.
-pub(super) const PATIENCE_NS: u64 = 4000 * NANOS_PER_MILLI;
+pub(super) const MAX_WAIT_NS: u64 = 4000 * NANOS_PER_MILLI;
 
 const FIRST_WINDOW_NS: u64 = 50 * NANOS_PER_MILLI;
 
@@ -16,13 +16,13 @@ const FIRST_WINDOW_NS: u64 = 50 * NANOS_PER_MILLI;
 const RETRY_INTERVAL_NS: u64 = 100 * NANOS_PER_MILLI;
 
 pub(super) enum Drain {
-    /// Requests wait.
+    /// The node queues new requests.
     Holding { deadline_ns: u64, window_ns: u64, window_end_ns: u64 },
-    /// The node serves as usual. A retry is due if an event has left it without open calls.
+    /// The node serves as usual, and retries the swap after an event that leaves no call open.
     Retrying { not_before_ns: u64, is_due: bool },
 }
 
-/// The occasion of an attempt to swap.
+/// Why an attempt to swap is due.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Occasion {
     Event,
@@ -33,7 +33,7 @@ pub(super) enum Occasion {
 impl Drain {
     pub fn holding(now_ns: u64) -> Drain {
         Drain::Holding {
-            deadline_ns: now_ns.saturating_add(PATIENCE_NS),
+            deadline_ns: now_ns.saturating_add(MAX_WAIT_NS),
             window_ns: FIRST_WINDOW_NS,
             window_end_ns: now_ns.saturating_add(FIRST_WINDOW_NS),
         }
@@ -47,7 +47,8 @@ impl Drain {
         matches!(self, Drain::Holding { .. })
     }
 
-    /// Ends the wait at `at_ns`. If the deadline comes before that, waiting is in vain, and ends now.
+    /// Moves the deadline forward to `at_ns`. If `at_ns` is after the deadline, waiting cannot help, so the
+    /// wait ends now.
     pub fn wait_only_until(&mut self, now_ns: u64, at_ns: u64) {
         if let Drain::Holding { deadline_ns, .. } = self {
             *deadline_ns = if at_ns <= *deadline_ns { at_ns } else { now_ns };

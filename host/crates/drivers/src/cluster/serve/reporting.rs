@@ -1,4 +1,4 @@
-//! What a node that serves tells of itself: to its log, and to those who ask how it is.
+//! Logs a node's lost messages and connection events, and replies to status requests.
 
 use std::time::Instant;
 
@@ -6,14 +6,15 @@ use async_nats::{Event, Message, ServerError};
 use glomers_runtime::guest::Level;
 use serde_json::value::{RawValue, to_raw_value};
 
-use super::{FLUSH, Server};
+use super::{FLUSH_TIMEOUT, Server};
 use crate::cluster::access::server_name;
 use crate::cluster::status::{Report, Status, WITH_FILE};
-use crate::cluster::{namesake, wire};
+use crate::cluster::{duplicates, wire};
 use crate::process::Fatal;
 
 impl Server {
-    /// Counts messages that were lost, and tells of the first, the second, the fourth and so on.
+    /// Counts lost messages. To avoid flooding the log, it warns only when the total reaches another power of
+    /// two.
     pub(super) fn lost(&mut self, reason: &'static str, what: &str, count: u64) {
         let before = self.metrics.lost(reason, count);
         let total = before + count;
@@ -23,12 +24,12 @@ impl Server {
         }
     }
 
-    pub(super) fn tell_connection(&mut self, event: &Event) {
+    pub(super) fn log_connection_event(&mut self, event: &Event) {
         self.record_health(event);
         match event {
             Event::Connected => {
                 self.metrics.connected();
-                self.trouble.clear();
+                self.connection_error.clear();
                 let server = server_name(&self.client);
                 self.node.log(Level::Info, &format!("reconnected to the NATS server {server}"));
             }
@@ -39,17 +40,18 @@ impl Server {
                 self.node.log(Level::Warn, "lost the connection to the NATS server; connecting again");
             }
             event => {
-                // While no server can be reached the same comes several times a second.
-                let trouble = event.to_string();
-                if trouble != self.trouble {
-                    self.node.log(Level::Warn, &format!("NATS: {trouble}"));
-                    self.trouble = trouble;
+                // While no server is reachable, the same event arrives several times a second. Log it once.
+                let connection_error = event.to_string();
+                if connection_error != self.connection_error {
+                    self.node.log(Level::Warn, &format!("NATS: {connection_error}"));
+                    self.connection_error = connection_error;
                 }
             }
         }
     }
 
-    /// NATS reports a refused publish or subscription later, in an `-ERR` line whose text is part of its protocol.
+    /// Updates the node's health from a connection event. This matches text, because NATS reports a refused
+    /// publish or subscription only in a later `-ERR` line, whose wording is part of its protocol.
     fn record_health(&self, event: &Event) {
         let mut health = self.health.lock();
         match event {
@@ -66,11 +68,11 @@ impl Server {
         }
     }
 
-    pub(super) async fn tell_status(&mut self, question: Message) -> Result<(), Fatal> {
-        let Some(inbox) = question.reply else { return Ok(()) };
-        if question.payload == namesake::IDENTIFY {
-            let reply = self.client.publish(inbox, namesake::identity(&self.client).into());
-            let _ = tokio::time::timeout(FLUSH, reply).await;
+    pub(super) async fn reply_with_status(&mut self, request: Message) -> Result<(), Fatal> {
+        let Some(inbox) = request.reply else { return Ok(()) };
+        if request.payload == duplicates::IDENTIFY {
+            let reply = self.client.publish(inbox, duplicates::identity(&self.client).into());
+            let _ = tokio::time::timeout(FLUSH_TIMEOUT, reply).await;
             return Ok(());
         }
         let state = self.node.inspect().map_err(|trap| ("during state inspection".to_owned(), trap))?;
@@ -99,7 +101,7 @@ impl Server {
             failures,
             regressions,
             awaits_evidence,
-            file: (question.payload == WITH_FILE).then(|| self.plugin_file()),
+            file: (request.payload == WITH_FILE).then(|| self.plugin_file()),
             errors: self.metrics.errors().clone(),
         };
         let mut text = serde_json::to_vec(&report).expect("it is JSON");
@@ -107,8 +109,8 @@ impl Server {
             report.status.state = to_raw_value("the state is larger than the NATS server's max_payload").ok();
             text = serde_json::to_vec(&report).expect("it is JSON");
         }
-        // Who asks has a timeout.
-        let _ = tokio::time::timeout(FLUSH, self.client.publish(inbox, text.into())).await;
+        // If the reply cannot be sent, the requester times out.
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.publish(inbox, text.into())).await;
         Ok(())
     }
 }
