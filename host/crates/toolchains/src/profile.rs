@@ -6,6 +6,7 @@ use std::path::Path;
 
 use anyhow::Result;
 use glomers_runtime::guest::draft;
+use glomers_runtime::sandbox::Mark;
 use wasmparser::{Parser, Payload};
 
 use super::cargo;
@@ -116,8 +117,7 @@ fn explicit(root: &Path, profile: &str, key: &str) -> Option<bool> {
 
 /// Records in a component that it has checks, so that a build with coverage probes gets them too.
 pub(super) fn mark_checks(wasm: &mut Vec<u8>) {
-    wasm.extend([0, MARK.len() as u8 + 1, MARK.len() as u8]);
-    wasm.extend(MARK.as_bytes());
+    Mark(MARK).append_to(wasm);
 }
 
 /// Whether a component was built with [`Profile::Test`] or [`Profile::Draft`], and has debug assertions or overflow checks.
