@@ -153,13 +153,17 @@ impl Tally {
             }
             verdict => bail!("{name} is `{verdict}`: {}", row.reason),
         }
-        self.check_causes(name, row, &mistake.causes);
-        self.unexplained
-            .extend((!causes::unwrapped(&row.text()).contains(&mistake.mentions)).then(|| name.to_owned()));
+        // Background timers and lost polls can leave a hang without enough evidence for a cause.
+        let needs_cause = !mistake.causes.is_empty() && addition.is_empty();
+        let has_cause = self.check_causes(name, row, &mistake.causes);
+        if needs_cause && !has_cause || !causes::unwrapped(&row.text()).contains(&mistake.mentions) {
+            self.unexplained.push(name.to_owned());
+        }
         Ok(())
     }
 
-    fn check_causes(&mut self, name: &str, row: &Row, declared: &[String]) {
+    /// Records the false causes of a row, and returns whether it shows a true one.
+    fn check_causes(&mut self, name: &str, row: &Row, declared: &[String]) -> bool {
         let text = row.text();
         let (true_causes, false_causes): (Vec<_>, Vec<_>) =
             causes::named_in(&text).into_iter().partition(|cause| declared.iter().any(|name| name == cause));
@@ -167,7 +171,7 @@ impl Tally {
             println!("FALSE CAUSE ({}) in: {text}", false_causes.join(", "));
         }
         self.false_causes.extend(false_causes.iter().map(|cause| format!("{cause} in {name}")));
-        self.unexplained.extend((true_causes.is_empty() && !declared.is_empty()).then(|| name.to_owned()));
+        !true_causes.is_empty()
     }
 }
 

@@ -30,5 +30,7 @@ fn jitter_and_head_of_line_blocking_are_drawn_from_the_seed() {
         "-w broadcast --plugin broadcast --nemesis partition,pause,kill,loss,duplicate --nemesis-interval 1 --time-limit 10 \
          --latency 20 --latency-dist exponential --scheduling-jitter 30 --head-of-line --check-determinism --seed 3",
     );
-    assert!(run.status() < 2, "{}{}", run.stdout(), run.stderr());
+    // The faults of this seed hit all three broadcasts. Two runs that differ would give status 255.
+    assert_eq!(run.status(), 2, "{}{}", run.stdout(), run.stderr());
+    assert!(run.stdout().contains("may have left no node able to serve"), "{}", run.stdout());
 }

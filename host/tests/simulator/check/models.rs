@@ -74,13 +74,19 @@ fn a_simulated_run_gets_the_same_verdicts() {
 #[test]
 fn a_causal_history_in_which_every_read_is_empty_is_unproven() {
     let history = |reader: u8| {
-        [(0, "[:append 1 1]"), (reader, "[:r 1 []]")]
-            .map(|(process, steps)| format!("{{:type :ok :process {process} :f :txn :value [{steps}]}}\n"))
-            .concat()
+        let ops = [
+            ("invoke", 0, ":append 1 1"),
+            ("ok", 0, ":append 1 1"),
+            ("invoke", reader, ":r 1 nil"),
+            ("ok", reader, ":r 1 []"),
+        ];
+        ops.map(|(kind, process, step)| {
+            format!("{{:type :{kind} :process {process} :f :txn :value [[{step}]]}}\n")
+        })
+        .concat()
     };
     for workload in ["list-append", "txn-list-append"] {
-        let unproven = if workload == "list-append" { "2 unknown" } else { "0 unproven" };
-        assert_eq!(verdict(workload, "causal --strict", &history(1)), unproven);
+        assert_eq!(verdict(workload, "causal --strict", &history(1)), "0 unproven");
         assert_eq!(verdict(workload, "causal --strict", &history(0)), "1 invalid");
     }
 }

@@ -43,10 +43,11 @@ pub(super) fn allow_for_skipped(checked: &mut Checked, history: &History, judge:
 }
 
 /// Makes a named checker's verdict unknown if it had nothing to check. A workload keeps Maelstrom's verdict.
-pub(super) fn require_evidence(checked: &mut Checked, history: &History, judge: &Judge) {
+/// `has_check` is false if the requested models forbid nothing that the checker detects.
+pub(super) fn require_evidence(checked: &mut Checked, history: &History, judge: &Judge, has_check: bool) {
     if checked.valid == Valid::True
         && judge.is_named_checker()
-        && (judge.forbids_nothing() || judge.silence(history).is_some())
+        && (!has_check || judge.silence(history).is_some())
     {
         checked
             .unjudged

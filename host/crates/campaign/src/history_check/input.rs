@@ -207,7 +207,9 @@ impl<'o> Input<'o> {
         if let Some(run) = &self.maelstrom {
             run.qualify(&mut checked, self.options.consistency_models.is_some());
         }
-        if self.is_strict(judge) {
+        let is_strict = self.is_strict(judge);
+        let has_check = !judge.forbids_nothing() || is_strict && checked.has_strict_only_check();
+        if is_strict {
             // The results of a strict run already have these findings. They need the whole history.
             let is_whole = !recorded.lacks.beginning
                 && !recorded.lacks.pairs
@@ -220,7 +222,7 @@ impl<'o> Input<'o> {
         if let Some(stored) = self.stored_results(judge) {
             stored.apply(&mut checked);
         }
-        doubts::require_evidence(&mut checked, &recorded.history, judge);
+        doubts::require_evidence(&mut checked, &recorded.history, judge, has_check);
         checked
     }
 }

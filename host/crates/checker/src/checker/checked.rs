@@ -192,6 +192,12 @@ impl Checked {
         }
     }
 
+    /// Whether the requested consistency models have a check that counts only in a strict verdict.
+    #[doc(hidden)]
+    pub fn has_strict_only_check(&self) -> bool {
+        self.warnings.iter().any(|warning| warning.which.as_deref() == Some(NEEDS_STRICT))
+    }
+
     /// What `--strict` asks for: warnings of what the system should never have shown become violations, and a history
     /// with any is invalid. The result map stays what Maelstrom says.
     pub fn hold_strictly(&mut self) {

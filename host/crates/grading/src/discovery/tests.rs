@@ -355,7 +355,7 @@ fn a_program_owns_the_libraries_that_no_other_program_uses() {
         [("go.mod", GO_MOD), ("node/node.go", go_library), ("main.go", go_main), ("other/main.go", go_main)],
         [
             ("Cargo.toml", "[package]\nname = \"node\"\n"),
-            ("src/lib.rs", "enum Reply { BroadcastOk }"),
+            ("src/lib.rs", "enum Reply { BroadcastOk { in_reply_to: u64 } }"),
             ("src/main.rs", rust_main),
             ("src/bin/other.rs", rust_main),
         ],

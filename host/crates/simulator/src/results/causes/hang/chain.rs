@@ -215,7 +215,7 @@ impl<'c> Search<'c> {
             let is_awaited = usage.is_ever_answered || usage.last_ns <= call.sent_ns + PAUSE_NS;
             alike <= Some(call.message)
                 && (is_awaited || of_stuck == Some(call.message))
-                && (!usage.is_background || call.is_dropped || self.may_block(call))
+                && (!usage.is_background || self.may_block(call))
         })
     }
 
