@@ -5,6 +5,7 @@ mod quick_start;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::Once;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
@@ -156,7 +157,7 @@ impl Running {
     }
 
     /// Loads the plugin. With `is_stdio`, a large plugin may start unoptimized to meet Maelstrom's `init`
-    /// timeout, and a draft build causes no warning.
+    /// timeout.
     fn load_with(self, cluster_wait: Duration, shell_dir: Option<&Path>, is_stdio: bool) -> Result<Loaded> {
         let path = plugin::find_from(self.plugin.as_deref().unwrap_or_default(), shell_dir)?;
         let wasm = plugin::read(&path)?;
@@ -166,12 +167,13 @@ impl Running {
         let absolute = std::path::absolute(&path)?;
         let warn = |text: &str| log.write("", Level::Warn, Origin::Host, text);
         let quick = is_stdio.then(|| quick_start::load(&sandbox, &absolute, &wasm, warn)).flatten();
+        let draft_warning = Once::new();
         let log_loaded = move |wasm: &[u8]| {
             let text = format!("loaded the plugin {} (BLAKE3 {})", absolute.display(), blake3::hash(wasm));
             log.write("", Level::Info, Origin::Host, &text);
-            if !is_stdio && draft::is_draft(wasm) {
+            if draft::is_draft(wasm) {
                 let text = format!("this plugin is a draft, which runs slower; use `{HOST} build --release`");
-                log.write("", Level::Warn, Origin::Host, &text);
+                draft_warning.call_once(|| log.write("", Level::Warn, Origin::Host, &text));
             }
         };
         let quick = quick.inspect(|_| log_loaded(&wasm));

@@ -276,8 +276,7 @@ fn clusters_that_share_a_directory_share_no_disk() {
             ["serve", "--node", "n1", "--nodes", "n1", "--cluster", "one", "--data", data, "--plugin"];
         let refused = output(server.host(&words).arg(&file));
         let said = String::from_utf8(refused.stderr).unwrap();
-        // The tests build their plugins as drafts.
-        let error: Vec<_> = after_load(&said).lines().filter(|line| !line.contains("is a draft")).collect();
+        let error: Vec<_> = after_load(&said).lines().collect();
         assert!(matches!(error[..], [line] if line.contains("from an unknown cluster")), "{said}");
     });
 }

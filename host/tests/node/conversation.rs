@@ -23,11 +23,12 @@ pub fn with_ulimit(limit: &str) -> Command {
     shell
 }
 
-/// A node's log after its first line, which names the plugin.
+/// A node's log after the lines that name the plugin and say that it is a draft.
 pub fn after_load(log: &str) -> &str {
-    log.strip_prefix("- INFO host: loaded the plugin ")
-        .and_then(|rest| rest.split_once('\n'))
-        .map_or(log, |(_, rest)| rest)
+    let starts = ["- INFO host: loaded the plugin ", "- WARN host: this plugin is a draft"];
+    starts.iter().fold(log, |log, start| {
+        log.strip_prefix(start).and_then(|rest| rest.split_once('\n')).map_or(log, |(_, rest)| rest)
+    })
 }
 
 /// Maelstrom's messages to and from a [`Node`].

@@ -11,7 +11,7 @@ use glomers_test_support::unstable;
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use super::conversation::{Conversation, Node, host};
+use super::conversation::{Conversation, Node, after_load, host};
 
 /// A node whose plugin is a file of its own.
 struct Watched {
@@ -296,7 +296,7 @@ fn a_plugin_that_cannot_keep_its_state_gets_a_warning_at_startup() {
             glomers_test_support::process::output(host().arg("--plugin").arg(file.path()).args(flags));
         let log = String::from_utf8(output.stderr).unwrap();
         assert!(output.status.success() && log.contains(warning.unwrap_or_default()), "{log}");
-        assert_eq!(log.contains("WARN"), warning.is_some(), "{log}");
+        assert_eq!(after_load(&log).contains("WARN"), warning.is_some(), "{log}");
     }
 }
 

@@ -87,3 +87,20 @@ fn a_server_says_if_it_runs_a_draft() {
         assert_eq!(log.contains("is a draft") && log.contains("build --release"), is_draft, "{log}");
     }
 }
+
+#[test]
+fn a_node_on_standard_input_says_once_that_it_runs_a_draft() {
+    for is_draft in [true, false] {
+        let dir = large(&recursing(0), is_draft);
+        let mut node = Process::start(host_in(dir.path()).args(["--plugin", "node.wasm", "--swap-fresh"]));
+        node.say(
+            r#"{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}"#,
+        );
+        node.hear();
+        node.signal(rustix::process::Signal::HUP);
+        node.expect_logged("swapped the plugin");
+        let log = node.finish().stderr;
+        let counts = ["loaded the plugin", "is a draft"].map(|text| log.matches(text).count());
+        assert_eq!(counts, [2, usize::from(is_draft)], "{log}");
+    }
+}
