@@ -1,6 +1,8 @@
 //! Go: compiled by the ordinary Go compiler for WASI preview 1 as a library, which other toolchains call a reactor, and
 //! made a component.
 
+mod settings;
+
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -88,7 +90,8 @@ impl Compiler {
     pub fn command(&self) -> Command {
         let mut command = self.go.command();
         command.current_dir(&self.directory).env("PWD", &self.directory);
-        // Settings that the user has for other programs do not count, and no newer toolchain is fetched.
+        command.envs(settings::stored());
+        // The user's other settings are for native programs, and no newer toolchain is fetched.
         command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off"), ("GOFLAGS", SDK_TAG)]);
         command.envs([("GOTOOLCHAIN", "local"), ("GOEXPERIMENT", "")]);
         command.env("GOWORK", self.workspace.as_deref().unwrap_or(Path::new("off")));
@@ -104,7 +107,7 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
             run_for_module(go.command().args(BUILD).arg("-o").arg(&module).arg("."), source, &module)
         })?;
     source.record(inputs::go::of(&mut go.command(), &[".".into()]).map(|mut inputs| {
-        inputs.files().for_each(warn_of_compared_timeouts);
+        inputs.files().for_each(warn_of_differences);
         go.workspace.iter().for_each(|file| inputs.add(file));
         inputs
     }));
@@ -112,9 +115,8 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
     Ok(component)
 }
 
-/// In Maelstrom's library, a call that times out returns `context.DeadlineExceeded` itself. Plugins may rely on the SDK's
-/// `*RPCError`, and a running plugin cannot notice the comparison.
-fn warn_of_compared_timeouts(file: &Path) {
+/// Warns of code that works in a program, and silently behaves differently in a plugin.
+fn warn_of_differences(file: &Path) {
     if file.extension().is_none_or(|extension| extension != "go") {
         return;
     }
@@ -122,17 +124,23 @@ fn warn_of_compared_timeouts(file: &Path) {
     if text.lines().any(|line| line == "package glomers") {
         return;
     }
-    for (index, _) in text.lines().enumerate().filter(|(_, line)| compares_timeout(line)) {
-        diagnostics::note(format_args!(
-            "warning: {}:{}: the error of a call never equals context.DeadlineExceeded; use errors.Is",
-            from_here(file),
-            index + 1
-        ));
+    let is_vendored = file.iter().any(|part| part == "vendor");
+    for (number, line) in (1..).zip(text.lines()) {
+        let code = line.split("//").next().unwrap_or_default();
+        let warn =
+            |text: &str| diagnostics::note(format_args!("warning: {}:{number}: {text}", from_here(file)));
+        if compares_timeout(code) {
+            warn("the error of a call never equals context.DeadlineExceeded; use errors.Is");
+        }
+        if code.contains("os.Getpid()") && !is_vendored {
+            warn("os.Getpid returns the same number on every node; use the node's ID or a random number");
+        }
     }
 }
 
-fn compares_timeout(line: &str) -> bool {
-    let code = line.split("//").next().unwrap_or_default();
+/// In Maelstrom's library, a call that times out returns `context.DeadlineExceeded` itself. Plugins may rely on the SDK's
+/// `*RPCError`, and a running plugin cannot notice the comparison.
+fn compares_timeout(code: &str) -> bool {
     code.split_once("context.DeadlineExceeded").is_some_and(|(before, _)| {
         let operand =
             ["==", "!=", "case"].iter().find_map(|operator| before.trim_end().strip_suffix(operator));
