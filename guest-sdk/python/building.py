@@ -5,7 +5,7 @@ from typing import Any
 
 import componentize_py_runtime
 
-from . import frozen
+from . import frozen, system
 from .contract import NotRunning
 
 
@@ -15,6 +15,7 @@ def _refuse(*_: Any) -> Any:
 
 _ask = componentize_py_runtime.call_import
 componentize_py_runtime.call_import = _refuse
+system.install()
 frozen.watch()
 
 

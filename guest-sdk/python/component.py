@@ -10,7 +10,7 @@ from wit_world import exports
 from wit_world.exports import handover, migrate, tasks
 from wit_world.imports import types
 
-from . import assertions, building
+from . import assertions, building, system
 from .calls import settle
 from .errors import summary
 from .log import logger, printable
@@ -40,6 +40,7 @@ class Node(exports.Node):
     """Interface `node`."""
 
     def init(self, context: types.Context) -> None:
+        system.start()
         with may_refuse("the node cannot start"):
             node.start_fresh(context)
         loop.turn()
@@ -88,6 +89,7 @@ class Migrate(exports.Migrate):
         return None if saved is None else migrate.Saved(*saved)
 
     def load(self, context: types.Context, saved: migrate.Saved) -> None:
+        system.start()
         with may_refuse("the saved state cannot be loaded"):
             node.resume(context, saved.bytes, saved.version)
         loop.turn()
@@ -111,6 +113,7 @@ class Handover(exports.Handover):
         return [handover.Work(*work) for work in node.pending()]
 
     def prepare(self, context: types.Context, with_init: bool) -> None:
+        system.start()
         probation.is_starting = True
         with may_refuse("the node cannot start"):
             node.prepare(context, with_init)

@@ -52,9 +52,15 @@ def _line(frame: FrameType | None) -> str | None:
     return None
 
 
-def _on_call(frame: FrameType, event: str, function: object) -> None:
-    if event == "c_call" and (taken := _taken(function, frame)) and (line := _line(frame)):
+def record(taken: str, frame: FrameType) -> None:
+    """Records that the code of this frame has taken a value during the build."""
+    if line := _line(frame):
         _lines.setdefault(line, taken)
+
+
+def _on_call(frame: FrameType, event: str, function: object) -> None:
+    if event == "c_call" and (taken := _taken(function, frame)):
+        record(taken, frame)
 
 
 def watch() -> None:

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use glomers_protocol::diagnostics;
 
 use super::project::project_of;
-use super::{PYTHON, packages};
+use super::{PYTHON, local_packages, packages};
 use crate::files::{self, File};
 use crate::subprocess::Interrupted;
 use crate::tool::Found;
@@ -34,6 +34,7 @@ impl Inputs {
         let project = project(dir, sdk)?;
         let directories = [dir, project_of(dir)];
         let environment = packages::of_environment(&directories);
+        environment.iter().for_each(|packages| local_packages::warn_of_stale_copies(packages, dir));
         let required = match packages::of_requirements(&directories, tool) {
             // The environment may have them all, and the machine may be offline.
             Err(error) if environment.is_some() && !error.is::<Interrupted>() => {

@@ -10,7 +10,7 @@ use glomers_runtime::guest::Cache;
 use glomers_runtime::sandbox::snapshot::{self, Outcome};
 
 use super::inputs::Inputs;
-use super::{PYTHON, SOURCES, componentize};
+use super::{PYTHON, SOURCES, componentize, traceback};
 use crate::compiler::TOP_LEVEL_LIMIT;
 use crate::component::WHOLE_WORLD;
 use crate::tool::Found;
@@ -20,7 +20,7 @@ const LOADER: &str = include_str!("loader.py");
 /// The key that the loader reads to learn the directories of packages.
 const PACKAGES: &str = "packages";
 
-/// The key that the loader reads to learn the paths of all Python files.
+/// The key that the loader reads to learn the paths of all Python files and of the packages' metadata.
 const SOURCE_PATHS: &str = "sources";
 
 /// Runs the top level of a plugin whose SDK implements the world of this contract.
@@ -30,7 +30,7 @@ pub(super) fn load(tool: &Found, contract: &str, inputs: &Inputs) -> Result<Outc
     let cache = Cache::for_user();
     let build = || {
         let work = tempfile::tempdir().context("cannot create a temporary directory")?;
-        componentize(tool, work.path(), "the interpreter", (&contract, "loader"), LOADER, 0)
+        componentize(tool, work.path(), "the interpreter", (&contract, "loader"), LOADER, 0, traceback)
     };
     let interpreter = cache.component_once(&key, build).context("cannot build the Python interpreter")?;
 
@@ -43,8 +43,11 @@ pub(super) fn load(tool: &Found, contract: &str, inputs: &Inputs) -> Result<Outc
             .extend(packages.iter().map(|(path, file)| (mounted(index, path), Contents::File(file.clone()))));
     }
     let roots: String = (1..=inputs.packages.len()).map(|index| format!("/{index} ")).collect();
-    let paths: String =
-        files.keys().filter(|path| path.ends_with(".py")).map(|path| format!("{path}\n")).collect();
+    let paths: String = files
+        .keys()
+        .filter(|path| path.ends_with(".py") || path.contains("-info/"))
+        .map(|path| format!("{path}\n"))
+        .collect();
     files.insert(SOURCE_PATHS.to_owned(), Contents::Bytes(paths.into()));
     files.insert(PACKAGES.to_owned(), Contents::Bytes(roots.into()));
     snapshot::load(&cache, &interpreter, Box::new(move |path| read(&files, path)), TOP_LEVEL_LIMIT)

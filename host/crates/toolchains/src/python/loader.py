@@ -27,7 +27,7 @@ from wit_world.imports import disk
 
 ENTRY = "glomers.component"
 
-PRELOADED = "ast asyncio collections contextvars dataclasses enum functools itertools json logging math pathlib typing"
+PRELOADED = "ast asyncio collections contextvars dataclasses enum functools itertools json logging math pathlib typing uuid zoneinfo"
 """Modules that the SDK or most plugins import. Any other module is compiled during each build that imports it."""
 
 _call_import = componentize_py_runtime.call_import
@@ -94,10 +94,6 @@ def _describe(error: BaseException) -> str:
     own = (__file__, sources.__file__, "<frozen ", f"{LIBRARY}/importlib/", f"{PROJECT}/{ENTRY.replace('.', '/')}.py")
     while frames is not None and frames.tb_frame.f_code.co_filename.startswith(own):
         frames = frames.tb_next
-    if isinstance(error, ModuleNotFoundError):
-        error.add_note(
-            "To use a package, list it in requirements.txt or install it in the project's .venv. It must be pure Python."
-        )
     return "".join(traceback.format_exception(type(error), error, frames)).replace(f'"{PROJECT}/', '"')
 
 
@@ -110,12 +106,14 @@ class WitWorld(wit_world.WitWorld):
         """Imports the plugin. If that fails, returns whether the cause is a syntax error."""
         with _loading():
             sys.path.extend((_read("packages") or b"").decode().split())
+            paths = (_read("sources") or b"").decode().splitlines()
+            sources.keep_metadata(paths, _read)
             try:
                 importlib.import_module(ENTRY)
             except BaseException as error:  # noqa: BLE001
                 WitWorld.error = error
                 return isinstance(error, SyntaxError)
-            sources.keep(sources.importable((_read("sources") or b"").decode().splitlines()), _read)
+            sources.keep(sources.importable(paths), _read)
         gc.collect()
         return None
 

@@ -6,6 +6,7 @@
 
 mod inputs;
 mod interpreter;
+mod local_packages;
 pub(super) mod packages;
 pub(super) mod project;
 mod start_order;
@@ -106,7 +107,7 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Vec<u8>> {
     cache.component_once(&inputs.key(&[&tool.version, &contract, SOURCES]), || {
         // The loader depends on how this version calls exports, and on the disk, which workloads do not have.
         let has_loader = tool.version == COMPONENTIZE.version && sdk.world == WHOLE_WORLD;
-        if has_loader && let Some(wasm) = snapshot(&tool, &source.name, &contract, &inputs)? {
+        if has_loader && let Some(wasm) = snapshot(&tool, source, &contract, &inputs)? {
             return Ok(wasm);
         }
         // Python leaves compiled modules beside the sources, so the tool gets a copy.
@@ -119,6 +120,7 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Vec<u8>> {
             (&contract, sdk.world),
             FULL_BUILD,
             inputs.packages.len(),
+            |output| with_advice(&traceback(output), &source.dir),
         )
     })
 }
@@ -126,14 +128,34 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Vec<u8>> {
 /// The files that the plugin or workload in `dir` uses. [`Inputs`] has all files of the project.
 fn imported_files(dir: &Path) -> super::Inputs {
     let entry_points = [dir.join("plugin.py"), dir.join("workload.py"), dir.join(SDK_DIR).join(ENTRY_FILE)];
-    let editable =
-        packages::of_environment(&[dir, project::project_of(dir)]).map(|root| packages::editable(&root));
-    let roots: Vec<_> = editable.iter().flatten().map(|root| &**root).chain([dir]).collect();
-    super::inputs::python::of(&entry_points, &roots)
+    let directories = [dir, project::project_of(dir)];
+    let (required, sources) = packages::installed_requirements(&directories).unzip();
+    let installed = packages::of_environment(&directories).into_iter().chain(required);
+    let editable: Vec<_> = installed.flat_map(|root| packages::editable(&root)).collect();
+    let roots: Vec<_> = editable.iter().map(|root| &**root).chain([dir]).collect();
+    let mut files = super::inputs::python::of(&entry_points, &roots);
+    sources.iter().flatten().for_each(|file| files.add(file));
+    files
+}
+
+/// Adds the remedy to a traceback of the project in `dir`, if it ends with a missing module.
+fn with_advice(traceback: &str, dir: &Path) -> String {
+    let traceback = traceback.trim_end();
+    let last = traceback.lines().last().unwrap_or_default();
+    if !["ModuleNotFoundError: ", "PackageNotFoundError: "].iter().any(|name| last.contains(name)) {
+        return traceback.to_owned();
+    }
+    let sync =
+        packages::sync_advice(&[dir, project::project_of(dir)]).map(|advice| format!("\nnote: {advice}"));
+    format!(
+        "{traceback}\nTo use a package, list it in requirements.txt or install it in the project's .venv. It must be pure Python.{}",
+        sync.unwrap_or_default()
+    )
 }
 
 /// The component, or `None` if componentize-py has to build it.
-fn snapshot(tool: &Found, name: &str, contract: &str, inputs: &Inputs) -> Result<Option<Vec<u8>>> {
+fn snapshot(tool: &Found, source: &Source, contract: &str, inputs: &Inputs) -> Result<Option<Vec<u8>>> {
+    let name = &source.name;
     let outcome = interpreter::load(tool, contract, inputs)?;
     let reason = match outcome {
         Outcome::Timeout => bail!(timeout_message(name, TOP_LEVEL_LIMIT)),
@@ -142,7 +164,7 @@ fn snapshot(tool: &Found, name: &str, contract: &str, inputs: &Inputs) -> Result
         }
         Outcome::Snapshot(wasm) => return Ok(Some(wasm)),
         Outcome::SyntaxError(message) | Outcome::Error(message) => {
-            let error = show_failure(name, &message);
+            let error = show_failure(name, &with_advice(&message, &source.dir));
             if let Some(extension) = inputs.native_extension_in(&message) {
                 bail!(
                     "{name} imports {}, a native extension, which cannot run in WebAssembly; use a pure Python package instead",
@@ -165,6 +187,7 @@ fn componentize(
     (contract, world): (&str, &str),
     main: &str,
     packages: usize,
+    describe_failure: impl FnOnce(&str) -> String,
 ) -> Result<Vec<u8>> {
     files::write(&work.join("contract.wit"), contract.as_bytes())?;
     files::write(&work.join("0/_glomers_main.py"), main.as_bytes())?;
@@ -176,7 +199,7 @@ fn componentize(
     command.current_dir(work).env("VIRTUAL_ENV", no_packages).env_remove("RUST_BACKTRACE");
     command.args(["--quiet", "--wit-path=contract.wit", "--world", world, "componentize", "_glomers_main"]);
     command.args((0..=packages).map(|index| format!("--python-path={index}"))).arg("--output=plugin.wasm");
-    run_top_level(&mut command, name, TOP_LEVEL_LIMIT, traceback)?;
+    run_top_level(&mut command, name, TOP_LEVEL_LIMIT, describe_failure)?;
     fs::read(work.join("plugin.wasm")).context("componentize-py wrote no component")
 }
 

@@ -1,15 +1,20 @@
 //! Finds a project's third-party packages: those of its virtual environment, and those that its `requirements.txt` lists.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, anyhow};
 
+use super::local_packages;
 use crate::build_directory::BuildDirectory;
 use crate::subprocess::run;
 use crate::tool::Found;
 use crate::{files, from_here, integrity, subdirectories};
+
+/// The directory in the cache that pip installs into.
+const PACKAGES: &str = "packages";
 
 /// The `site-packages` of the `.venv` or `venv` in the first of these directories that has one.
 pub(crate) fn of_environment(directories: &[&Path]) -> Option<PathBuf> {
@@ -36,13 +41,11 @@ pub(super) fn editable(packages: &Path) -> Vec<PathBuf> {
 }
 
 /// Installs the `requirements.txt` of the first of these directories that has one, and returns the directory of the packages. That is
-/// in the cache, and pip runs again only when the file changes. `tool` is componentize-py, whose Python has pip.
+/// in the cache, and pip runs again only when one of its [`inputs`] changes. `tool` is componentize-py, whose Python has pip.
 pub(crate) fn of_requirements(directories: &[&Path], tool: &Found) -> Result<Option<PathBuf>> {
-    let found =
-        directories.iter().map(|dir| (dir, dir.join("requirements.txt"))).find(|(_, file)| file.is_file());
-    let Some((directory, file)) = found else { return Ok(None) };
+    let Some((directory, file)) = requirements_file(directories) else { return Ok(None) };
     let cache = BuildDirectory::open(&file)?;
-    let products = ["packages", "installed"].map(|name| cache.path.join(name));
+    let products = [PACKAGES, "installed"].map(|name| cache.path.join(name));
     integrity::guard(&cache.path.join("packages.sum"), &products, || {
         install(&file, directory, tool, products.clone())
     })
@@ -55,7 +58,8 @@ fn install(
     tool: &Found,
     [packages, stamp]: [PathBuf; 2],
 ) -> Result<Option<PathBuf>> {
-    let requirements = with_included(file);
+    let known = inputs(file, &packages);
+    let requirements = checksum(&known);
     if packages.is_dir() && fs::read(&stamp).is_ok_and(|installed| installed == requirements) {
         return Ok(Some(packages));
     }
@@ -76,26 +80,64 @@ fn install(
     pip.args(["--no-user", "--requirement", "requirements.txt", "--target"]).arg(&packages);
     run(pip.current_dir(directory))?
         .map_err(|messages| anyhow!("cannot install {}; pip reports:\n{messages}", from_here(file)))?;
-    files::write(&stamp, &requirements)?;
+    // The earlier checksum also detects an edit while pip ran, but only pip knows the sources of a new requirement.
+    let used = inputs(file, &packages);
+    files::write(&stamp, &if used == known { requirements } else { checksum(&used) })?;
     Ok(Some(packages))
 }
 
-/// The contents of a requirements file, and of those that it includes with `-r` or `-c`.
-fn with_included(file: &Path) -> Vec<u8> {
-    let (mut files, mut contents, mut next) = (vec![file.to_owned()], Vec::new(), 0);
-    while let Some(file) = files.get(next).cloned() {
-        let bytes = fs::read(&file).unwrap_or_default();
-        for line in String::from_utf8_lossy(&bytes).lines() {
-            let line = line.split(" #").next().unwrap_or_default().trim_start_matches('\u{feff}').trim();
-            let name =
-                ["--requirement", "--constraint", "-r", "-c"].iter().find_map(|flag| line.strip_prefix(flag));
-            let path = name.map(|name| file.with_file_name(name.trim_start_matches([' ', '\t', '='])));
-            files.extend(
-                path.and_then(|path| dunce::canonicalize(path).ok()).filter(|path| !files.contains(path)),
-            );
+fn requirements_file<'a>(directories: &[&'a Path]) -> Option<(&'a Path, PathBuf)> {
+    directories.iter().map(|dir| (*dir, dir.join("requirements.txt"))).find(|(_, file)| file.is_file())
+}
+
+/// The directory that [`of_requirements`] has installed into, and the files that it was made from.
+pub(super) fn installed_requirements(directories: &[&Path]) -> Option<(PathBuf, BTreeSet<PathBuf>)> {
+    let (_, file) = requirements_file(directories)?;
+    let packages = BuildDirectory::path_of(&file).ok()?.join(PACKAGES);
+    let files = inputs(&file, &packages);
+    Some((packages, files))
+}
+
+/// A requirements file, those that it includes, the archives in its `--find-links`, and the local sources of its `packages`.
+fn inputs(file: &Path, packages: &Path) -> BTreeSet<PathBuf> {
+    let (mut pending, mut files) = (vec![file.to_owned()], BTreeSet::new());
+    while let Some(file) = pending.pop() {
+        if files.insert(file.clone()) {
+            pending.extend(named_paths(&file, &["--requirement", "--constraint", "-r", "-c"]));
+            for links in named_paths(&file, &["--find-links", "-f"]) {
+                let archives = ["whl", "gz", "zip"].map(|kind| files::with_extension(&links, kind));
+                files.extend(archives.into_iter().flatten().flatten());
+            }
         }
-        contents.extend(bytes.into_iter().chain([0]));
-        next += 1;
     }
-    contents
+    files.extend(local_packages::sources(packages));
+    files
+}
+
+/// The existing paths that follow one of these flags in a requirements file.
+fn named_paths(file: &Path, flags: &[&str]) -> Vec<PathBuf> {
+    let path_in = |line: &str| {
+        let line = line.split(" #").next()?.trim_start_matches('\u{feff}').trim();
+        let name = flags.iter().find_map(|flag| line.strip_prefix(flag))?;
+        dunce::canonicalize(file.with_file_name(name.trim_start_matches([' ', '\t', '=']))).ok()
+    };
+    String::from_utf8_lossy(&fs::read(file).unwrap_or_default()).lines().filter_map(path_in).collect()
+}
+
+fn checksum(files: &BTreeSet<PathBuf>) -> [u8; 32] {
+    let mut hasher = blake3::Hasher::new();
+    for file in files.iter().filter(|file| file.is_file()) {
+        hasher.update(file.as_os_str().as_encoded_bytes());
+        hasher.update(blake3::hash(&fs::read(file).unwrap_or_default()).as_bytes());
+    }
+    hasher.finalize().into()
+}
+
+/// How to install the dependencies in the `pyproject.toml` of one of these directories, if it lists any.
+pub(crate) fn sync_advice(directories: &[&Path]) -> Option<String> {
+    directories.iter().map(|dir| dir.join("pyproject.toml")).find_map(|file| {
+        let manifest: toml::Table = toml::from_str(&fs::read_to_string(&file).ok()?).ok()?;
+        manifest.get("project")?.get("dependencies")?.as_array()?.first()?;
+        Some(format!("to install the dependencies of {} into .venv, run `uv sync`", from_here(&file)))
+    })
 }

@@ -1,10 +1,11 @@
 """Keeps source files in a component's memory. A node has no files, but functions may import modules when they are first called,
-as `datetime.strptime` and `str.encode` do."""
+as `datetime.strptime` and `str.encode` do. It also keeps the packages' metadata, for `importlib.metadata`."""
 
 import os
+import re
 import sys
 import zlib
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import spec_from_file_location
 from typing import Any
@@ -14,11 +15,15 @@ LIBRARY = "/python"
 
 OMITTED = {"__pycache__", "ensurepip", "idlelib", "pydoc_data", "site-packages", "test", "tkinter", "turtledemo"}
 
+METADATA = re.compile(r"/\d+/[^/]+\.(dist|egg)-info/(METADATA|PKG-INFO|entry_points\.txt|requires\.txt|top_level\.txt)")
+
 Read = Callable[[str], bytes | None]
 """Reads a file. A path that ends with a slash gives an empty file if the directory exists."""
 
 _files: dict[str, bytes] = {}
 _directories: set[str] = set()
+_distributions: set[str] = set()
+"""The directories of the kept metadata."""
 
 
 def read_kept(path: str) -> bytes | None:
@@ -33,18 +38,26 @@ def keep(paths: Iterable[str], read: Read) -> None:
         _directories.add(os.path.dirname(path))
 
 
+def keep_metadata(paths: Iterable[str], read: Read) -> None:
+    """Keeps the metadata among these files, without the long descriptions that follow the headers."""
+    for path in filter(METADATA.fullmatch, paths):
+        text = (read(path) or b"").replace(b"\r\n", b"\n")
+        _files[path] = zlib.compress(text if path.endswith(".txt") else text.partition(b"\n\n")[0])
+        _distributions.add(os.path.dirname(path))
+
+
 def importable(paths: Iterable[str]) -> list[str]:
     """Selects the files that are not imported yet, from the project and from the packages that are in use."""
     imported = {getattr(module, "__dict__", {}).get("__file__") for module in sys.modules.values()}
     used = (path for path in paths if path.startswith(f"{PROJECT}/") or path.split("/")[2] in sys.modules)
-    return [path for path in used if path not in imported]
+    return [path for path in used if path.endswith(".py") and path not in imported]
 
 
 def files_below(root: str) -> list[str]:
     paths: list[str] = []
     for directory, inner, names in os.walk(root):
         inner[:] = sorted(set(inner) - OMITTED)
-        paths.extend(sorted(f"{directory}/{name}" for name in names if name.endswith(".py")))
+        paths.extend(sorted(f"{directory}/{name}" for name in names if name.endswith(".py") or directory.endswith("-info")))
     return paths
 
 
@@ -58,7 +71,9 @@ def keep_mounted() -> None:
     keep(files_below(LIBRARY), read_file)
     for root in sys.path:
         if root[1:].isdigit():
-            keep(importable(files_below(root)), read_file)
+            paths = files_below(root)
+            keep(importable(paths), read_file)
+            keep_metadata(paths, read_file)
 
 
 class Loader(SourceFileLoader):
@@ -98,5 +113,32 @@ class Finder:
         return spec
 
 
-_finder: Any = Finder(read_kept)
+def _normalize(name: str) -> str:
+    return re.sub(r"[-_.]+", "_", name).lower()
+
+
+class KeptFinder(Finder):
+    """Finds the kept modules and distributions."""
+
+    def find_distributions(self, context: Any) -> Iterator[Any]:
+        # Few plugins need these modules, and the caller has already imported them.
+        from importlib.metadata import PathDistribution
+        from pathlib import Path
+
+        class KeptPath(Path):
+            def read_text(self, *_arguments: object, **_options: object) -> str:
+                data = read_kept(str(self))
+                # Opening a file causes a full build, so do that only for a kind of file that is never kept.
+                if data is None and METADATA.fullmatch(str(self)):
+                    raise FileNotFoundError(self)
+                return Path(self).read_text("utf-8") if data is None else data.decode()
+
+        for root in dict.fromkeys(context.path):
+            for path in map(KeptPath, sorted(_distributions)):
+                name = _normalize(path.stem.partition("-")[0])
+                if str(path.parent) == root and name == _normalize(context.name or name):
+                    yield PathDistribution(path)
+
+
+_finder: Any = KeptFinder(read_kept)
 sys.meta_path.append(_finder)

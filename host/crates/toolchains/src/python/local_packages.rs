@@ -1,0 +1,89 @@
+//! Finds the sources of the packages that were installed from this machine's files. An installer copies such a package, so the
+//! copy becomes stale when its source is edited. It records the source in `direct_url.json` (PEP 610).
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use glomers_protocol::diagnostics;
+use serde_json::Value;
+use url::Url;
+
+use crate::cargo_mirror::is_output;
+use crate::files::{source_entries, with_extension};
+use crate::from_here;
+
+/// The files that an editable install depends on. Its modules are read from the source.
+const MANIFESTS: [&str; 3] = ["pyproject.toml", "setup.cfg", "setup.py"];
+
+struct Origin {
+    /// The `direct_url.json`.
+    record: PathBuf,
+    /// A directory or an archive.
+    source: PathBuf,
+    is_editable: bool,
+}
+
+fn origins(packages: &Path) -> impl Iterator<Item = Origin> {
+    with_extension(packages, "dist-info").into_iter().flatten().filter_map(|metadata| {
+        let record = metadata.join("direct_url.json");
+        let fields: Value = serde_json::from_slice(&fs::read(&record).ok()?).ok()?;
+        let url = Url::parse(fields["url"].as_str()?).ok().filter(|url| url.scheme() == "file")?;
+        Some(Origin {
+            record,
+            source: url.to_file_path().ok()?,
+            is_editable: fields["dir_info"]["editable"] == true,
+        })
+    })
+}
+
+/// The files that the packages in this directory were made from. Some may not exist.
+pub(super) fn sources(packages: &Path) -> BTreeSet<PathBuf> {
+    let of_origin = |Origin { source, is_editable, .. }| {
+        if is_editable { MANIFESTS.map(|name| source.join(name)).into() } else { files_of(&source) }
+    };
+    origins(packages).flat_map(of_origin).collect()
+}
+
+/// The file itself, or the files below a directory that no build has written.
+fn files_of(source: &Path) -> Vec<PathBuf> {
+    let (mut pending, mut visited, mut files) = (vec![source.to_owned()], BTreeSet::new(), Vec::new());
+    while let Some(path) = pending.pop() {
+        if !path.is_dir() {
+            files.push(path);
+        } else if dunce::canonicalize(&path).is_ok_and(|real| visited.insert(real)) {
+            pending.extend(source_entries(&path).filter(|entry| !is_generated(entry)));
+        }
+    }
+    files
+}
+
+fn is_generated(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let is_in_project =
+        || MANIFESTS.iter().chain(&["plugin.py"]).any(|file| path.with_file_name(file).exists());
+    let has_modules = || with_extension(path, "py").is_ok_and(|modules| !modules.is_empty());
+    name.starts_with('.')
+        || name == "__pycache__"
+        || name.ends_with(".egg-info")
+        || ["build", "dist", "plugins"].contains(&&*name) && is_in_project() && !has_modules()
+        || path.is_dir() && (is_output(path) || path.join("pyvenv.cfg").exists())
+}
+
+/// Warns of the stale copies in a virtual environment, which the host never changes. The modules below `project` do not count,
+/// because they hide their copies.
+pub(super) fn warn_of_stale_copies(packages: &Path, project: &Path) {
+    let modified = |file: &Path| file.metadata().and_then(|file| file.modified()).ok();
+    for Origin { record, source, .. } in origins(packages).filter(|origin| !origin.is_editable) {
+        let is_hidden = |file: &Path| project.starts_with(&source) && file.starts_with(project);
+        let is_code = |file: &Path| file == source || file.extension().is_some_and(|it| it == "py");
+        let mut files = files_of(&source).into_iter().filter(|file| is_code(file) && !is_hidden(file));
+        if let Some(file) = files.find(|file| modified(file) > modified(&record)) {
+            diagnostics::note(format_args!(
+                "warning: {} is newer than its copy in the virtual environment, which the build uses; reinstall {}",
+                from_here(&file),
+                from_here(&source)
+            ));
+        }
+    }
+}
