@@ -18,8 +18,8 @@ const DEFAULT_TIMEOUT_MS = 1000;
 /** @type {Waiting} */
 const NO_OPTIONS = {};
 
-/** @type {Record<number, any>} The open calls by ID. In a `Map`, QuickJS would put small integers into the same hash bucket. */
-const waiting = Object.create(null);
+/** @type {Map<number, any>} The open calls by ID. */
+const waiting = new Map();
 
 /**
  * A promise of the outcome of a call: `start` gets the milliseconds to wait, starts it and returns its id.
@@ -36,7 +36,7 @@ export function outcomeOf(start, how, first, second, method) {
   recordCallers(call, method ?? outcomeOf, method === undefined ? 2 : 1);
   try {
     const id = start(timeoutMs === undefined ? DEFAULT_TIMEOUT_MS : milliseconds(timeoutMs, 'timeoutMs'), first, second);
-    waiting[id] = call;
+    waiting.set(id, call);
   } catch (error) {
     reject(call.promise, error);
   }
@@ -45,17 +45,17 @@ export function outcomeOf(start, how, first, second, method) {
 
 /** Whether a call is outstanding that has to be over before a swap. */
 export function isWaiting() {
-  return Object.values(waiting).some((call) => isAwaited(call.owner));
+  return [...waiting.values()].some((call) => isAwaited(call.owner));
 }
 
 /** The open calls, as tasks of the contract. */
 export function callTasks() {
-  return Array.from(Object.values(waiting), (call) => ({ name: 'a call', isFromStart: call.owner === START }));
+  return Array.from(waiting.values(), (call) => ({ name: 'a call', isFromStart: call.owner === START }));
 }
 
 /** @returns {import('./owner.js').Work[]} */
 export function pendingCalls() {
-  return Array.from(Object.values(waiting), (call) => {
+  return Array.from(waiting.values(), (call) => {
     const [place] = placesIn(call.stack);
     const name = place === undefined ? 'a call' : `the call at ${place}`;
     return { name, isFromStart: call.owner === START, isCalling: true, request: null };
@@ -64,15 +64,15 @@ export function pendingCalls() {
 
 /** @returns {Set<number>} the owners of the open calls */
 export function callers() {
-  return new Set(Array.from(Object.values(waiting), (call) => call.owner));
+  return new Set(Array.from(waiting.values(), (call) => call.owner));
 }
 
 /** Takes the outcome of a call. One that a predecessor made means nothing here. */
 export function settle(call, outcome) {
-  const open = waiting[call];
+  const open = waiting.get(call);
   if (open === undefined) return;
   const { promise, asText } = open;
-  delete waiting[call];
+  waiting.delete(call);
   if (outcome.tag === 'err') return reject(promise, new RpcError(outcome.val.code, outcome.val.text));
   if (asText) return resolve(promise, outcome.val);
   let value;

@@ -59,7 +59,7 @@ fn median(mut measure: impl FnMut() -> f64) -> f64 {
 }
 
 fn echo_of_integers(count: usize) -> String {
-    let integers: Vec<_> = (0..count).map(|index| (100_000 + index).to_string()).collect();
+    let integers: Vec<_> = (0..count).map(|value| value.to_string()).collect();
     format!(r#""type":"echo","echo":[{}]"#, integers.join(","))
 }
 
@@ -114,7 +114,7 @@ fn native(language: &str) -> Option<Process> {
 fn with_state(language: &str, count: usize) -> Process {
     let mut node = plugin("broadcast", language);
     for value in 0..count {
-        seconds(&mut node, &format!(r#""type":"broadcast","message":{}"#, 100_000 + value), 1);
+        seconds(&mut node, &format!(r#""type":"broadcast","message":{value}"#), 1);
     }
     node
 }
@@ -127,7 +127,7 @@ fn swap_seconds(node: &mut Process) -> f64 {
     loop {
         let is_over = swaps(node) > before;
         assert!(!node.logged().contains("hot swap failed"), "{}", node.logged());
-        longest = seconds(node, r#""type":"broadcast","message":100000"#, 1).max(longest);
+        longest = seconds(node, r#""type":"broadcast","message":0"#, 1).max(longest);
         if is_over {
             return longest;
         }

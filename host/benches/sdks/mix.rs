@@ -14,17 +14,13 @@ const ROUNDS: usize = 101;
 const BROADCASTS: usize = 100;
 const READS: usize = 25;
 
-/// QuickJS hashes smaller integers so badly that a growing set of them would dominate the time.
-const FIRST_BROADCAST: usize = 1 << 20;
-
 /// The time per request in the median round. The command starts a node with a flooding plugin.
 pub fn seconds_per_request(command: &mut Command) -> f64 {
     let [mut writer, mut reader] = [(); 2].map(|()| Node::start(command));
-    reader.broadcast(1_000);
+    reader.broadcast(0);
     let reads = vec![json!({"type": "read"}); READS];
-    let mut rounds: Vec<_> = (0..ROUNDS)
-        .map(|round| writer.broadcast(FIRST_BROADCAST + round * BROADCASTS) + reader.exchange(&reads, 0))
-        .collect();
+    let mut rounds: Vec<_> =
+        (0..ROUNDS).map(|round| writer.broadcast(round * BROADCASTS) + reader.exchange(&reads, 0)).collect();
     rounds.select_nth_unstable(ROUNDS / 2).1.as_secs_f64() / (BROADCASTS + READS) as f64
 }
 

@@ -2,23 +2,26 @@
 //! after it has run that module's top level. [`interpreter`] takes the snapshot quickly, and componentize-qjs takes it for the
 //! bundles that need more.
 
+pub(super) mod engine;
+mod imports;
 mod interpreter;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
+use glomers_protocol::diagnostics;
 use glomers_runtime::guest::Cache;
 use glomers_runtime::sandbox::snapshot::Outcome;
 
-use super::compiler::{TOP_LEVEL_LIMIT, run, run_top_level, show_failure, timeout_message};
+use super::compiler::{TOP_LEVEL_LIMIT, failure, run_top_level, show_failure, timeout_message};
 use super::component::{WHOLE_WORLD, contract_at, with_whole_world};
 use super::files::{self, File};
-use super::inputs;
 use super::language::{Language, Packaging, Place, Source};
 use super::source_map::Places;
 use super::tool::{Found, Registry, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
+use super::{inputs, subprocess};
 
 /// JavaScript, as the rest of the host knows it.
 pub(super) const JS: Language = Language {
@@ -102,9 +105,6 @@ const ASYNC_HELPER: &str = "var __async = (__this, __arguments, generator) => {\
 /// Makes that helper try the SDK's faster equivalent, which older SDKs lack. It adds no line, so the source map stays valid.
 const TRY_SDK_ASYNC: &str = "Promise._callAsync?.(__this, __arguments, generator) ?? ";
 
-/// The runtime without the component model's own async, which this host has switched off.
-const COMPONENT_FLAGS: &[&str] = &["--sync", "--world", WHOLE_WORLD];
-
 /// The version of the contract that the SDK in a bundle was made for.
 fn version(bundle: &str) -> Option<&str> {
     let (_, import) = bundle.split_once("glomers:node/host@")?;
@@ -156,7 +156,10 @@ fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places)> {
     command.arg(write(scratch.join("_entry.js"), &entry)?).arg(format!("--outfile={}", bundle.display()));
     let metafile = scratch.join("_inputs.json");
     command.arg(format!("--metafile={}", metafile.display()));
-    run(command.current_dir(&source.dir), &source.name)?;
+    let finished = subprocess::capture(command.current_dir(&source.dir), |line| {
+        diagnostics::output(imports::advice(line, &source.dir).as_deref().unwrap_or(line));
+    })?;
+    ensure!(finished.status.success(), failure(&source.name, &finished.messages));
     source.record(inputs::esbuild::of(&metafile, &source.dir));
     let places = add_places(source, &sdk, &bundle)?;
     Ok((bundle, places))
@@ -184,8 +187,7 @@ fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Plac
     let text = fs::read_to_string(bundle).with_context(|| format!("cannot read {}", bundle.display()))?;
     let version = version(&text).context("the SDK in glomers/ does not import the plugin interface; delete that directory to use the host's SDK")?;
     let contract = with_whole_world(&contract_at(version), |interface| exports(&text, interface));
-    let flags = format!("{COMPONENT_FLAGS:?}");
-    let parts = [&componentize.version, &flags, &contract, &text].map(|part| part.as_bytes());
+    let parts = [&componentize.version, engine::REVISION, &contract, &text].map(str::as_bytes);
     let key = JS.cache_key(parts);
     Cache::for_user().component_once(&key, || match interpreter::load(componentize, &contract, &text)? {
         Some(Outcome::Snapshot(wasm)) => Ok(wasm),
@@ -209,7 +211,7 @@ fn full_build(
     let scratch = source.scratch()?;
     let component = scratch.join(format!("{}.wasm", source.name));
     let mut command = componentize.command();
-    command.args(COMPONENT_FLAGS);
+    command.arg(engine::flag(componentize, &scratch)?).args(["--world", WHOLE_WORLD]);
     command.arg("--wit").arg(write(scratch.join("node.wit"), contract)?);
     command.arg("--js").arg(bundle).arg("--output").arg(&component);
     let relevant = |said: &str| places.authored(thrown(said));

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use glomers_runtime::guest::Cache;
 use glomers_runtime::sandbox::snapshot::{self, Outcome};
 
-use super::{COMPONENTIZE, JS, split_exports};
+use super::{COMPONENTIZE, JS, engine, split_exports};
 use crate::compiler::{TOP_LEVEL_LIMIT, run_top_level};
 use crate::component::WHOLE_WORLD;
 use crate::files;
@@ -16,8 +16,8 @@ use crate::tool::Found;
 
 const LOADER: &str = include_str!("loader.js");
 
-const FLAGS: [&str; 5] =
-    ["--sync", "--wit=loader.wit", "--world=loader", "--js=loader.js", "--output=interpreter.wasm"];
+const FLAGS: [&str; 4] =
+    ["--wit=loader.wit", "--world=loader", "--js=loader.js", "--output=interpreter.wasm"];
 
 /// Runs the top level of a bundle. `None` if only componentize-qjs can.
 pub(super) fn load(tool: &Found, contract: &str, bundle: &str) -> Result<Option<Outcome>> {
@@ -39,12 +39,13 @@ fn interpreter(tool: &Found, cache: &Cache, contract: &str, imports: &BTreeSet<&
     for (index, name) in imports.iter().enumerate() {
         loader += &format!("import import{index} from {name};\nimports[{name}] = import{index};\n");
     }
-    let key = JS.cache_key([&tool.version, &contract, &loader].map(|part| part.as_bytes()));
+    let key = JS.cache_key([&tool.version, engine::REVISION, &contract, &loader].map(str::as_bytes));
     cache.component_once(&key, || {
         let work = tempfile::tempdir().context("cannot create a temporary directory")?;
         files::write(&work.path().join("loader.wit"), contract.as_bytes())?;
         files::write(&work.path().join("loader.js"), loader.as_bytes())?;
         let mut command = tool.command();
+        command.arg(engine::flag(tool, work.path())?);
         run_top_level(command.args(FLAGS).current_dir(&work), "the loader", TOP_LEVEL_LIMIT, str::to_owned)?;
         fs::read(work.path().join("interpreter.wasm")).context("componentize-qjs wrote no component")
     })

@@ -67,11 +67,12 @@ impl Language {
     }
 
     /// The interpreter component, from the cache if possible. Otherwise `commands` run in a directory that holds `script.wit` and
-    /// `inputs`, and write `interpreter.wasm`.
+    /// `inputs`, and write `interpreter.wasm`. `prepare` gets that directory, and returns further arguments for the last command.
     pub fn interpreter<Contents: AsRef<[u8]> + Serialize>(
         &self,
         inputs: &[(PathBuf, Contents)],
         commands: &[(&Found, &[&str])],
+        prepare: impl Fn(&Path) -> Result<Vec<String>>,
     ) -> Result<Vec<u8>> {
         let versions: Vec<_> = commands.iter().map(|(tool, arguments)| (&tool.version, arguments)).collect();
         let key = serde_json::to_string(&(SCRIPT_WORLD, inputs, versions))?;
@@ -84,9 +85,12 @@ impl Language {
             // Without an environment, componentize-py would see the packages of whichever Python it finds.
             let no_packages = work.path().join("environment");
             fs::create_dir_all(no_packages.join("lib/site-packages"))?;
-            for (tool, arguments) in commands {
+            for (number, (tool, arguments)) in (1..).zip(commands) {
                 let mut command = tool.command();
                 command.args(*arguments).current_dir(work.path());
+                if number == commands.len() {
+                    command.args(prepare(work.path())?);
+                }
                 run(command.env("VIRTUAL_ENV", &no_packages).env_remove("RUST_BACKTRACE"))?
                     .map_err(|said| anyhow!(said))?;
             }

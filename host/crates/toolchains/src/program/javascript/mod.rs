@@ -16,7 +16,7 @@ use include_dir::{Dir, include_dir};
 use self::runtime::Runtime;
 use super::script::{self, Language};
 use super::{Program, directory_of, enclosing, shown};
-use crate::js::{COMPONENTIZE, ESBUILD};
+use crate::js::{COMPONENTIZE, ESBUILD, engine};
 use crate::vendored_sdk;
 
 pub(super) const LANGUAGE: Language = Language {
@@ -54,7 +54,7 @@ const SHIM_FLAGS: &[&str] = &[
 ];
 
 const COMPONENT_FLAGS: &[&str] =
-    &["--sync", "--wit=script.wit", "--world=script", "--js=shim.js", "--output=interpreter.wasm"];
+    &["--wit=script.wit", "--world=script", "--js=shim.js", "--output=interpreter.wasm"];
 
 pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     let entry = entry_point(source)?;
@@ -85,7 +85,10 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     }));
     let commands =
         [(&esbuild, &[SHIM_FLAGS, LOWERING, naming].concat()[..]), (&componentize, COMPONENT_FLAGS)];
-    let interpreter = LANGUAGE.interpreter(&inputs, &commands)?;
+    // The inputs make up the cache key.
+    inputs.push(("engine-revision".into(), engine::REVISION.to_owned()));
+    let interpreter =
+        LANGUAGE.interpreter(&inputs, &commands, |work| Ok(vec![engine::flag(&componentize, work)?]))?;
     let is_typescript =
         entry.extension().is_some_and(|extension| extension.to_string_lossy().ends_with("ts"));
     let file = entry.to_string_lossy();

@@ -62,7 +62,7 @@ pub(super) fn build(source: &Path) -> Result<Program> {
     let Modules { entry, files, .. } = modules::collect(&entry, &packages, &native)?;
     let source = json!({ "entry": entry, "package": package, "files": files, "unbuffered": is_unbuffered })
         .to_string();
-    let interpreter = LANGUAGE.interpreter(&inputs()?, &[(&tool, ARGUMENTS)])?;
+    let interpreter = LANGUAGE.interpreter(&inputs()?, &[(&tool, ARGUMENTS)], |_| Ok(Vec::new()))?;
     let program = script::program(&interpreter, &source, native)?;
     Ok(Program { notes, ..program })
 }
@@ -81,6 +81,9 @@ fn packages_of(directory: &Path, tool: &Found) -> (Vec<PathBuf>, Vec<String>) {
     let active = std::env::var_os("VIRTUAL_ENV").and_then(|path| packages::site_packages(Path::new(&path)));
     let environment = active.or_else(|| packages::of_environment(&directories));
     match packages::of_requirements(&directories, tool) {
+        Ok(None) if environment.is_none() => {
+            (Vec::new(), Vec::from_iter(packages::sync_advice(&directories)))
+        }
         Ok(required) => (environment.into_iter().chain(required).collect(), Vec::new()),
         Err(error) => (Vec::from_iter(environment), vec![format!("{error:#}")]),
     }

@@ -1,0 +1,152 @@
+//! Fixes the hash function of `Map` and `Set` in the QuickJS of the pinned componentize-qjs.
+//!
+//! QuickJS multiplies a key's bits by 3163, and takes the bucket from the low bits. Those are zero in the double of a small integer
+//! and in an aligned address, so such keys share a few buckets. Iteration follows the order of insertion, so no script can see the fix.
+//!
+//! A finished component cannot be patched, because its snapshot may contain hash tables. This module therefore extracts the engine
+//! from the tool's native library, and the tool gets the patched copy as its runtime.
+
+use std::fs;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use memchr::memmem;
+use wasmparser::{Parser, Payload};
+
+use super::COMPONENTIZE;
+use crate::files::{self, entries};
+use crate::tool::Found;
+
+/// Part of the cache key of each component that contains the engine. It must change with the patch.
+pub(crate) const REVISION: &str = "mixed hashes";
+
+/// `i32.wrap_i64; i32.const 3163; i32.mul`
+const WEAK_HASH: &[u8] = b"\xa7\x41\xdb\x18\x6c";
+
+/// The code before each weak hash: that of an object, and that of a number. Local 1 has the key, and is not read afterwards.
+const OPERANDS: [&[u8]; 2] = [b"\x20\x01", b"\xbd\x22\x01\x42\x20\x88\x20\x01\x85"];
+
+/// `i64.const 0x9e3779b97f4a7c15; i64.mul`. The factor is 2^64 divided by the golden ratio.
+const MULTIPLY: &[u8] = b"\x42\x95\xf8\xa9\xfa\x97\xb7\xde\x9b\x9e\x7f\x7e";
+
+/// `local.tee 1; i64.const 32; i64.shr_u; local.get 1; i64.xor`
+const FOLD: &[u8] = b"\x22\x01\x42\x20\x88\x20\x01\x85";
+
+/// The replacement, in which each bit of the result depends on all 64 bits. It ends with `i32.wrap_i64`.
+const MIXING_HASH: [&[u8]; 5] = [MULTIPLY, FOLD, MULTIPLY, FOLD, b"\xa7"];
+
+/// The flag with which componentize-qjs uses the patched engine, which this function writes to `directory`. For an unknown engine,
+/// it selects the tool's own. Neither uses the component model's async ABI.
+pub(crate) fn flag(tool: &Found, directory: &Path) -> Result<String> {
+    let libraries = native_libraries(tool.program()).into_iter();
+    let mut libraries = libraries.filter(|_| tool.version == COMPONENTIZE.version);
+    let Some(engine) = libraries.find_map(|file| patch(embedded_engine(&fs::read(file).ok()?)?)) else {
+        return Ok("--sync".to_owned());
+    };
+    let file = std::path::absolute(directory.join("_engine.wasm"))?;
+    files::write(&file, &engine)?;
+    Ok(format!("--runtime={}", file.display()))
+}
+
+/// The tool's libraries, in the nearest `node_modules` that has any.
+fn native_libraries(program: &Path) -> Vec<PathBuf> {
+    let below = |directory: &Path| -> Vec<PathBuf> {
+        let packages = entries(&directory.join("node_modules/@andreiltd"));
+        let libraries = packages.flat_map(|package| files::with_extension(&package, "node")).flatten();
+        libraries.filter(|file| file.file_prefix().is_some_and(|name| name == COMPONENTIZE.name)).collect()
+    };
+    let program = dunce::canonicalize(program).unwrap_or_default();
+    program.ancestors().map(below).find(|libraries| !libraries.is_empty()).unwrap_or_default()
+}
+
+/// The engine that `--sync` selects. A library also has one that is optimized for size, and async variants of both. Their bytes
+/// differ between platforms, so a checksum cannot identify them.
+fn embedded_engine(library: &[u8]) -> Option<&[u8]> {
+    let modules = memmem::find_iter(library, b"\0asm\x01\0\0\0").filter_map(|start| {
+        let rest = &library[start..];
+        Parser::new(0).parse_all(rest).map_while(Result::ok).find_map(|payload| match payload {
+            // The linker writes this section last.
+            Payload::CustomSection(last) if last.name() == "target_features" => rest.get(..last.range().end),
+            _ => None,
+        })
+    });
+    modules.filter(|module| memmem::find(module, b"[waitable-").is_none()).max_by_key(|module| module.len())
+}
+
+/// `None` unless the module has exactly the known two hashes, in one function.
+fn patch(module: &[u8]) -> Option<Vec<u8>> {
+    let sites: [usize; 2] = Vec::from_iter(memmem::find_iter(module, WEAK_HASH)).try_into().ok()?;
+    if !sites.iter().zip(OPERANDS).all(|(site, operand)| module[..*site].ends_with(operand)) {
+        return None;
+    }
+    let ranges = Parser::new(0).parse_all(module).map_while(Result::ok).filter_map(|payload| match payload {
+        Payload::CodeSectionStart { range, .. } => Some(range),
+        Payload::CodeSectionEntry(body) => Some(body.range()),
+        _ => None,
+    });
+    let enclosing = ranges.filter(|range| sites.iter().all(|site| range.contains(site)));
+    let [section, function] = Vec::from_iter(enclosing).try_into().ok()?;
+    let mut patched = module.to_vec();
+    for site in sites.into_iter().rev() {
+        patched.splice(site..site + WEAK_HASH.len(), MIXING_HASH.concat());
+    }
+    for range in [function, section] {
+        let growth = patched.len() - module.len();
+        update_size(&mut patched, range, growth)?;
+    }
+    Some(patched)
+}
+
+/// Adds `growth` to the size that precedes the contents in `range`.
+fn update_size(module: &mut Vec<u8>, range: Range<usize>, growth: usize) -> Option<()> {
+    let start = module[..range.start].strip_suffix(&leb128(range.len())[..])?.len();
+    module.splice(start..range.start, leb128(range.len() + growth));
+    Some(())
+}
+
+fn leb128(value: usize) -> Vec<u8> {
+    match value >> 7 {
+        0 => vec![value as u8],
+        rest => [vec![value as u8 | 0x80], leb128(rest)].concat(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const WEAK: &str = "i32.wrap_i64 i32.const 3163 i32.mul";
+    const FOLD: &str = "local.tee 1 i64.const 32 i64.shr_u local.get 1 i64.xor";
+
+    fn engine(hash: &str, fields: &str) -> Vec<u8> {
+        let code =
+            format!("local.get 1 {hash} local.get 0 i64.reinterpret_f64 {FOLD} {hash} {}", "nop ".repeat(60));
+        let function = format!("(func (param f64 i64) (result i32 i32) {code})");
+        wat::parse_str(format!(r#"(module {fields} {function} (@custom "target_features" ""))"#)).unwrap()
+    }
+
+    #[test]
+    fn the_patch_replaces_both_hashes_and_nothing_else() {
+        let round = format!("i64.const 0x9e3779b97f4a7c15 i64.mul {FOLD}");
+        let expected = engine(&format!("{round} {round} i32.wrap_i64"), "(func)");
+        assert_eq!(patch(&engine(WEAK, "(func)")), Some(expected));
+    }
+
+    #[test]
+    fn an_unknown_engine_is_left_alone() {
+        let third = format!("(func (result i32) i64.const 0 {WEAK})");
+        for module in [engine("i32.wrap_i64", ""), engine(&format!("nop {WEAK}"), ""), engine(WEAK, &third)] {
+            assert_eq!(patch(&module), None);
+        }
+    }
+
+    #[test]
+    fn the_largest_synchronous_engine_is_extracted() {
+        let [small, large, with_async] =
+            ["", "(func)", r#"(import "" "[waitable-join]" (func))"#].map(|fields| engine(WEAK, fields));
+        let library = [&b"\0asm\x01\0\0\0text"[..], &with_async, &large, &small, b"\0\0"].concat();
+        assert_eq!(embedded_engine(&library), Some(&large[..]));
+        assert_eq!(embedded_engine(&with_async), None);
+    }
+}
