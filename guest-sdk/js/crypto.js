@@ -1,5 +1,6 @@
 /** The part of `crypto` that makes ids: random bytes, from the host. */
 import { host } from './contract.js';
+import { uuidOf } from './web/uuid.js';
 
 export const crypto = {
   /** Fills an array of integers. */
@@ -12,10 +13,6 @@ export const crypto = {
 
   /** A UUID of version 4. */
   randomUUID() {
-    const bytes = crypto.getRandomValues(new Uint8Array(16));
-    bytes[6] = (bytes[6] & 0x0f) | 0x40;
-    bytes[8] = (bytes[8] & 0x3f) | 0x80;
-    const digits = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
-    return digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+    return uuidOf(crypto.getRandomValues(new Uint8Array(16)));
   },
 };

@@ -24,7 +24,7 @@ declare global {
   var console: Closed<typeof consoleModule.console>;
   var crypto: Closed<typeof cryptoModule.crypto>;
   var process: Closed<typeof processModule.process>;
-  var performance: { now(): number };
+  var performance: Closed<typeof processModule.performance>;
   var global: typeof globalThis;
   var self: typeof globalThis;
 

@@ -7,7 +7,7 @@ import { host, isConnected, startBuild } from './contract.js';
 import { crypto } from './crypto.js';
 import { TextEncoder } from './encoding.js';
 import { record, watchDate } from './frozen.js';
-import { process } from './process.js';
+import { performance, process } from './process.js';
 import { Promise } from './promise.js';
 import { clearTimeout, queueMicrotask, setImmediate, setInterval, setTimeout } from './timers.js';
 import { fromAsync } from './web/arrays.js';
@@ -27,7 +27,7 @@ Object.assign(globalThis, {
   ...{ AbortController, AbortSignal, CustomEvent, Event, EventTarget },
   ...{ Buffer, TextDecoder, TextEncoder, URL, URLSearchParams, structuredClone },
   ...{ console, crypto, process, global: globalThis, self: globalThis },
-  performance: { now: () => (isConnected ? host.now() / 1e6 : 0) },
+  performance,
 });
 
 // The engine's own generator was seeded when the plugin was built, the same on every node. It is kept only for the top level

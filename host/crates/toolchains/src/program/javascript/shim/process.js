@@ -1,6 +1,7 @@
 /** `process` and `performance`, and the end of a process. */
 import { exit, now } from 'glomers:script/system';
 import { invalidType } from 'glomers:sdk/web/errors.js';
+import { hrtime } from 'glomers:sdk/web/hrtime.js';
 import { EventEmitter } from './events.js';
 import { inspect } from './inspect.js';
 import { handlers, nextTick } from './loop.js';
@@ -9,13 +10,6 @@ import { stderr, stdin, stdout } from './stdio.js';
 import { types } from './util.js';
 
 let start = 0;
-
-/** @param {number[]} [earlier] */
-function hrtime(earlier = [0, 0]) {
-  const nanoseconds = Math.round(now() * 1e9) - earlier[0] * 1e9 - earlier[1];
-  return [Math.floor(nanoseconds / 1e9), nanoseconds % 1e9];
-}
-hrtime.bigint = () => BigInt(Math.round(now() * 1e9));
 
 /** @type {(warning: any, options?: any) => void} */
 function emitWarning(warning, options) {

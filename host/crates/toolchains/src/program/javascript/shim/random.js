@@ -3,6 +3,7 @@ import { random } from 'glomers:script/system';
 import { Buffer } from 'glomers:sdk/web/buffer.js';
 import { bytesOf } from 'glomers:sdk/web/encodings.js';
 import { invalidType, outOfRange } from 'glomers:sdk/web/errors.js';
+import { uuidOf } from 'glomers:sdk/web/uuid.js';
 import { timers } from './timers.js';
 
 let words = new Uint32Array(0);
@@ -38,10 +39,5 @@ export const crypto = {
     if (end <= least || end - least >= 2 ** 48) throw outOfRange('max');
     return returnOrCall(least + Math.floor(mathRandom() * (end - least)), values.at(-1));
   },
-  randomUUID() {
-    const bytes = Buffer.from(random(16));
-    bytes[6] = (bytes[6] & 0x0f) | 0x40;
-    bytes[8] = (bytes[8] & 0x3f) | 0x80;
-    return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
-  },
+  randomUUID: () => uuidOf(Buffer.from(random(16))),
 };
