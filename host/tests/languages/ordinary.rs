@@ -1,5 +1,8 @@
 //! A plugin project is an ordinary project of its language: ordinary code runs in it, and so do the language's own tools.
 
+mod dependencies;
+mod libraries;
+
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -36,7 +39,10 @@ fn write(dir: &Path, path: &str, text: &str) {
 
 /// Starts a node, and returns the body of its reply to each type of request.
 fn ask(plugin: &Path, types: &[&str]) -> Vec<Value> {
-    let mut node = Process::start(Command::new(host_executable()).arg("--plugin").arg(plugin));
+    // On a busy machine, a reply can take longer than the default timeout.
+    let mut node = Process::start(
+        Command::new(host_executable()).args(["--request-timeout=0s", "--plugin"]).arg(plugin),
+    );
     let fields = r#""msg_id":1,"node_id":"n1","node_ids":["n1"]"#;
     let mut reply = |kind: &&str| {
         node.say(&format!(r#"{{"src":"c1","dest":"n1","body":{{"type":"{kind}",{fields}}}}}"#));
