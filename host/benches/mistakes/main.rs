@@ -6,8 +6,8 @@
 //! A plain seed is a `host test` with the challenge's own flags.
 //!
 //! A cause is false if a grade shows it although the mistake does not declare it. A correct design has no causes. A mistake that
-//! declares causes must show one of them, so that a reworded cause cannot escape this check. A mistake that hangs is graded
-//! again beside background traffic, which no cause may blame.
+//! declares causes must show one of them, so that a reworded cause cannot escape this check. A mistake that
+//! hangs is graded again beside background traffic, which no cause may blame.
 //!
 //! The exit status is 1 if a mistake survives or is unexplained, a design fails, or a cause is false.
 

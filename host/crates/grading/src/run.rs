@@ -148,7 +148,8 @@ impl Run {
             && !has_timeouts("send")
     }
 
-    /// Whether the workload's checker found a violation, although the nodes ran and served every kind of operation.
+    /// Whether the workload's checker found a violation, although the nodes ran and served every kind of
+    /// operation.
     pub fn has_only_wrong_results(&self) -> bool {
         let Results { workload, nodes, stats, .. } = &self.results;
         workload.valid == Valid::False && nodes.crashes.is_empty() && stats.total.valid == Valid::True

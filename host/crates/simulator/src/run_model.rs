@@ -14,16 +14,19 @@ pub enum RunModel {
 
 impl RunModel {
     /// Whether plugins that read a clock at the same virtual time get different values.
+    #[cfg(feature = "wasm")]
     pub(crate) fn has_distinct_clocks(self) -> bool {
         self != RunModel::First
     }
 
     /// Whether a Go plugin is inspected in a second instance.
+    #[cfg(feature = "wasm")]
     pub(crate) fn isolates_inspection(self) -> bool {
         self != RunModel::First
     }
 
-    /// Whether a verdict considers outages, nodes that stop answering, and the replies that Maelstrom ignores.
+    /// Whether a verdict considers outages, nodes that stop answering, and the replies that Maelstrom
+    /// ignores.
     pub(crate) fn uses_all_evidence(self) -> bool {
         self != RunModel::First
     }

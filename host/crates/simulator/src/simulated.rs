@@ -45,7 +45,8 @@ struct Logged {
 pub struct Simulated {
     now_ns: u64,
     skew: Option<(Skew, u64)>,
-    /// The origin of the monotonic clock. It differs between nodes, because libraries use that clock as a seed.
+    /// The origin of the monotonic clock. It differs between nodes, because libraries use that clock as a
+    /// seed.
     origin_ns: u64,
     /// The cluster's wall clock during this event, and whether the node has read it.
     wall_clock: Option<WallClock>,

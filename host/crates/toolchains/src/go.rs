@@ -138,8 +138,8 @@ fn warn_of_differences(file: &Path) {
     }
 }
 
-/// In Maelstrom's library, a call that times out returns `context.DeadlineExceeded` itself. Plugins may rely on the SDK's
-/// `*RPCError`, and a running plugin cannot notice the comparison.
+/// In Maelstrom's library, a call that times out returns `context.DeadlineExceeded` itself. Plugins may rely
+/// on the SDK's `*RPCError`, and a running plugin cannot notice the comparison.
 fn compares_timeout(code: &str) -> bool {
     code.split_once("context.DeadlineExceeded").is_some_and(|(before, _)| {
         let operand =

@@ -31,7 +31,8 @@ fn every_build_has_the_mixing_hash_and_finds_the_keys_of_its_top_level() {
     });
 }
 
-/// The plugin passes `unique-ids` with each of the `unique` expressions in place of `ID`, and fails it with a plain `count`.
+/// The plugin passes `unique-ids` with each of the `unique` expressions in place of `ID`, and fails it with a
+/// plain `count`.
 fn check_ids(language: &str, source: &str, unique: &[&str]) {
     with_language(language, |language| {
         let place = tempfile::tempdir().unwrap();

@@ -6,17 +6,20 @@ use super::event::Event;
 use super::{Environment, Node, Phase, swap};
 use crate::guest::Trap;
 
-/// The size limit of an inspected state, in bytes of JSON. A guest may stop serializing once it exceeds the limit.
+/// The size limit of an inspected state, in bytes of JSON. A guest may stop serializing once it exceeds the
+/// limit.
 const MAX_STATE_BYTES: usize = 1 << 20;
 
 /// The placeholder for a state that exceeds the limit.
 const TOO_LARGE: &str = r#""cannot be shown: its JSON is longer than 1 MiB""#;
 
-/// Appears in a trap's reason if the guest trapped during inspection. Without inspection, it would not have trapped.
+/// Appears in a trap's reason if the guest trapped during inspection. Without inspection, it would not have
+/// trapped.
 pub const SHOWING: &str = "`inspect.state`";
 
 impl<E: Environment> Node<E> {
-    /// The guest's state as JSON. Returns `None` before `init`, or if the guest exposes no state. Has no side effects.
+    /// The guest's state as JSON. Returns `None` before `init`, or if the guest exposes no state. Has no side
+    /// effects.
     pub fn inspect(&mut self) -> Result<Option<String>, Trap> {
         if matches!(self.phase, Phase::Waiting(_)) {
             return Ok(None);

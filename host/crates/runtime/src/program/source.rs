@@ -12,12 +12,14 @@ pub(super) type Compiler<Code> = fn(&Cache, &Source<'_>, Tier) -> Result<Code>;
 pub(super) struct Source<'a> {
     pub wasm: &'a [u8],
     pub has_threads: bool,
-    /// Whether it outlasts the user's edits, so that its runs in all host processes count towards its upgrade.
+    /// Whether it outlasts the user's edits, so that its runs in all host processes count towards its
+    /// upgrade.
     pub is_permanent: bool,
 }
 
 impl Source<'_> {
-    /// Returns optimized code if the cache has it or the baseline compiler fails, and otherwise baseline code.
+    /// Returns optimized code if the cache has it or the baseline compiler fails, and otherwise baseline
+    /// code.
     pub fn load<Code: Send + Sync + 'static>(
         &self,
         cache: &Cache,

@@ -52,8 +52,8 @@ impl<Code: Send + Sync + 'static> Tiers<Code> {
         self.optimized.get().unwrap_or(&self.first)
     }
 
-    /// Notes that an instance has reached a limit that depends on the tier. Another thread may have finished the upgrade since
-    /// that instance started, so this applies to a finished one too.
+    /// Notes that an instance has reached a limit that depends on the tier. Another thread may have finished
+    /// the upgrade since that instance started, so this applies to a finished one too.
     pub fn require_optimized(&self) {
         self.upgrade.iter().for_each(Upgrade::require);
     }

@@ -29,7 +29,8 @@ pub(super) fn findings(run: &Run, stats: &StatsResult) -> Vec<Finding> {
     stats.violations().iter().map(excuse).collect::<Option<_>>().unwrap_or_default()
 }
 
-/// The first fault that hit the operations named `f`, unless one of them failed in a way that no fault explains.
+/// The first fault that hit the operations named `f`, unless one of them failed in a way that no fault
+/// explains.
 fn explaining_fault<'r>(run: &'r Run, f: Option<&str>) -> Option<&'r Span> {
     let cooperates = run.journal.net_stats(0).servers.msg_count > 0 || run.journal.server.is_some();
     let (mut first, mut unaffected) = (None, 0);

@@ -1,6 +1,6 @@
 //! Finds a node that has stopped answering a type of request for good. Checkers ignore requests without a
-//! reply, so such a run can be valid. A node that may only be slow, or that a fault may have stopped, does not
-//! count.
+//! reply, so such a run can be valid. A node that may only be slow, or that a fault may have stopped, does
+//! not count.
 
 use std::collections::BTreeMap;
 

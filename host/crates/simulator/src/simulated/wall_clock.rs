@@ -1,8 +1,9 @@
 //! The wall clock that the plugins of a cluster share.
 //!
 //! Virtual time stands still while nodes run, but real nodes do not read a clock in the same nanosecond. A
-//! plugin that seeds a generator from the clock relies on that. This clock therefore advances a little between
-//! two nodes' readings. It never goes back, so timestamps keep the order of events, and no timer seems early.
+//! plugin that seeds a generator from the clock relies on that. This clock therefore advances a little
+//! between two nodes' readings. It never goes back, so timestamps keep the order of events, and no timer
+//! seems early.
 
 /// The step before a reading in `init`. It separates seeds with a resolution of a microsecond.
 const INIT_STEP_NS: u64 = 1_000;

@@ -1,11 +1,13 @@
-//! The user's Go settings that apply to a plugin: those that say where modules come from, and where Go caches its work.
+//! The user's Go settings that apply to a plugin: those that say where modules come from, and where Go caches
+//! its work.
 
 use std::path::PathBuf;
 use std::{env, fs};
 
 const APPLICABLE: &str = "GOAUTH GOCACHE GOINSECURE GOMODCACHE GONOPROXY GONOSUMDB GOPATH GOPRIVATE GOPROXY GOSUMDB GOTMPDIR GOVCS";
 
-/// The applicable settings of `go env -w` that no environment variable overrides. Reading Go's file saves a call of `go env`.
+/// The applicable settings of `go env -w` that no environment variable overrides. Reading Go's file saves a
+/// call of `go env`.
 pub(super) fn stored() -> Vec<(String, String)> {
     let variable = |name: &str| env::var_os(name).filter(|value| !value.is_empty());
     let file = match variable("GOENV") {

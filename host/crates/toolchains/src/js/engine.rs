@@ -1,10 +1,12 @@
 //! Fixes the hash function of `Map` and `Set` in the QuickJS of the pinned componentize-qjs.
 //!
-//! QuickJS multiplies a key's bits by 3163, and takes the bucket from the low bits. Those are zero in the double of a small integer
-//! and in an aligned address, so such keys share a few buckets. Iteration follows the order of insertion, so no script can see the fix.
+//! QuickJS multiplies a key's bits by 3163, and takes the bucket from the low bits. Those are zero in the
+//! double of a small integer and in an aligned address, so such keys share a few buckets. Iteration follows
+//! the order of insertion, so no script can see the fix.
 //!
-//! A finished component cannot be patched, because its snapshot may contain hash tables. This module therefore extracts the engine
-//! from the tool's native library, and the tool gets the patched copy as its runtime.
+//! A finished component cannot be patched, because its snapshot may contain hash tables. This module
+//! therefore extracts the engine from the tool's native library, and the tool gets the patched copy as its
+//! runtime.
 
 use std::fs;
 use std::ops::Range;
@@ -24,7 +26,8 @@ pub(crate) const REVISION: &str = "mixed hashes";
 /// `i32.wrap_i64; i32.const 3163; i32.mul`
 const WEAK_HASH: &[u8] = b"\xa7\x41\xdb\x18\x6c";
 
-/// The code before each weak hash: that of an object, and that of a number. Local 1 has the key, and is not read afterwards.
+/// The code before each weak hash: that of an object, and that of a number. Local 1 has the key, and is not
+/// read afterwards.
 const OPERANDS: [&[u8]; 2] = [b"\x20\x01", b"\xbd\x22\x01\x42\x20\x88\x20\x01\x85"];
 
 /// `i64.const 0x9e3779b97f4a7c15; i64.mul`. The factor is 2^64 divided by the golden ratio.
@@ -36,8 +39,8 @@ const FOLD: &[u8] = b"\x22\x01\x42\x20\x88\x20\x01\x85";
 /// The replacement, in which each bit of the result depends on all 64 bits. It ends with `i32.wrap_i64`.
 const MIXING_HASH: [&[u8]; 5] = [MULTIPLY, FOLD, MULTIPLY, FOLD, b"\xa7"];
 
-/// The flag with which componentize-qjs uses the patched engine, which this function writes to `directory`. For an unknown engine,
-/// it selects the tool's own. Neither uses the component model's async ABI.
+/// The flag with which componentize-qjs uses the patched engine, which this function writes to `directory`.
+/// For an unknown engine, it selects the tool's own. Neither uses the component model's async ABI.
 pub(crate) fn flag(tool: &Found, directory: &Path) -> Result<String> {
     let libraries = native_libraries(tool.program()).into_iter();
     let mut libraries = libraries.filter(|_| tool.version == COMPONENTIZE.version);
@@ -60,8 +63,8 @@ fn native_libraries(program: &Path) -> Vec<PathBuf> {
     program.ancestors().map(below).find(|libraries| !libraries.is_empty()).unwrap_or_default()
 }
 
-/// The engine that `--sync` selects. A library also has one that is optimized for size, and async variants of both. Their bytes
-/// differ between platforms, so a checksum cannot identify them.
+/// The engine that `--sync` selects. A library also has one that is optimized for size, and async variants of
+/// both. Their bytes differ between platforms, so a checksum cannot identify them.
 fn embedded_engine(library: &[u8]) -> Option<&[u8]> {
     let modules = memmem::find_iter(library, b"\0asm\x01\0\0\0").filter_map(|start| {
         let rest = &library[start..];

@@ -1,4 +1,5 @@
-//! Explains the imports that esbuild cannot resolve. Its own advice names flags that a user of `host build` cannot pass.
+//! Explains the imports that esbuild cannot resolve. Its own advice names flags that a user of `host build`
+//! cannot pass.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +8,8 @@ use serde_json::Value;
 
 use crate::from_here;
 
-/// The replacement for a line of esbuild's messages about the plugin in `directory`, if the line is such advice.
+/// The replacement for a line of esbuild's messages about the plugin in `directory`, if the line is such
+/// advice.
 pub(super) fn advice(line: &str, directory: &Path) -> Option<String> {
     let (before, rest) = line.split_once('"')?;
     let (path, after) = rest.split_once('"')?;

@@ -67,7 +67,8 @@ impl Language {
     }
 
     /// The interpreter component, from the cache if possible. Otherwise `commands` run in a directory that holds `script.wit` and
-    /// `inputs`, and write `interpreter.wasm`. `prepare` gets that directory, and returns further arguments for the last command.
+    /// `inputs`, and write `interpreter.wasm`. `prepare` gets that directory, and returns further arguments
+    /// for the last command.
     pub fn interpreter<Contents: AsRef<[u8]> + Serialize>(
         &self,
         inputs: &[(PathBuf, Contents)],

@@ -1,5 +1,6 @@
-//! Finds the sources of the packages that were installed from this machine's files. An installer copies such a package, so the
-//! copy becomes stale when its source is edited. It records the source in `direct_url.json` (PEP 610).
+//! Finds the sources of the packages that were installed from this machine's files. An installer copies such
+//! a package, so the copy becomes stale when its source is edited. It records the source in `direct_url.json`
+//! (PEP 610).
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -70,8 +71,8 @@ fn is_generated(path: &Path) -> bool {
         || path.is_dir() && (is_output(path) || path.join("pyvenv.cfg").exists())
 }
 
-/// Warns of the stale copies in a virtual environment, which the host never changes. The modules below `project` do not count,
-/// because they hide their copies.
+/// Warns of the stale copies in a virtual environment, which the host never changes. The modules below
+/// `project` do not count, because they hide their copies.
 pub(super) fn warn_of_stale_copies(packages: &Path, project: &Path) {
     let modified = |file: &Path| file.metadata().and_then(|file| file.modified()).ok();
     for Origin { record, source, .. } in origins(packages).filter(|origin| !origin.is_editable) {

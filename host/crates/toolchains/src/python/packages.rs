@@ -41,7 +41,8 @@ pub(super) fn editable(packages: &Path) -> Vec<PathBuf> {
 }
 
 /// Installs the `requirements.txt` of the first of these directories that has one, and returns the directory of the packages. That is
-/// in the cache, and pip runs again only when one of its [`inputs`] changes. `tool` is componentize-py, whose Python has pip.
+/// in the cache, and pip runs again only when one of its [`inputs`] changes. `tool` is componentize-py, whose
+/// Python has pip.
 pub(crate) fn of_requirements(directories: &[&Path], tool: &Found) -> Result<Option<PathBuf>> {
     let Some((directory, file)) = requirements_file(directories) else { return Ok(None) };
     let cache = BuildDirectory::open(&file)?;
@@ -80,7 +81,8 @@ fn install(
     pip.args(["--no-user", "--requirement", "requirements.txt", "--target"]).arg(&packages);
     run(pip.current_dir(directory))?
         .map_err(|messages| anyhow!("cannot install {}; pip reports:\n{messages}", from_here(file)))?;
-    // The earlier checksum also detects an edit while pip ran, but only pip knows the sources of a new requirement.
+    // The earlier checksum also detects an edit while pip ran, but only pip knows the sources of a new
+    // requirement.
     let used = inputs(file, &packages);
     files::write(&stamp, &if used == known { requirements } else { checksum(&used) })?;
     Ok(Some(packages))
@@ -98,7 +100,8 @@ pub(super) fn installed_requirements(directories: &[&Path]) -> Option<(PathBuf, 
     Some((packages, files))
 }
 
-/// A requirements file, those that it includes, the archives in its `--find-links`, and the local sources of its `packages`.
+/// A requirements file, those that it includes, the archives in its `--find-links`, and the local sources of
+/// its `packages`.
 fn inputs(file: &Path, packages: &Path) -> BTreeSet<PathBuf> {
     let (mut pending, mut files) = (vec![file.to_owned()], BTreeSet::new());
     while let Some(file) = pending.pop() {

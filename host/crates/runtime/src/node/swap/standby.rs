@@ -81,7 +81,8 @@ impl Backlog {
         self.marks.front().map_or(0, |oldest| self.stepped_ns - oldest.work_ns)
     }
 
-    /// Adds the work up to `now`. Returns the index at which this step's replay ends, which is at most `limit`.
+    /// Adds the work up to `now`. Returns the index at which this step's replay ends, which is at most
+    /// `limit`.
     fn step(&mut self, now: Mark, limit: usize) -> Option<usize> {
         let share_ns = (now.work_ns - self.stepped_ns) * CATCH_UP_PERCENT / 100;
         self.allowed_ns = now.work_ns.min(self.allowed_ns + share_ns);

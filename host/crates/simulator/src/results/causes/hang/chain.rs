@@ -172,8 +172,8 @@ impl<'c> Search<'c> {
             .any(|it| it.message == call.message)
     }
 
-    /// Whether a background task may hold up the node while it waits for this call: it made the call before the
-    /// node stopped answering, and none of its type afterwards.
+    /// Whether a background task may hold up the node while it waits for this call: it made the call before
+    /// the node stopped answering, and none of its type afterwards.
     fn may_block(&self, call: &Call<'_>) -> bool {
         let is_ignored = |request: &Call<'_>| {
             let expects_reply = is_client(request.src) || self.usage[request.kind.as_str()].is_ever_answered;
