@@ -98,7 +98,9 @@ impl<'a> Compiler<'a> {
         let embedded = vendored_sdk::embedded(FOLDERS)?;
         let is_intact =
             |file: &File| fs::read_to_string(sdk.join(&file.path)).is_ok_and(|text| text == file.text);
-        if files::source_entries(sdk).count() != embedded.len() || !embedded.iter().all(is_intact) {
+        // A project's copy also has a text file with its checksums.
+        let code = files::source_entries(sdk).filter(|path| path.extension().is_none_or(|it| it != "txt"));
+        if code.count() != embedded.len() || !embedded.iter().all(is_intact) {
             return Ok(None);
         }
         let Ok(directory) = self.shared_directory(&embedded) else { return Ok(None) };
