@@ -10,7 +10,7 @@ use glomers_checker::history::{Kind, Outline};
 
 use super::{checker_doubt, replication, unresponsive_node};
 use crate::nemesis::Span;
-use crate::workload::{Errors, RPC_TIMEOUT_MS, Workload, must_succeed};
+use crate::workload::{Errors, RPC_TIMEOUT_NS, Workload, must_succeed};
 use crate::{Run, Test};
 
 /// A node is named once this many operations of a kind have failed at it, and none has succeeded.
@@ -79,7 +79,7 @@ fn is_excused(run: &Run, f: &str) -> bool {
 }
 
 fn has_timed_out(begin: &Outline<'_>, end: &Outline<'_>) -> bool {
-    end.kind != Kind::Ok && end.time_ns.saturating_sub(begin.time_ns) >= RPC_TIMEOUT_MS * 1_000_000
+    end.kind != Kind::Ok && end.time_ns.saturating_sub(begin.time_ns) >= RPC_TIMEOUT_NS
 }
 
 /// The outcomes of one kind of operation at one node.

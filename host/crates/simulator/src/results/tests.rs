@@ -38,13 +38,18 @@ fn a_node_that_stops_answering_is_unproven() {
             counter(node, message);
         }
     };
-    let mut test = test_of("g-counter", 1, 4);
-    for (handler, f) in [(stops_adding, "add"), (stops_after_the_load, "read")] {
+    for (handler, seconds, expected) in [
+        (stops_adding, 9, "n0 stopped answering `add` requests at "),
+        (stops_adding, 4, "n0 never answered its last `add` request, sent at "),
+        (stops_after_the_load, 4, "n0 never answered its last `read` request, sent at "),
+    ] {
+        let test = test_of("g-counter", 1, seconds);
         let (run, results) = ring::run(&test, handler);
         assert_eq!(Verdict::of(&results), Verdict::Unproven);
         let text = unresponsive_node(&test, &run).unwrap();
-        assert!(text.starts_with(&format!("n0 stopped answering `{f}` requests at ")), "{text}");
+        assert!(text.starts_with(expected), "{text}");
     }
+    let mut test = test_of("g-counter", 1, 4);
     test.variation.model = RunModel::First;
     assert_eq!(Verdict::of(&ring::run(&test, stops_adding).1), Verdict::Valid);
 }
@@ -70,6 +75,33 @@ fn a_node_that_is_slow_or_recovers_has_not_stopped() {
         assert!(results.stats.total.info_count > 0);
         assert_eq!(unresponsive_node(&test, &run), None, "{seconds} s");
     }
+}
+
+fn stops_after_two_seconds(node: &mut Node, message: &Message) {
+    if node.now_ns < 2 * SECOND_NS {
+        counter(node, message);
+    }
+}
+
+#[test]
+fn partitions_explain_missing_replies_only_for_as_long_as_a_back_off_can_last() {
+    for (seconds, has_stopped) in [(4, true), (30, false)] {
+        let mut test = test_of("g-counter", 3, seconds);
+        (test.faults, test.nemesis_interval_ns) = ("partition".parse().unwrap(), SECOND_NS);
+        test.options.concurrency = 6;
+        let run = ring::run(&test, stops_after_two_seconds).0;
+        assert!(!run.faults.is_empty());
+        assert_eq!(unresponsive_node(&test, &run).is_some(), has_stopped, "{seconds} s");
+    }
+}
+
+#[test]
+fn a_node_whose_late_reply_was_dropped_has_not_stopped() {
+    let test = test_of("g-counter", 1, 4);
+    let mut run = ring::run(&test, stops_after_two_seconds).0;
+    assert!(unresponsive_node(&test, &run).is_some());
+    run.journal.waiting.get_mut("n0").unwrap().has_replied_late = true;
+    assert_eq!(unresponsive_node(&test, &run), None);
 }
 
 #[test]

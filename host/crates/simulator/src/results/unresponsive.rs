@@ -9,10 +9,8 @@ use glomers_protocol::is_client;
 
 use crate::journal::calls::{self, Call};
 use crate::network::DropReason;
-use crate::workload::RPC_TIMEOUT_MS;
+use crate::workload::RPC_TIMEOUT_NS;
 use crate::{Run, Test};
-
-const TIMEOUT_NS: u64 = RPC_TIMEOUT_MS * 1_000_000;
 
 /// If all replies of a run took less than this, a request that timed out was not merely slow.
 const PROMPT_NS: u64 = 1_000_000_000;
@@ -32,9 +30,13 @@ pub fn unresponsive_node(test: &Test, run: &Run) -> Option<String> {
         if request.reply.is_some() { since_last_reply.clear() } else { since_last_reply.push(request) }
     }
     let stopped = unanswered.values().filter(|requests| has_stopped(requests, &calls, settled_ns, run));
-    let first = stopped.map(|requests| requests[0]).min_by_key(|request| request.message)?;
-    let time = seconds(first.sent_ns.saturating_sub(run.load_began_ns));
-    Some(format!("{} stopped answering `{}` requests at {time}", first.dest, first.kind))
+    let requests = stopped.min_by_key(|requests| requests[0].message)?;
+    let Call { dest, kind, sent_ns, .. } = requests[0];
+    let time = seconds(sent_ns.saturating_sub(run.load_began_ns));
+    Some(match requests.len() {
+        1 => format!("{dest} never answered its last `{kind}` request, sent at {time}"),
+        _ => format!("{dest} stopped answering `{kind}` requests at {time}"),
+    })
 }
 
 /// The time from which no fault explains a missing reply, if there is such a time.
@@ -65,7 +67,7 @@ fn has_stopped(requests: &[&Call<'_>], calls: &[Call<'_>], settled_ns: u64, run:
     };
     let is_silent = !calls.iter().any(is_working);
     let latency_ns = calls::longest_latency_ns(calls);
-    let is_overdue = run.ended_ns.saturating_sub(first.sent_ns) >= 2 * latency_ns.max(TIMEOUT_NS);
+    let is_overdue = run.ended_ns.saturating_sub(first.sent_ns) >= 2 * latency_ns.max(RPC_TIMEOUT_NS);
     // A final read has more work to do than any earlier request, so their latencies say little about it.
     let is_of_load = first.sent_ns <= run.load_began_ns + run.load_ended_ns;
     if latency_ns < PROMPT_NS && settled_ns == 0 {

@@ -1,6 +1,8 @@
 //! g-counter and pn-counter: one number to which all nodes add (spec §9.5, §9.6). They differ only in the sign of what
 //! is added.
 
+use std::ops::RangeInclusive;
+
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, counter};
 use glomers_checker::history::{History, Kind, Value};
@@ -107,33 +109,32 @@ impl Workload for Counter {
     }
 
     fn check_ignored_replies(&self, history: &History) -> Vec<Finding> {
-        let Some(history) = with_definite_failures(history) else {
-            return Vec::from_iter(read_out_of_range(history));
+        let with_effect_of_failed_add = || {
+            let history = with_definite_failures(history)?;
+            let mut finding =
+                self.check(&history).violations.into_iter().next().or_else(|| read_out_of_range(&history))?;
+            let rule = "an `add` that got a definite error, such as 11, must have no effect";
+            finding.details.push(rule.to_owned());
+            Some(finding.strictly())
         };
-        let mut finding =
-            self.check(&history).violations.into_iter().next().or_else(|| read_out_of_range(&history));
-        if let Some(finding) = &mut finding {
-            finding
-                .details
-                .push("an `add` that got a definite error, such as 11, must have no effect".to_owned());
-        }
-        Vec::from_iter(finding.map(Finding::strictly))
+        Vec::from_iter(read_out_of_range(history).or_else(with_effect_of_failed_add))
     }
 }
 
 /// The first read outside the range of the additions that had begun. A stale read is within that range.
+/// The check ends if the range exceeds 64 bits, which the generated additions never do.
 fn read_out_of_range(history: &History) -> Option<Finding> {
-    let (mut lowest, mut highest) = (0_i128, 0_i128);
+    let (mut lowest, mut highest) = (0_i64, 0_i64);
     for op in history.client_ops() {
-        let value = op.value.as_i64().map(i128::from);
         match (&*op.f, op.kind) {
             ("add", Kind::Invoke)
                 if history.completion_of(op.index).is_none_or(|end| end.kind != Kind::Fail) =>
             {
-                lowest += value?.min(0);
-                highest += value?.max(0);
+                let delta = op.value.as_i64()?;
+                lowest = lowest.checked_add(delta.min(0))?;
+                highest = highest.checked_add(delta.max(0))?;
             }
-            ("read", Kind::Ok) if !(lowest..=highest).contains(&value?) => {
+            ("read", Kind::Ok) if is_outside(&op.value, lowest..=highest) => {
                 let text = format!(
                     "the read by process {} at {} returned {}; the additions until then allow only {lowest} to \
                      {highest}",
@@ -147,6 +148,10 @@ fn read_out_of_range(history: &History) -> Option<Finding> {
         }
     }
     None
+}
+
+fn is_outside(value: &Value, range: RangeInclusive<i64>) -> bool {
+    matches!(value, Value::BigInt(_)) || value.as_i64().is_some_and(|value| !range.contains(&value))
 }
 
 #[cfg(test)]

@@ -104,6 +104,7 @@ use simulation::named;
 
 /// How long a client waits for a reply, unless the workload says otherwise (spec §18).
 pub(crate) const RPC_TIMEOUT_MS: u64 = 5_000;
+pub(crate) const RPC_TIMEOUT_NS: u64 = RPC_TIMEOUT_MS * 1_000_000;
 
 /// A workload. Workers are numbered below [`Options::concurrency`]; each has at most one operation in hand.
 pub trait Workload {

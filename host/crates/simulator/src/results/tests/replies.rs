@@ -5,9 +5,9 @@ use serde_json::Value;
 use super::*;
 use crate::Strict;
 
-/// Asserts that only a strict verdict rejects `wrong`, and that it accepts `correct`.
+/// Asserts that only a strict verdict rejects `wrong`, and that it accepts `correct`. Returns the explanation.
 #[track_caller]
-fn assert_strict(workload: &str, kind: Anomaly, wrong: Handler, correct: Handler) {
+fn assert_strict(workload: &str, kind: Anomaly, wrong: Handler, correct: Handler) -> String {
     let mut plain = Test { rate: 200.0, ..test_of(workload, 1, 5) };
     plain.options.concurrency = 2;
     (plain.options.flags.txn.key_count, plain.options.flags.txn.max_writes_per_key) = (2, 1_000);
@@ -20,7 +20,9 @@ fn assert_strict(workload: &str, kind: Anomaly, wrong: Handler, correct: Handler
     }
     let results = ring::run(&strict, wrong).1;
     assert_eq!(results.gravest().map(|finding| finding.kind), Some(kind), "{}", results.reason());
-    assert!(results.explanation().concat().contains("Maelstrom accepts this"));
+    let explanation = results.explanation().concat();
+    assert!(explanation.contains("Maelstrom accepts this"), "{explanation}");
+    explanation
 }
 
 /// Serves a request. For some of those with this type, it then replaces the reply by an error.
@@ -100,6 +102,10 @@ fn log(node: &mut Node, message: &Message) {
     node.reply_with(message, reply);
 }
 
+fn cannot_commit(node: &mut Node, message: &Message) {
+    refuse(node, message, log, ("commit_offsets", 13));
+}
+
 #[test]
 fn the_error_of_a_compare_and_set_is_an_observation() {
     let unavailable: Handler = |node, message| refuse(node, message, register, ("cas", 11));
@@ -112,9 +118,10 @@ fn the_error_of_a_compare_and_set_is_an_observation() {
 #[test]
 fn a_definite_error_promises_that_nothing_happened() {
     let wrong: Handler = |node, message| fail_after(node, message, counter, ("add", 11));
-    assert_strict("g-counter", Anomaly::ImpossibleSum, wrong, |node, message| {
+    let explanation = assert_strict("g-counter", Anomaly::ImpossibleSum, wrong, |node, message| {
         fail_after(node, message, counter, ("add", 13))
     });
+    assert!(explanation.contains("definite error"), "{explanation}");
     assert_strict("pn-counter", Anomaly::ImpossibleSum, wrong, |node, message| {
         refuse(node, message, counter, ("add", 11))
     });
@@ -134,13 +141,17 @@ fn a_definite_error_promises_that_nothing_happened() {
 
 #[test]
 fn an_early_read_of_a_counter_may_be_stale_but_not_too_high() {
-    fn reads<const VALUE: i64>(node: &mut Node, message: &Message) {
+    fn reads<const VALUE: u64>(node: &mut Node, message: &Message) {
         counter(node, message);
         if is_chosen(node, message, "read") {
             node.output[0].1["value"] = VALUE.into();
         }
     }
     assert_strict("g-counter", Anomaly::ImpossibleSum, reads::<400>, reads::<0>);
+    assert_strict("g-counter", Anomaly::ImpossibleSum, reads::<{ u64::MAX }>, reads::<0>);
+    let also_refuses: Handler = |node, message| refuse(node, message, reads::<400>, ("add", 11));
+    let explanation = assert_strict("g-counter", Anomaly::ImpossibleSum, also_refuses, counter);
+    assert!(!explanation.contains("definite error"), "{explanation}");
 }
 
 #[test]
@@ -154,13 +165,23 @@ fn a_poll_starts_at_the_requested_offset() {
         log(node, &message);
     };
     assert_strict("kafka", Anomaly::PollSkip, skips_the_first, log);
+    // A poll whose commit fails has no messages in the history.
+    let starts_at_zero: Handler = |node, message| {
+        let mut message = message.clone();
+        if is_chosen(node, &message, "poll") && node.now_ns < 2 * SECOND_NS {
+            message.body["offsets"]
+                .as_object_mut()
+                .unwrap()
+                .values_mut()
+                .for_each(|offset| *offset = 0.into());
+        }
+        cannot_commit(node, &message);
+    };
+    assert_strict("kafka", Anomaly::NonmonotonicPoll, starts_at_zero, cannot_commit);
 }
 
 #[test]
 fn a_poll_counts_although_its_commit_fails() {
-    fn cannot_commit(node: &mut Node, message: &Message) {
-        refuse(node, message, log, ("commit_offsets", 13));
-    }
     let invents: Handler = |node, message| {
         cannot_commit(node, message);
         if is_chosen(node, message, "poll") {

@@ -17,12 +17,10 @@ use crate::journal::calls::{self, Arrival, Call};
 use crate::network::DropReason;
 use crate::offence::{Kind, Offence};
 use crate::results::doubt::is_disturbed;
-use crate::workload::RPC_TIMEOUT_MS;
+use crate::workload::RPC_TIMEOUT_NS;
 
 /// [`Finding::which`] of the warning about a hang. The report opens at it.
 pub(super) const HANG: &str = "hang";
-
-const TIMEOUT_NS: u64 = RPC_TIMEOUT_MS * 1_000_000;
 
 /// How many calls of the chain, places at which tasks wait, and frames of each are listed.
 const MAX_LINKS: usize = 8;
@@ -92,7 +90,7 @@ fn is_blocked_by_dropped_call(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) 
 /// Whether no fault was active while the caller waited for its reply.
 fn is_calm(call: &Call<'_>, run: &Run) -> bool {
     let from_ns = call.sent_ns.saturating_sub(run.load_began_ns);
-    !is_disturbed(run, from_ns, from_ns + TIMEOUT_NS)
+    !is_disturbed(run, from_ns, from_ns + RPC_TIMEOUT_NS)
 }
 
 /// Whether the reply may only have been due after the end of the run.
@@ -104,7 +102,8 @@ fn may_be_slow(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     if run.journal.waiting.values().all(|waiting| waiting.is_idle) {
         return false;
     }
-    run.ended_ns.saturating_sub(chain.links[0].sent_ns) < 2 * calls::longest_latency_ns(calls).max(TIMEOUT_NS)
+    run.ended_ns.saturating_sub(chain.links[0].sent_ns)
+        < 2 * calls::longest_latency_ns(calls).max(RPC_TIMEOUT_NS)
 }
 
 /// Whether a message was lost or a node was hit before the chain had settled. A node can wait for anything that
@@ -112,12 +111,12 @@ fn may_be_slow(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
 fn may_be_disturbed(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     let formed_ns =
         chain.links.iter().map(|call| call.delivery.map_or(call.sent_ns, |arrival| arrival.time_ns));
-    let settled_ns = formed_ns.max().unwrap_or(0) + if is_deadlock(chain) { 0 } else { TIMEOUT_NS };
+    let settled_ns = formed_ns.max().unwrap_or(0) + if is_deadlock(chain) { 0 } else { RPC_TIMEOUT_NS };
     // A partition matters only through the messages that it drops.
     let faults = run.faults.iter().filter(|fault| fault.family != "partition" && !fault.hits_nobody());
     let faults = faults.map(|fault| run.load_began_ns + fault.from_ns);
     let mut stops = faults.chain(run.crashes.iter().map(|crash| crash.time_ns));
-    stops.any(|time_ns| time_ns <= settled_ns + TIMEOUT_NS)
+    stops.any(|time_ns| time_ns <= settled_ns + RPC_TIMEOUT_NS)
         || calls::first_loss_ns(&run.journal).is_some_and(|time_ns| time_ns <= settled_ns)
             && !is_always_ignored(chain, calls, run)
 }
