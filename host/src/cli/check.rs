@@ -126,11 +126,8 @@ fn format_result(
     checked: &Checked,
     stored: Option<&StoredVerdict>,
 ) -> Result<String> {
-    let verdict = match Verdict::of_check(checked.valid, checker_doubt(&checked.warnings).is_some()) {
-        // `--strict` can leave a valid run unproven.
-        Verdict::Unproven if arguments.options.strict => Verdict::Unproven,
-        verdict => stored.map_or(verdict, |stored| stored.verdict),
-    };
+    let of_history = Verdict::of_check(checked.valid, checker_doubt(&checked.warnings).is_some());
+    let verdict = stored.map_or(of_history, |stored| stored.verdict);
     let errors = Errors::of(&recorded.history, checked.valid, &[]);
     let id = recorded.id.as_deref();
     let Checked { valid, violations, unjudged, warnings, .. } = checked;

@@ -11,7 +11,7 @@ use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Checked, Valid};
 use glomers_checker::history::{Contacts, History, Recorded, read_histories};
 use glomers_report::store::{self, edn};
-use glomers_simulator::results::StoredVerdict;
+use glomers_simulator::results::{StoredVerdict, checker_doubt};
 
 use super::judge::{Judge, Tested};
 use super::log::RunLog;
@@ -191,9 +191,12 @@ impl<'o> Input<'o> {
 
     /// The verdict of the run, unless this check of its history has another result.
     pub fn stored_verdict(&self, judge: &Judge, checked: &Checked) -> Option<&StoredVerdict> {
-        self.stored_results(judge)
-            .filter(|stored| stored.valid == checked.valid)
-            .map(|stored| &stored.verdict)
+        let stored = self.stored_results(judge).filter(|stored| stored.valid == checked.valid)?;
+        let has_new_doubt = self.options.strict
+            && checked.valid == Valid::True
+            && stored.verdict.doubt.is_none()
+            && checker_doubt(&checked.warnings).is_some();
+        (!has_new_doubt).then_some(&stored.verdict)
     }
 
     /// Checks a history as if its order were certain.
@@ -210,10 +213,11 @@ impl<'o> Input<'o> {
         let is_strict = self.is_strict(judge);
         let has_check = !judge.forbids_nothing() || is_strict && checked.has_strict_only_check();
         if is_strict {
+            let operations = judge.operations();
             // The results of a strict run already have these findings. They need the whole history.
             let is_whole = !recorded.lacks.beginning
                 && !recorded.lacks.pairs
-                && recorded.history.requests().all(|op| judge.operations().contains(&op.f));
+                && recorded.history.requests().all(|op| operations.contains(&op.f));
             judge.apply_strict_checks(
                 &mut checked,
                 (self.options.strict && is_whole).then_some(&recorded.history),
