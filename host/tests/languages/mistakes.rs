@@ -131,3 +131,35 @@ fn a_deadlock_that_only_a_search_reaches_fails_its_challenge() {
         assert!(row["verdict"] != "pass" && row["evidence"].to_string().contains("deadlock"), "{row}");
     });
 }
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_race_on_one_key_fails_5b_before_the_main_run() {
+    with_language("js", |_| {
+        let row = &run("challenges 5b", "kafka-lists/creates-a-log-without-comparing")[0];
+        assert!(row["verdict"] == "invalid" && row["replay"].to_string().contains("--key-count 1 "), "{row}");
+        assert!(row["figures"].as_array().unwrap().is_empty(), "only the main run has figures: {row}");
+    });
+}
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_stored_run_keeps_its_verdict_on_a_reply_that_only_a_strict_check_rejects() {
+    let adds_despite_error = "let sum = 0;
+        require('readline').createInterface({ input: process.stdin }).on('line', line => {
+          const { src, dest, body } = JSON.parse(line);
+          sum += body.delta ?? 0;
+          const success = { type: `${body.type}_ok`, value: body.type === 'read' ? sum : undefined };
+          const reply = body.delta === 4 ? { type: 'error', code: 11 } : success;
+          console.log(JSON.stringify({ src: dest, dest: src, body: { ...reply, in_reply_to: body.msg_id } }));
+        });";
+    with_language("js", |_| {
+        let place = tempfile::tempdir().unwrap();
+        std::fs::write(place.path().join("main.js"), adds_despite_error).unwrap();
+        let status =
+            |words: &str| host(place.path(), &Vec::from_iter(words.split(' '))).status.code().unwrap();
+        let test = "test -w g-counter --program main.js --node-count 1 --rate 50 --time-limit 2 --seed 1";
+        assert_eq!([test, "check store/latest", "check store/latest --strict"].map(status), [0, 0, 1]);
+        assert_eq!([&format!("{test} --strict"), "check store/latest"].map(status), [1, 1]);
+    });
+}

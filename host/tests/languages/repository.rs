@@ -269,6 +269,16 @@ fn a_program_that_must_be_told_its_workload_is_not_failed_on_all_of_them() {
 
 #[test]
 #[ignore = "suite: js-programs"]
+fn a_crash_on_the_requests_of_a_named_challenge_is_a_failure() {
+    with_language("js", |_| {
+        let source = format!("{ECHO} require('./lib/node').handlers.generate = body => body.next.id;");
+        let repository = Repository::with(&[("main.js", &source)]);
+        assert_eq!(repository.rows("1 2 4", 1), ["1 main.js pass", "2 main.js invalid"]);
+    });
+}
+
+#[test]
+#[ignore = "suite: js-programs"]
 fn saved_pins_take_precedence_and_keep_the_rest_of_the_file() {
     with_language("js", |_| {
         let old = "# Mine.\r\ntests = [\"-w echo\"]\r\n";

@@ -108,14 +108,18 @@ impl Probes {
         self.with(Response::Fails)
     }
 
+    fn failed_or_died(&self) -> Vec<u8> {
+        [self.failed(), self.with(Response::Dies)].concat()
+    }
+
     /// Whether it handles some workload, and neither handles nor refuses this one.
     pub fn works_except_on(&self, number: u8) -> bool {
-        !self.handled().is_empty() && [self.failed(), self.with(Response::Dies)].concat().contains(&number)
+        !self.handled().is_empty() && self.failed_or_died().contains(&number)
     }
 
     /// The workloads that the solution is meant for, broken or not. Its source mentions the replies of `mentioned`.
     pub fn attempted(&self, mentioned: &[u8]) -> Vec<u8> {
-        let (handled, failed) = (self.handled(), [self.failed(), self.with(Response::Dies)].concat());
+        let (handled, failed) = (self.handled(), self.failed_or_died());
         if !handled.is_empty() {
             return handled
                 .into_iter()
