@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use flate2::read::GzDecoder;
 use glomers_campaign::trial::load;
 use glomers_test_support::driver::Driver;
 use glomers_test_support::root;
@@ -11,12 +12,12 @@ use glomers_test_support::tools::with_language;
 use glomers_toolchains::Language;
 
 use super::adoption::{contents, edit, refusal, repository};
-use super::support::{build_source, call, host_ok, new_project};
+use super::support::{build_source, host_ok, new_project};
 
 /// Unpacks a project that a release has created.
 fn released(place: &Path, release: &str, language: &str) -> PathBuf {
     let archive = root().join(format!("host/tests/compatibility/{release}/projects/{language}.tar.gz"));
-    assert!(call("tar", place, &["-xzf", archive.to_str().unwrap()]).status.success());
+    tar::Archive::new(GzDecoder::new(fs::File::open(archive).unwrap())).unpack(place).unwrap();
     place.join("released")
 }
 

@@ -86,10 +86,19 @@ fn too_few_files_for_all_nodes_are_told_of_with_the_remedy() {
 #[test]
 fn a_cache_that_is_damaged_or_no_directory_costs_time_and_nothing_else() {
     let machine = Machine::new();
-    for damage in ["true", "find cache -type f -exec truncate -s 1000 {} +", "rm -r cache; touch cache"] {
-        let output = machine.run(&format!("{damage} && host {ECHO}"));
-        assert!(output.status.success(), "{damage}: {}", String::from_utf8_lossy(&output.stderr));
+    let passes_after = |command: &str| {
+        let output = machine.run(&format!("{command} && host {ECHO}"));
+        assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));
+    };
+    passes_after("true");
+    let entries = glob::glob(&format!("{}/cache/**/*", machine.0.path().display())).unwrap();
+    let files: Vec<_> = entries.map(Result::unwrap).filter(|path| path.is_file()).collect();
+    assert!(!files.is_empty());
+    for file in files {
+        std::fs::File::options().write(true).open(file).unwrap().set_len(1000).unwrap();
     }
+    passes_after("true");
+    passes_after("rm -r cache; touch cache");
 }
 
 #[test]
