@@ -44,6 +44,7 @@ impl Work {
 }
 
 #[test]
+#[ignore = "suite: rust"]
 fn each_save_is_compiled_tested_and_explained() {
     with_language("rust", |_| edit_a_rust_plugin());
 }

@@ -122,6 +122,7 @@ impl Reader {
 }
 
 #[test]
+#[ignore = "suite: guide"]
 fn the_readme_can_be_followed() {
     with_language("rust", |_| {
         // This directory has what `cargo demo` leaves in a checkout.

@@ -53,6 +53,7 @@ fn a_target_that_only_a_busy_machine_misses_is_told_and_not_held_against_anybody
 }
 
 #[test]
+#[ignore = "suite: bundled-plugins"]
 fn only_the_bundled_log_is_held_to_a_message_budget() {
     let output = challenges("5c --json");
     let rows: Value = serde_json::from_slice(&output.stdout).expect("JSON and nothing else");

@@ -47,6 +47,7 @@ fn a_hunt_finds_the_same_on_any_number_of_processors() {
 }
 
 #[test]
+#[ignore = "suite: long-runs"]
 fn what_was_found_is_kept_and_the_next_hunt_goes_on_from_there() {
     let corpus = tempfile::tempdir().expect("a folder");
     let path = corpus.path().to_str().expect("a path of letters");

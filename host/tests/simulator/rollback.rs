@@ -64,6 +64,7 @@ fn sweep(workload: &'static str, successor: char, seeds: u64) -> (usize, usize) 
 }
 
 #[test]
+#[ignore = "suite: rust-swaps"]
 fn a_thousand_runs_with_rollbacks_lose_no_value_and_repeat_no_id() {
     for workload in ["broadcast", "unique-ids"] {
         let (failures, rollbacks) = sweep(workload, 'B', 500);

@@ -36,6 +36,7 @@ fn nothing_acknowledged_is_lost_while_flooding_becomes_hub_and_leaves() {
 }
 
 #[test]
+#[ignore = "suite: rust-swaps"]
 fn sets_and_counters_keep_what_was_acknowledged() {
     for (workload, plugin, faults) in [
         ("g-set", "g-set", EVERYTHING),

@@ -11,6 +11,7 @@ fn expect(session: &Session, status: i32, words: &str, design: &str) -> String {
 }
 
 #[test]
+#[ignore = "suite: rust-programs long-runs"]
 fn a_default_hunt_finds_each_durability_bug() {
     with_language("rust", |_| {
         for design in ["no-sync", "no-directory-sync", "no-parent-sync", "wrong-file", "rewrite-in-place"] {
