@@ -6,7 +6,7 @@ use std::process::Command;
 use glomers_test_support::host_executable;
 use glomers_test_support::tools::with_language;
 
-use crate::support::build_source;
+use crate::support::{build_source, new_project};
 use crate::values::start;
 
 const PLUGIN: &str = r#"#include "glomers.hpp"
@@ -38,5 +38,23 @@ fn a_macro_before_the_include_and_an_edit_of_the_sdk_take_effect() {
         let sdk = project.join("glomers/glomers.cpp");
         fs::write(&sdk, fs::read_to_string(&sdk).unwrap().replace("is not supported", "is unknown")).unwrap();
         assert!(reply().contains("is unknown") && own_sdk.exists());
+    });
+}
+
+#[test]
+#[ignore = "suite: cpp"]
+fn a_build_succeeds_after_the_cache_has_moved() {
+    with_language("cpp", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let [old, new] = ["old-cache", "new-cache"].map(|name| place.path().join(name));
+        let build = |name, cache| {
+            let mut host = Command::new(host_executable());
+            host.arg("build").current_dir(new_project(place.path(), name, "cpp"));
+            let output = host.env("GLOMERS_CACHE", cache).output().unwrap();
+            assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        };
+        build("first", &old);
+        fs::rename(&old, &new).unwrap();
+        build("second", &new);
     });
 }

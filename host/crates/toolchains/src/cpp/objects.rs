@@ -80,11 +80,14 @@ impl<'a> Compiler<'a> {
     fn precompile(&self, sdk: &Path) -> Result<PathBuf> {
         let text = fs::read_to_string(sdk.join(JSON_HEADER))?;
         let directory = self.shared_directory(&[File { path: JSON_HEADER.into(), text }])?;
-        let [finished, unfinished] = ["json.pch", "unfinished.pch"].map(|name| directory.path.join(name));
+        // The result refers to the header by its absolute path, so a cache that has moved needs a new one.
+        let location = CPP.cache_key([directory.path.as_os_str().as_encoded_bytes()]);
+        let [finished, unfinished] =
+            [&*location, "unfinished"].map(|name| directory.path.join(format!("{name}.pch")));
         if !finished.is_file() {
             let mut command = self.command();
             command.args(PRECOMPILE_FLAGS).arg(directory.path.join(SDK_DIR).join(JSON_HEADER));
-            // The result refers to the header by its path. This flag makes the path part of the key in zig's cache.
+            // This flag makes the path part of the key in zig's cache too.
             command.arg("-I").arg(&directory.path);
             subprocess::run(command.arg("-o").arg(&unfinished).current_dir(&directory.path))?
                 .map_err(anyhow::Error::msg)?;
