@@ -1,11 +1,10 @@
 //! g-counter and pn-counter: one number to which all nodes add (spec §9.5, §9.6). They differ only in the sign of what
 //! is added.
 
-use std::ops::RangeInclusive;
-
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, counter};
 use glomers_checker::history::{History, Kind, Value};
+use num_bigint::BigInt;
 use rand::RngExt;
 
 use super::final_reads::FinalReads;
@@ -122,19 +121,18 @@ impl Workload for Counter {
 }
 
 /// The first read outside the range of the additions that had begun. A stale read is within that range.
-/// The check ends if the range exceeds 64 bits, which the generated additions never do.
 fn read_out_of_range(history: &History) -> Option<Finding> {
-    let (mut lowest, mut highest) = (0_i64, 0_i64);
+    let (mut lowest, mut highest) = (BigInt::ZERO, BigInt::ZERO);
     for op in history.client_ops() {
         match (&*op.f, op.kind) {
             ("add", Kind::Invoke)
                 if history.completion_of(op.index).is_none_or(|end| end.kind != Kind::Fail) =>
             {
-                let delta = op.value.as_i64()?;
-                lowest = lowest.checked_add(delta.min(0))?;
-                highest = highest.checked_add(delta.max(0))?;
+                let delta = op.value.to_big()?;
+                let bound = if delta < BigInt::ZERO { &mut lowest } else { &mut highest };
+                *bound += delta;
             }
-            ("read", Kind::Ok) if is_outside(&op.value, lowest..=highest) => {
+            ("read", Kind::Ok) if op.value.to_big().is_some_and(|sum| sum < lowest || sum > highest) => {
                 let text = format!(
                     "the read by process {} at {} returned {}; the additions until then allow only {lowest} to \
                      {highest}",
@@ -150,15 +148,12 @@ fn read_out_of_range(history: &History) -> Option<Finding> {
     None
 }
 
-fn is_outside(value: &Value, range: RangeInclusive<i64>) -> bool {
-    matches!(value, Value::BigInt(_)) || value.as_i64().is_some_and(|value| !range.contains(&value))
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
 
     use glomers_checker::checker::Valid;
+    use glomers_checker::history::read_histories;
 
     use super::super::simulation::{Answer, Simulation};
 
@@ -209,6 +204,22 @@ mod tests {
         let checked = simulation.check();
         assert_eq!(checked.valid, Valid::False);
         assert!(checked.violations[0].text.ends_with(&format!("allow only {sums}")));
+    }
+
+    #[test]
+    fn the_range_of_a_read_may_exceed_64_bits() {
+        let call = |f: &str, value: i128| {
+            ["invoke", "ok"]
+                .map(|kind| format!("{{:process 0 :type :{kind} :f :{f} :value {value}}}\n"))
+                .concat()
+        };
+        for delta in [i64::MAX, i64::MIN].map(i128::from) {
+            for (read, is_wrong) in [(2 * delta, false), (2 * delta + delta.signum(), true)] {
+                let text = call("add", delta).repeat(2) + &call("read", read);
+                let history = read_histories(text.as_bytes()).next().unwrap().unwrap().history;
+                assert_eq!(super::read_out_of_range(&history).is_some(), is_wrong, "{text}");
+            }
+        }
     }
 
     #[test]
