@@ -67,7 +67,7 @@ fn has_stopped(requests: &[&Call<'_>], calls: &[Call<'_>], settled_ns: u64, run:
     };
     let is_silent = !calls.iter().any(is_working);
     let latency_ns = calls::longest_latency_ns(calls);
-    let is_overdue = run.ended_ns.saturating_sub(first.sent_ns) >= 2 * latency_ns.max(RPC_TIMEOUT_NS);
+    let is_overdue = is_overdue(first, latency_ns, run);
     // A final read has more work to do than any earlier request, so their latencies say little about it.
     let is_of_load = first.sent_ns <= run.load_began_ns + run.load_ended_ns;
     if latency_ns < PROMPT_NS && settled_ns == 0 {
@@ -75,4 +75,9 @@ fn has_stopped(requests: &[&Call<'_>], calls: &[Call<'_>], settled_ns: u64, run:
     } else {
         is_silent && requests.len() > 1 && (is_overdue || waiting.values().all(|node| node.is_idle))
     }
+}
+
+/// Whether the run went on long enough for a reply to `request`, even from a slow node.
+pub(super) fn is_overdue(request: &Call<'_>, longest_latency_ns: u64, run: &Run) -> bool {
+    run.ended_ns.saturating_sub(request.sent_ns) >= 2 * longest_latency_ns.max(RPC_TIMEOUT_NS)
 }

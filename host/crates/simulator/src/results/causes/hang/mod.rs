@@ -17,6 +17,7 @@ use crate::journal::calls::{self, Arrival, Call};
 use crate::network::DropReason;
 use crate::offence::{Kind, Offence};
 use crate::results::doubt::is_disturbed;
+use crate::results::unresponsive::is_overdue;
 use crate::workload::RPC_TIMEOUT_NS;
 
 /// [`Finding::which`] of the warning about a hang. The report opens at it.
@@ -102,8 +103,7 @@ fn may_be_slow(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     if run.journal.waiting.values().all(|waiting| waiting.is_idle) {
         return false;
     }
-    run.ended_ns.saturating_sub(chain.links[0].sent_ns)
-        < 2 * calls::longest_latency_ns(calls).max(RPC_TIMEOUT_NS)
+    !is_overdue(chain.links[0], calls::longest_latency_ns(calls), run)
 }
 
 /// Whether a message was lost or a node was hit before the chain had settled. A node can wait for anything that
