@@ -10,7 +10,8 @@ use glomers_test_support::{host_executable, scratch};
 use tempfile::TempDir;
 
 /// The releases that `record.py` has recorded, oldest first.
-pub const RELEASES: [&str; 6] = ["6000b72", "725df5b", "4795894", "a4b294de", "c4e64b01", "939cb437"];
+pub const RELEASES: [&str; 7] =
+    ["6000b72", "725df5b", "4795894", "a4b294de", "c4e64b01", "939cb437", "be001423"];
 
 pub struct Fixtures(TempDir);
 

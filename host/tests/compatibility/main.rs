@@ -13,6 +13,7 @@ mod flags;
 mod library;
 #[cfg(unix)]
 mod migration;
+mod models;
 mod outages;
 #[cfg(target_os = "linux")]
 mod programs;

@@ -85,6 +85,12 @@ FAULT_RUNS = {
     # The last values arrive after the first final reads.
     "late-values": "--plugin designs-A --latency 12000 --liveness",
 }
+# Runs whose messages or verdict depend on the run model.
+MODEL_RUNS = {
+    "clocks": "-w unique-ids --plugin clocks",
+    # With this seed, no node is up to serve one type of request.
+    "outage": "--plugin flood --time-limit 2 --nemesis kill --nemesis-interval 5 --seed 5",
+}
 OVERLAPS = "-w broadcast --plugin flood --node-count 3 --nemesis partition,kill,slow,slow-disk --strategies=rounds,restarts"
 SLOW_NETWORK = "--time-limit 8 --rate 10 --latency 800 --latency-dist exponential"
 # Runs whose verdict does not follow from `valid?`, with their exit statuses.
@@ -217,6 +223,7 @@ def record_plugins() -> None:
     """Builds the plugins in a new project, without local paths in their panic messages."""
     host("new flood")
     sources = {"flood": source(MIGRATING["lib.rs"]), "designs": DESIGNS.read_text()}
+    sources["clocks"] = DESIGNS.with_name("clocks.rs").read_text()
     sources |= {name: source(f"host/tests/plugins/{name}/src/lib.rs") for name in ("operated", "unstable")}
     registries = Path(os.environ.get("CARGO_HOME", Path.home() / ".cargo")).glob("registry/src/*")
     os.environ["RUSTFLAGS"] = " ".join(f"--remap-path-prefix={path}=" for path in [Path.home(), *registries])
@@ -410,6 +417,7 @@ if __name__ == "__main__":
         record_schedules()
         record_journals("swap-runs", SWAP_RUNS)
         record_journals("fault-runs", FAULT_RUNS)
+        record_journals("model-runs", MODEL_RUNS)
         record_overlaps()
         record_verdicts()
         record_rejection()
