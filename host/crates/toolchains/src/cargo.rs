@@ -79,6 +79,10 @@ pub(super) fn is_plugin(dir: &Path) -> bool {
     })
 }
 
+pub(super) fn has_malformed_manifest(dir: &Path) -> bool {
+    dir.join("Cargo.toml").is_file() && manifest(dir).is_err()
+}
+
 /// The name of the crate in a directory.
 pub(super) fn package_name(dir: &Path) -> Result<String> {
     let package = manifest(dir)?.package;

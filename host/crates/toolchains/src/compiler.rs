@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 use std::{fmt, fs};
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 use glomers_protocol::diagnostics;
 
 use super::component::componentize;
@@ -34,6 +34,22 @@ impl fmt::Display for SourceError {
 }
 
 impl std::error::Error for SourceError {}
+
+/// The compiler has rejected a plugin, and has reported its messages as [`diagnostics`].
+#[derive(Debug)]
+pub(crate) struct CompileError {
+    pub name: String,
+    headline: Option<String>,
+}
+
+impl fmt::Display for CompileError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} does not compile; fix the errors above", self.name)?;
+        self.headline.iter().try_for_each(|error| write!(f, ". The first is: {error}"))
+    }
+}
+
+impl std::error::Error for CompileError {}
 
 /// Whether a build that failed with this error must not be tried again.
 pub(crate) fn is_final(error: &anyhow::Error) -> bool {
@@ -103,8 +119,7 @@ pub(super) fn show_failure(what: &str, messages: &str) -> anyhow::Error {
 
 /// The error of a build whose messages have been shown.
 pub(super) fn failure(what: &str, messages: &str) -> anyhow::Error {
-    let first = messages::headline(messages).map(|error| format!(". The first is: {error}"));
-    anyhow!("{what} does not compile; fix the errors above{}", first.unwrap_or_default())
+    CompileError { name: what.to_owned(), headline: messages::headline(messages) }.into()
 }
 
 /// Runs a compiler that writes a core module to a file, and makes a component of that.

@@ -4,6 +4,8 @@ use std::ffi::OsStr;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use anyhow::{Context, Result};
 
@@ -56,8 +58,18 @@ pub(super) fn unfinished(mode: u32) -> tempfile::Builder<'static, 'static> {
     builder
 }
 
+static SHOWS_ABSOLUTE_PATHS: AtomicBool = AtomicBool::new(false);
+
+/// Makes [`from_here`] return absolute paths, for a process whose working directory may not be the user's.
+pub fn show_absolute_paths() {
+    SHOWS_ABSOLUTE_PATHS.store(true, Relaxed);
+}
+
 /// A path as the user would type it: relative to the working directory, if it is inside it.
 pub fn from_here(path: &Path) -> String {
+    if SHOWS_ABSOLUTE_PATHS.load(Relaxed) {
+        return std::path::absolute(path).as_deref().unwrap_or(path).display().to_string();
+    }
     let here = std::env::current_dir().unwrap_or_default();
     let real = || dunce::canonicalize(&here).unwrap_or_default();
     match path.strip_prefix(&here).or_else(|_| path.strip_prefix(real())).unwrap_or(path) {

@@ -143,10 +143,15 @@ impl Language {
     }
 }
 
+/// A directory for intermediate files, inside the plugin's own. It is below `build`, which may hold the user's files too.
+pub(super) fn scratch_of(dir: &Path) -> PathBuf {
+    dir.join("build").join("host-scratch")
+}
+
 impl Source {
-    /// A directory for intermediate files, inside the plugin's own. It is below `build`, which may hold the user's files too.
+    /// Creates the [directory for intermediate files](scratch_of).
     pub fn scratch(&self) -> Result<PathBuf> {
-        let scratch = self.dir.join("build").join("host-scratch");
+        let scratch = scratch_of(&self.dir);
         fs::create_dir_all(&scratch).with_context(|| format!("cannot create {}", scratch.display()))?;
         Ok(scratch)
     }

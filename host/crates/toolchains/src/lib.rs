@@ -1,6 +1,7 @@
 //! Builds plugins and programs from source. For a plugin, it detects the language, calls that language's toolchain, checks the
 //! component against the WIT interface, and writes `<name>.wasm`. Each language has its own module.
 
+mod build;
 mod build_directory;
 mod c;
 mod cargo;
@@ -19,6 +20,7 @@ mod instrumentation;
 mod integrity;
 mod js;
 mod language;
+mod last_build;
 mod local_dependencies;
 mod messages;
 pub mod nats;
@@ -39,14 +41,17 @@ mod zig;
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
 use glomers_runtime::guest::module::to_component;
 
+pub use self::build::{Build, existing_component, lacks_toolchain};
 pub use self::component::componentize;
-pub use self::files::{from_here, is_editor_file, replace_file};
+pub use self::files::{from_here, is_editor_file, replace_file, show_absolute_paths};
 pub use self::inputs::Inputs;
 pub use self::inputs::go::inputs_of_go_package;
+pub use self::inputs::state::{InputState, is_saved_since};
 pub use self::install::Built;
 pub use self::language::Language;
 use self::language::{Packaging, Source};
@@ -132,10 +137,14 @@ pub fn one_with(dir: &Path, place: Option<&Path>, profile: Profile) -> Result<Bu
     let dir = dunce::canonicalize(dir).with_context(|| format!("cannot find {}", dir.display()))?;
     let language = language_of(&dir)?;
     let name = language.name_of(&dir)?;
+    let (is_usual_place, began) = (place.is_none(), SystemTime::now());
     let place = place.map_or_else(|| language.place(&dir), |place| Ok(place.to_owned()))?;
     let source = Source { dir, name, profile };
     let wasm = language.compile(&source)?;
     let built = install::install(&install::sandbox()?, &place, &source.name, &wasm)?;
+    if is_usual_place {
+        last_build::Success::record(&source.dir, &built, began);
+    }
     if language.packaging == Packaging::Directory {
         source.warn_if_renamed(&place)?;
     }

@@ -1,6 +1,6 @@
 //! Interprets the text that compilers print: removes control sequences, recognizes progress, and finds the first error.
 
-use glomers_protocol::{HOST, excerpt};
+use glomers_protocol::excerpt;
 
 /// The maximum number of lines shown for a compiler error.
 const MAX_LINES: usize = 20;
@@ -72,12 +72,7 @@ pub(crate) fn headline(output: &str) -> Option<String> {
 
 /// Extracts the first error from a compiler's output, with its excerpt of the source.
 pub fn first_error(output: &str) -> String {
-    let prefix = format!("{HOST}: ");
-    let mut lines: Vec<&str> = output.trim_end().trim_start_matches('\n').lines().collect();
-    if lines.len() > 1 {
-        // Drop the host's final "does not compile" line, since the caller prints its own.
-        lines.pop_if(|line| line.starts_with(&prefix));
-    }
+    let lines: Vec<&str> = output.trim_end().trim_start_matches('\n').lines().collect();
     if let Some(begin) = lines.iter().copied().position(is_python) {
         // Keep the end of a Python traceback, because the error message comes last.
         return lines[begin.max(lines.len().saturating_sub(MAX_LINES))..].join("\n");
@@ -89,7 +84,27 @@ pub fn first_error(output: &str) -> String {
     let continues = |index: usize| lines.get(index + 1).is_some_and(|next| next.starts_with(' '));
     let is_end = |&index: &usize| is_error(lines[index]) || lines[index].is_empty() && !continues(index);
     let end = (begin + 1..lines.len()).find(is_end).unwrap_or(lines.len()).min(begin + MAX_LINES);
-    lines[begin..end].join("\n").trim_start_matches(&prefix).to_owned()
+    lines[begin..end].join("\n")
+}
+
+/// Each warning in a compiler's output, on one line with its location.
+pub(crate) fn warnings(output: &str) -> Vec<String> {
+    let lines: Vec<&str> = output.lines().collect();
+    let describe = |(index, line): (usize, &&str)| {
+        // Rust and esbuild print the location on a later line, and Cargo's count of the warnings has none.
+        let following = lines[index + 1..].iter().take(2).take_while(|line| !is_warning(line));
+        let place = following.map(|line| line.trim()).find(|line| names_place(line));
+        let is_count = line.contains(") generated ");
+        let place =
+            place.filter(|_| !names_place(line)).map(|place| format!(" {}", place.trim_end_matches(':')));
+        (!is_count).then(|| excerpt(&format!("{}{}", line.trim(), place.unwrap_or_default()), MAX_HEADLINE))
+    };
+    lines.iter().enumerate().filter(|(_, line)| is_warning(line)).filter_map(describe).collect()
+}
+
+fn is_warning(line: &str) -> bool {
+    let line = line.split(" | ").next().unwrap_or(line);
+    line.starts_with("warning") || [": warning: ", "[WARNING]"].iter().any(|mark| line.contains(mark))
 }
 
 fn is_python(line: &str) -> bool {
@@ -137,25 +152,33 @@ mod tests {
     }
 
     #[test]
+    fn each_warning_gets_one_line_with_its_location() {
+        let rust = "warning: unused: `a`\n --> src/lib.rs:1:5\n  |\n1 | let warning: u8;\n\nwarning: `x` (lib) generated 1 warning\n";
+        assert_eq!(warnings(rust), ["warning: unused: `a` --> src/lib.rs:1:5"]);
+        assert_eq!(warnings("▲ [WARNING] Odd\n\n    a.js:2:5:\n      2 │ x\n"), ["▲ [WARNING] Odd a.js:2:5"]);
+        let c = "a.c:1:2: warning: odd\na.c:1:1: note: here\n1 warning generated.\n";
+        assert_eq!(warnings(c), ["a.c:1:2: warning: odd"]);
+        assert_eq!(warnings(""), [""; 0]);
+    }
+
+    #[test]
     fn of_many_errors_the_first_is_shown_whole() {
         let rust = "warning: unused: `error`\n --> src/lib.rs:1:1\n\nerror[E0425]: cannot find value `x`\n --> src/lib.rs:3:5\n  |\n\n\
-                    error: aborting due to 1 previous error\n\nhost: parrot does not compile";
+                    error: aborting due to 1 previous error\n";
         assert_eq!(first_error(rust), "error[E0425]: cannot find value `x`\n --> src/lib.rs:3:5\n  |");
         let c = "plugin.c:9:5: error: use of undeclared identifier 'x'\n    x = 1;\n    ^\nplugin.c:10:5: error: and another\n";
         assert_eq!(
             first_error(c),
             "plugin.c:9:5: error: use of undeclared identifier 'x'\n    x = 1;\n    ^"
         );
-        let run_round =
-            "# parrot\n./plugin.go:12:3: undefined: x\nhost: parrot does not compile; fix the errors above\n";
-        assert_eq!(first_error(run_round), "./plugin.go:12:3: undefined: x");
-        let missing = "host: C plugins need zig, which is not installed; run `host toolchains --install c`\n";
-        assert!(first_error(missing).starts_with("C plugins need zig"));
+        assert_eq!(
+            first_error("# parrot\n./plugin.go:12:3: undefined: x\n"),
+            "./plugin.go:12:3: undefined: x"
+        );
         let python = "Traceback (most recent call last):\n  File \"plugin.py\", line 3\n    def f()\n           ^\nSyntaxError: expected ':'";
-        let output = format!("{python}\nhost: parrot does not compile; fix the errors above\n");
-        assert_eq!(first_error(&output), python);
+        assert_eq!(first_error(python), python);
         let (_, without_frames) = python.split_once('\n').unwrap();
-        assert_eq!(first_error(&format!("{without_frames}\nhost: parrot does not compile")), without_frames);
+        assert_eq!(first_error(without_frames), without_frames);
         assert_eq!(first_error(""), "");
     }
 }

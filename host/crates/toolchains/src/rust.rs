@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::SystemTime;
 
 use anyhow::{Context, Result, ensure};
 use glomers_protocol::{HOST, diagnostics};
@@ -13,6 +14,7 @@ use super::cargo::{cargo, is_plugin, package_name, workspace_root};
 use super::files::File;
 use super::install::{self, Built};
 use super::language::{Language, Packaging, Place, Source};
+use super::last_build::Success;
 use super::profile::{CargoProfile, Profile, mark_checks};
 use super::project::with_checksums;
 use super::rustflags::Rustflags;
@@ -83,9 +85,12 @@ pub fn build_crates(
     while let Some(first) = crates.first() {
         let settings = profile.for_crate(root, first);
         let group: Vec<_> = crates.extract_if(.., |dir| profile.for_crate(root, dir) == settings).collect();
+        let began = SystemTime::now();
         for artefact in cargo_build(root, &group, &settings)? {
             let wasm = artefact.read(&settings)?;
-            built.push(install::install(&sandbox, &place(&artefact.dir), &artefact.name, &wasm)?);
+            let installed = install::install(&sandbox, &place(&artefact.dir), &artefact.name, &wasm)?;
+            Success::record(&dunce::canonicalize(&artefact.dir)?, &installed, began);
+            built.push(installed);
         }
     }
     Ok(built)
@@ -150,7 +155,7 @@ pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProf
 pub(super) fn add_target(directory: &Path, target: &str) -> Result<()> {
     let installer = wasm32::installer(directory, target).map_err(anyhow::Error::msg)?;
     let Some(mut rustup) = installer else { return Ok(()) };
-    diagnostics::note(format_args!("adding the target {target} through rustup"));
+    diagnostics::wait(format_args!("adding the target {target} through rustup"));
     let finished = subprocess::show(&mut rustup).with_context(|| wasm32::missing_target(target))?;
     ensure!(finished.status.success(), wasm32::missing_target(target));
     Ok(())

@@ -5,8 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use super::last_build::Success;
 use super::local_dependencies::{self, with_local_dependencies};
-use super::{Inputs, Language, files, is_plugin, subdirectories};
+use super::{Inputs, Language, cargo, files, is_plugin, subdirectories};
 
 /// Directories without sources.
 const NOT_SOURCES: [&str; 7] =
@@ -32,17 +33,32 @@ pub fn source_of(wasm: &Path) -> Option<PathBuf> {
     let project = if place.ends_with("plugins") { place.parent()? } else { place };
     let by_language = subdirectories(place).unwrap_or_default().into_iter().map(|dir| dir.join(name));
     let places = [place.join(name), project.join(name), project.to_owned()];
-    places.into_iter().chain(by_language).find(|dir| {
+    let is_source = |dir: &PathBuf| {
         let language = Language::marked(dir).filter(|_| is_plugin(dir));
         language.is_some_and(|language| language.name_of(dir).is_ok_and(|found| found == name))
-    })
+    };
+    let found = places.iter().cloned().chain(by_language).find(is_source);
+    found.or_else(|| places.into_iter().find(|dir| is_broken_source(dir, name)))
+}
+
+/// Whether a directory has the sources of the plugin `name`, although an edit has made them unrecognizable. Its old component must
+/// not count as up to date.
+fn is_broken_source(dir: &Path, name: &str) -> bool {
+    let was_built = || Success::read(&dunce::canonicalize(dir).ok()?).filter(|build| build.name == name);
+    dir.ends_with(name) && cargo::has_malformed_manifest(dir)
+        || was_built().is_some()
+            && files::source_entries(dir).any(|file| file.is_file() && concerns_sources(&file))
 }
 
 /// A source of a component that has changed since it was built. If the cache has no record of the build, this goes by file names.
 pub fn newer_source(wasm: &Path) -> Option<PathBuf> {
     let built = fs::metadata(wasm).and_then(|file| file.modified()).ok()?;
     let source = source_of(wasm)?;
-    if let Some(inputs) = Inputs::recorded(&dunce::canonicalize(&source).ok()?) {
+    let canonical = dunce::canonicalize(&source).ok()?;
+    if let Some(build) = Success::read(&canonical).filter(|build| build.wrote(wasm)) {
+        return build.inputs.changed();
+    }
+    if let Some(inputs) = Inputs::recorded(&canonical) {
         return inputs.changed_since(built);
     }
     let dependencies = with_local_dependencies(&source).into_iter().skip(1);

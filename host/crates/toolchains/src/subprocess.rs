@@ -106,7 +106,7 @@ fn dispatch(lines: &Receiver<String>, on_message: &mut dyn FnMut(&str)) -> Strin
                 diagnostics::step(line.trim());
                 match lines.recv_timeout(SILENT_WAIT) {
                     Err(RecvTimeoutError::Timeout) => {
-                        diagnostics::note(format_args!("{WAITING} (Cargo: {})", line.trim()));
+                        diagnostics::wait(format_args!("{WAITING} (Cargo: {})", line.trim()));
                     }
                     received => next = received.ok(),
                 }

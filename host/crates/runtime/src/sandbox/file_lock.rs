@@ -60,7 +60,7 @@ fn wait(
             result => return Ok(result?),
         }
     }
-    diagnostics::note(format_args!("{WAITING} {purpose}"));
+    diagnostics::wait(format_args!("{WAITING} {purpose}"));
     lock()
 }
 

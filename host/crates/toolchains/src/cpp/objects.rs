@@ -6,12 +6,14 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{fs, thread};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
+use glomers_protocol::diagnostics;
 
 use super::{COMPILE_FLAGS, CPP, FOLDERS, preamble};
 use crate::build_directory::BuildDirectory;
 use crate::files::{self, File, with_extension};
 use crate::language::Source;
+use crate::subprocess::Finished;
 use crate::tool::Found;
 use crate::vendored_sdk::{self, SDK_DIR};
 use crate::{c, compiler, subprocess};
@@ -140,18 +142,32 @@ impl<'a> Compiler<'a> {
                 command.arg("-include-pch").arg(header);
             }
             command.args(["-x", "c++"]).arg(unit).arg("-o").arg(object_of(unit, out));
-            compiler::run(command.current_dir(&source.dir), &source.name)
+            subprocess::capture(command.current_dir(&source.dir), |_| {})
+        };
+        // Each thread stops at its first error.
+        let compile_some = |units: &[PathBuf]| -> Result<Vec<Finished>> {
+            let mut all = Vec::new();
+            for unit in units {
+                all.push(compile(unit)?);
+                if all.last().is_some_and(|finished| !finished.status.success()) {
+                    break;
+                }
+            }
+            Ok(all)
         };
         let share = units.len().div_ceil(thread::available_parallelism().map_or(1, NonZero::get)).max(1);
-        thread::scope(|scope| {
-            let workers: Vec<_> = units
-                .chunks(share)
-                .map(|units| scope.spawn(move || units.iter().try_for_each(compile)))
-                .collect();
-            workers
-                .into_iter()
-                .try_for_each(|worker| worker.join().expect("running a compiler does not panic"))
+        let finished = thread::scope(|scope| {
+            let workers: Vec<_> =
+                units.chunks(share).map(|units| scope.spawn(|| compile_some(units))).collect();
+            let results =
+                workers.into_iter().map(|worker| worker.join().expect("running a compiler does not panic"));
+            results.collect::<Result<Vec<_>>>()
         })?;
+        // Report on this thread, whose caller may be collecting the messages.
+        for Finished { status, messages, .. } in finished.into_iter().flatten() {
+            messages.lines().for_each(diagnostics::output);
+            ensure!(status.success(), compiler::failure(&source.name, &messages));
+        }
         Ok(units.iter().map(|unit| object_of(unit, out)).collect())
     }
 }

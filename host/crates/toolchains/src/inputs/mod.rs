@@ -6,6 +6,7 @@ pub(super) mod dep_info;
 pub(super) mod esbuild;
 pub(super) mod go;
 pub(super) mod python;
+pub(super) mod state;
 pub(super) mod zig;
 
 use std::collections::BTreeSet;
@@ -61,11 +62,14 @@ impl Inputs {
 
     /// An input that was modified after `time`, deleted or added.
     pub fn changed_since(&self, time: SystemTime) -> Option<PathBuf> {
-        let is_newer =
-            |file: &Path| file.metadata().and_then(|file| file.modified()).is_ok_and(|at| at > time);
-        let modified = self.files.iter().find(|file| is_newer(file) || !file.exists());
-        let created = || self.absent.iter().find(|file| file.exists());
-        modified.or_else(created).cloned().or_else(|| self.scans.iter().flat_map(Scan::new_entries).min())
+        let modified = self.files.iter().find(|file| state::modified(file).is_none_or(|at| at > time));
+        modified.cloned().or_else(|| self.added())
+    }
+
+    /// A new file that the build would read.
+    fn added(&self) -> Option<PathBuf> {
+        let created = self.absent.iter().find(|file| file.exists());
+        created.cloned().or_else(|| self.scans.iter().flat_map(Scan::new_entries).min())
     }
 
     /// Whether a change to the file at `path` can change the build.
@@ -88,6 +92,15 @@ impl Inputs {
             Ok(target) => self.files.extend([target, with_real_directory(file)]),
             Err(_) => _ = self.absent.insert(with_real_directory(file)),
         }
+    }
+
+    /// Adds the files that the messages of a compiler in `directory` mention. They may be missing, or outside the project.
+    pub fn add_mentioned(&mut self, messages: &str, directory: &Path) {
+        let parts = messages.split(['`', '"', '\'', ':', '\n']);
+        let parts = parts.map(|part| part.trim_start_matches([' ', '-', '>']));
+        let paths =
+            parts.filter(|part| Path::new(part).extension().is_some()).map(|part| directory.join(part));
+        paths.filter(|path| !path.is_dir()).for_each(|path| self.add(&path));
     }
 
     /// Adds the inputs of another build.
