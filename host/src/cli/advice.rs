@@ -68,6 +68,9 @@ fn unknown_argument(error: &Error, words: &[String]) -> Option<String> {
             let flag = unknown.strip_prefix("--")?;
             known.any(|known| known == flag).then(|| challenges::suggest_test_command(words))
         }
+        first if first == unknown && first.ends_with(".wasm") => {
+            Some(format!("to run a plugin as a node, type: {HOST} --plugin {}", quoted(first)))
+        }
         first if first == unknown && !first.starts_with('-') => {
             Some(match similar(first, help::commands()) {
                 Some(command) => format!("there is no such command; did you mean `{HOST} {command}`?"),

@@ -9,12 +9,19 @@ use std::{env, fs};
 
 use anyhow::{Context, Result};
 use glomers_runtime::sandbox::{Cache, cache};
+use glomers_toolchains::Profile;
 
 pub(super) use self::checkout::Source;
 
 /// The names of the plugins that this executable carries.
 pub(super) fn names() -> Vec<String> {
     bundled_plugins::names().map(str::to_owned).collect()
+}
+
+/// The profile for a build of a project that a command starts by itself. The bundled plugins share the dependencies
+/// that `cargo demo` has compiled.
+pub(super) fn profile_of(source: &Path) -> Profile {
+    if Source::at(source).is_some() { Profile::Draft } else { Profile::Test }
 }
 
 /// Unpacks a plugin into the cache and returns its path, if this executable carries it.

@@ -26,7 +26,7 @@ use super::advice::value_of;
 use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS};
 use super::terminal::{note, note_details, print_line, print_verbatim, shows_progress, with_spinner};
-use super::{host_test, junit};
+use super::{demo, host_test, junit};
 
 /// The name of the JUnit test suite.
 const SUITE: &str = "host challenges";
@@ -127,6 +127,10 @@ pub(super) struct Arguments {
     /// Build the bundled solutions from this checkout, and test them.
     #[arg(long, conflicts_with_all = ["solution", "save"])]
     build: bool,
+
+    /// End with a hot swap of real nodes, as `cargo demo` does.
+    #[arg(long, hide = true, requires = "build", conflicts_with = "json")]
+    demo: bool,
 }
 
 impl Arguments {
@@ -184,7 +188,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         Err(error) => return Ok(status::failed(BAD_ARGUMENTS, &error)),
     };
     if arguments.build {
-        let is_needed = |dir: &Path| CHALLENGES.iter().any(|challenge| dir.ends_with(challenge.plugin));
+        let names = CHALLENGES.iter().map(|challenge| challenge.plugin);
+        let names: Vec<_> = names.chain(demo::PLUGINS.into_iter().filter(|_| arguments.demo)).collect();
+        let is_needed = |dir: &Path| names.iter().any(|name| dir.ends_with(name));
         let build = || part_of_workspace(Path::new("."), glomers_toolchains::Profile::Draft, &is_needed);
         with_spinner("building the bundled plugins", build)?;
     }
@@ -205,6 +211,10 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         if summary.rows().iter().any(|row| row.cached) {
             note("the cached rows passed before, with the same code and flags; --no-cache runs them again");
         }
+    }
+    if arguments.demo {
+        let has_swapped = demo::swap_real_nodes(&total(&summary))?;
+        return Ok(if summary.has_passed() && has_swapped { ExitCode::SUCCESS } else { ExitCode::FAILURE });
     }
     summary.notes().iter().for_each(note);
     if arguments.save {

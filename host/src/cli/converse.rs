@@ -40,9 +40,9 @@ pub(super) struct Arguments {
     #[arg(value_name = "FILE")]
     file: PathBuf,
 
-    /// Plugin to test: a path, or a name such as `echo`.
+    /// Plugin to test: a name such as `echo`, a directory or a component.
     ///
-    /// The name `echo` stands for `plugins/echo.wasm`.
+    /// The name `echo` stands for `plugins/echo.wasm`. A name or a directory is built if its sources have changed.
     #[arg(long, value_name = "FILE")]
     plugin: String,
 
@@ -68,7 +68,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let Arguments { file, plugin, settings, cluster_wait, request_timeout } = arguments;
     let timeouts = Timeouts { cluster_wait, request_timeout };
     let text = read_text(&file).with_context(|| format!("cannot read {}", file.display()))?;
-    let plugin = plugin::load_for_node(&plugin::find(&plugin)?)?;
+    let plugin = plugin::load_for_node(&plugin::find(&plugin, plugin::Rebuild::IfChanged)?)?;
     let messages = conversation::hold(&plugin, Limits::default(), timeouts, settings, &text)
         .with_context(|| file.display().to_string())?;
     ensure!(

@@ -22,7 +22,7 @@ use super::terminal::{mark_answer, print_line, print_verbatim};
 /// If the component is incompatible, prints the reason and exits with status 1.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Plugin or workload: a path, or a name such as `echo`.
+    /// Plugin or workload: a name such as `echo`, a directory or a component.
     ///
     /// The name `echo` stands for `plugins/echo.wasm`.
     #[arg(value_name = "FILE")]
@@ -60,7 +60,7 @@ fn describe(sandbox: &Sandbox, wasm: &[u8]) -> Result<Workload, String> {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
-    let file = plugin::find(&arguments.file)?;
+    let file = plugin::find(&arguments.file, plugin::Rebuild::IfChanged)?;
     let wasm = std::fs::read(&file).with_context(|| format!("cannot read {}", file.display()))?;
     let sandbox =
         Sandbox::new().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))?;

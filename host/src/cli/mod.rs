@@ -3,6 +3,7 @@
 mod advice;
 mod browse;
 mod build;
+mod build_log;
 mod bundled;
 #[cfg_attr(not(unix), path = "elsewhere/command.rs")]
 mod call;
@@ -17,6 +18,7 @@ mod completions;
 mod converse;
 mod debug;
 mod default_language;
+mod demo;
 mod dev;
 mod divergence;
 mod doctor;
@@ -136,7 +138,8 @@ fn usage(mut error: clap::Error) -> ExitCode {
     const LIKE_MAELSTROM: [&str; 7] = ["test", "check", "challenges", "hunt", "shrink", "why", "report"];
     let words = command_line::own_words();
     if words.is_empty() && error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
-        terminal::note_details(&help::overview());
+        node::advice_without_arguments()
+            .map_or_else(|| terminal::note_details(&help::overview()), terminal::note);
         return ExitCode::from(error.exit_code() as u8);
     }
     advice::advise(&mut error, &words);

@@ -1,29 +1,41 @@
 //! `host --plugin FILE` and `host --program PATH`: one node on standard input and output.
 
-mod quick_start;
+mod callers;
+mod deadline;
+mod load;
+mod saves;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::Once;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use bytesize::ByteSize;
 use clap::Args;
 use glomers_campaign::subject::program::{DEFAULT_MEMORY, command_line};
+use glomers_campaign::trial::spec::shell::quoted_path;
 use glomers_drivers::process::{Data, End, Log, LogFormat, Options, Reload, warn_unless_swappable};
 use glomers_drivers::stdio;
 use glomers_protocol::HOST;
-use glomers_runtime::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox, draft};
+use glomers_runtime::guest::{Level, Limits, Origin, Plugin};
 use glomers_runtime::node::disk::DiskLimits;
 use glomers_runtime::node::{Otherwise, Timeouts};
 use glomers_runtime::program::{Exit, Stop};
 use glomers_runtime::sandbox::shortage;
+use glomers_toolchains::program::Program;
 
-use super::plugin::{self, LogLevel, setting};
-use super::program;
+use self::callers::Callers;
+use self::deadline::Deadline;
+use super::build_log::{self, BuildLog};
+use super::plugin::{
+    self, Location, LogLevel, NotBuilt, Rebuild, Resolved, UserDirectories, from_here, setting,
+};
+use super::terminal::take_caveats;
 use super::units::{duration, duration_or_zero};
+use super::{bundled, program};
+
+const NATIVE_ADVICE: &str = "Pass the native executable to Maelstrom instead";
 
 /// The options that apply only to a node on standard input and output.
 #[derive(Args)]
@@ -45,6 +57,10 @@ pub(super) struct Stdio {
             "log_level", "log_format"])]
     program: Option<PathBuf>,
 
+    /// Write the outcome of each swap to standard output, for `host test --real-time`.
+    #[arg(long, hide = true, conflicts_with = "program")]
+    report_swaps: bool,
+
     /// Set an environment variable for --program. Can be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting, requires = "program", conflicts_with = "plugin")]
     env: Vec<(String, String)>,
@@ -57,13 +73,16 @@ pub(super) struct Stdio {
 /// The options for any node that runs as its own process.
 #[derive(Args)]
 pub(super) struct Running {
-    /// Plugin to run: a path, or a name such as `broadcast`.
+    /// Plugin to run: a name, a directory or a component.
     ///
-    /// The name `broadcast` stands for `plugins/broadcast.wasm`. The search order is $PWD (except for `host
-    /// serve`), the working directory, $GLOMERS_PLUGINS, the parent directories of the first two (only for a
-    /// name, or a path that starts with `plugins`), and each directory above this executable. A path into
-    /// your own `plugins` directory skips the last step. Finally, a name selects a plugin that an installed
-    /// executable carries. In a checkout, a bundled plugin is built on its first use.
+    /// A project's directory is built if its sources have changed. The name `broadcast` stands for
+    /// `plugins/broadcast.wasm`, which runs as it is, with a warning if it is older than its sources.
+    ///
+    /// The search order is $PWD, the working directory, $GLOMERS_PLUGINS, the parent directories of the first two
+    /// (only for a name, or a path that starts with `plugins`), the directories of the command that started the
+    /// node and of its wrapper script, and each directory above this executable. `host serve` omits $PWD and the
+    /// command's directories. A path into your own `plugins` directory skips the last step. Finally, a name selects a
+    /// plugin that an installed executable carries. In a checkout, a bundled plugin is built on its first use.
     #[arg(long, value_name = "FILE", required = true)]
     plugin: Option<String>,
 
@@ -114,7 +133,10 @@ pub(super) struct Running {
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = setting)]
     settings: Vec<(String, String)>,
 
-    /// Hot swap the plugin whenever its file changes.
+    /// Hot swap the plugin whenever it changes.
+    ///
+    /// With a project's directory, the node builds the plugin after each save, and logs any compile error. With a
+    /// name or a component, it watches that file.
     ///
     /// The old version hands its state to the new one. If the new version rejects the state or would lose
     /// part of it, the old one keeps running. If it crashes soon after the swap, the node rolls back. SIGHUP
@@ -151,38 +173,59 @@ impl Running {
         }
     }
 
-    /// Compiles the plugin for `host serve`, and sets up hot swaps from its file.
-    pub fn load(self, cluster_wait: Duration, shell_dir: Option<&Path>) -> Result<Loaded> {
-        self.load_with(cluster_wait, shell_dir, false)
+    fn log(&self) -> Log {
+        Log { level: self.log_level.into(), format: self.log_format }
     }
 
-    /// Loads the plugin. With `is_stdio`, a large plugin may start unoptimized to meet Maelstrom's `init`
-    /// timeout.
-    fn load_with(self, cluster_wait: Duration, shell_dir: Option<&Path>, is_stdio: bool) -> Result<Loaded> {
-        let path = plugin::find_from(self.plugin.as_deref().unwrap_or_default(), shell_dir)?;
-        let wasm = plugin::read(&path)?;
-        let sandbox =
-            Sandbox::new().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))?;
-        let log = Log { level: self.log_level.into(), format: self.log_format };
-        let absolute = std::path::absolute(&path)?;
-        let warn = |text: &str| log.write("", Level::Warn, Origin::Host, text);
-        let quick = is_stdio.then(|| quick_start::load(&sandbox, &absolute, &wasm, warn)).flatten();
-        let draft_warning = Once::new();
-        let log_loaded = move |wasm: &[u8]| {
-            let text = format!("loaded the plugin {} (BLAKE3 {})", absolute.display(), blake3::hash(wasm));
-            log.write("", Level::Info, Origin::Host, &text);
-            if draft::is_draft(wasm) {
-                let text = format!("this plugin is a draft, which runs slower; use `{HOST} build --release`");
-                draft_warning.call_once(|| log.write("", Level::Warn, Origin::Host, &text));
+    /// Compiles the plugin for `host serve`, and sets up hot swaps from its file.
+    pub fn load(self) -> Result<Loaded> {
+        // Unlike Maelstrom, NATS tolerates messages to a node that has not started, so there is no need to
+        // wait for the cluster.
+        self.load_with(Duration::ZERO, UserDirectories::default(), None)
+    }
+
+    /// Finds the plugin, and builds it if it was given by its directory. Returns that directory too. A user's
+    /// plugin that was given by its name is never built, because a node may be anywhere, and should start at once.
+    fn resolve(
+        &self,
+        user: UserDirectories<'_>,
+        deadline: Option<&Deadline>,
+    ) -> Result<(Resolved, Option<PathBuf>)> {
+        let name = self.plugin.as_deref().unwrap_or_default();
+        let location = plugin::locate(name, user)?;
+        let (source, is_directory) = match &location {
+            Location::File(_) => return Ok((plugin::resolve(location, Rebuild::Never)?, None)),
+            Location::Named { source, component: None } if bundled::Source::at(source).is_none() => {
+                bail!(NotBuilt { plugin: name.to_owned(), source: source.clone() })
             }
+            Location::Named { source, .. } => (dunce::canonicalize(source)?, false),
+            Location::Directory(source) => (dunce::canonicalize(source)?, true),
         };
-        let quick = quick.inspect(|_| log_loaded(&wasm));
-        let load = Box::new(move |wasm: &[u8]| -> Result<Plugin> {
-            glomers_runtime::sandbox::cache::release();
-            Ok(draft::load_for_node(&sandbox, &Cache::for_user(), wasm).inspect(|_| log_loaded(wasm))?)
-        });
-        let plugin = quick.map_or_else(|| load(&wasm), Ok);
-        let plugin = plugin.with_context(|| format!("cannot use {}", path.display()))?;
+        if let Some(deadline) = deadline {
+            deadline.set_cause("building its plugin", &format!("{HOST} build {}", quoted_path(&source)));
+        }
+        let rebuild = if is_directory { Rebuild::IfChanged } else { Rebuild::Never };
+        let (resolved, BuildLog { warnings, .. }) = build_log::collect(|| plugin::resolve(location, rebuild));
+        warnings.iter().for_each(|text| self.log().write("", Level::Warn, Origin::Host, text));
+        Ok((resolved?, is_directory.then_some(source)))
+    }
+
+    /// Loads the plugin. Only a node on standard input and output has a `deadline`.
+    fn load_with(
+        self,
+        cluster_wait: Duration,
+        user: UserDirectories<'_>,
+        deadline: Option<&Deadline>,
+    ) -> Result<Loaded> {
+        let (Resolved { component: path, staleness }, project) = self.resolve(user, deadline)?;
+        let (wasm, absolute, log) = (plugin::read(&path)?, std::path::absolute(&path)?, self.log());
+        if let Some(deadline) = deadline {
+            deadline.set_cause("compiling its plugin", &format!("{HOST} inspect {}", quoted_path(&absolute)));
+        }
+        let load = load::loader(absolute, log, deadline.is_some())?;
+        let plugin = load(&wasm).with_context(|| format!("cannot use {}", path.display()))?;
+        let caveats = staleness.into_iter().chain(take_caveats());
+        caveats.for_each(|text| log.write("", Level::Warn, Origin::Host, &callers::for_user(&text)));
         let otherwise = if self.swap_fresh { Otherwise::StartCold } else { Otherwise::Refuse };
         let reload = if self.watch {
             Reload::watch(&path, &wasm, load, otherwise)?
@@ -202,25 +245,59 @@ impl Running {
         };
         if self.watch {
             warn_unless_swappable(&plugin, &options);
+            let watched = project.map(|source| saves::watch(source, path.clone(), log));
+            watched.transpose().context("cannot watch the plugin's sources")?;
         }
         Ok(Loaded { path, wasm, plugin, options })
     }
 }
 
 pub(super) fn run(node: Running, flags: &Stdio) -> Result<ExitCode> {
-    // Maelstrom starts nodes in the temporary directory, but leaves $PWD as the user's shell set it.
-    let shell_dir = std::env::var_os("PWD").map(PathBuf::from).filter(|dir| dir.is_absolute());
-    if let Some(path) = &flags.program {
-        let in_shell_dir = shell_dir.map(|dir| dir.join(path)).filter(|path| path.exists());
-        return run_program(in_shell_dir.as_deref().unwrap_or(path), &node, flags);
+    let callers = Callers::new();
+    if stdio::has_piped_input() || callers.shell.is_some() {
+        glomers_toolchains::show_absolute_paths();
     }
-    let Loaded { plugin, options, .. } = node.load_with(flags.cluster_wait, shell_dir.as_deref(), true)?;
-    exit_status(|| stdio::run(&plugin, options).context("cannot read or write messages"))
+    let for_user = |error: anyhow::Error| anyhow!(callers::for_user(&format!("{error:#}")));
+    let deadline = Deadline::start(node.log());
+    if let Some(path) = &flags.program {
+        let path = find_program(path, &callers);
+        let command = format!("{HOST} --program {} </dev/null", quoted_path(from_here(&path)));
+        deadline.set_cause("building its program", &command);
+        let built = program::build(&path, |_| NATIVE_ADVICE.to_owned()).map_err(for_user)?;
+        drop(deadline);
+        return run_program(&built, &node, flags);
+    }
+    let user = UserDirectories {
+        shell: callers.shell.as_deref(),
+        is_moved: callers.has_moved_node(),
+        callers: Some(&|| callers.directories()),
+    };
+    let Loaded { plugin, options, .. } =
+        node.load_with(flags.cluster_wait, user, Some(&deadline)).map_err(for_user)?;
+    drop(deadline);
+    let run = if flags.report_swaps { stdio::run_reporting_swaps } else { stdio::run };
+    exit_status(|| run(&plugin, options).context("cannot read or write messages"))
 }
 
-fn run_program(path: &Path, node: &Running, flags: &Stdio) -> Result<ExitCode> {
-    const ADVICE: &str = "Pass the native executable to Maelstrom instead";
-    let built = program::build(path, |_| ADVICE.to_owned())?;
+/// What to do if Maelstrom has started this executable without arguments.
+pub(super) fn advice_without_arguments() -> Option<&'static str> {
+    Callers::new()
+        .is_maelstrom()
+        .then_some("this node has no plugin; end the test's command with: -- --plugin NAME")
+}
+
+/// Resolves the path of `--program` against the user's directories.
+fn find_program(path: &Path, callers: &Callers) -> PathBuf {
+    let in_shell = callers.shell.as_ref().map(|dir| dir.join(path)).filter(|path| path.exists());
+    // The temporary directory has `.` too, but no program in it.
+    let is_here =
+        || path.exists() && (path.file_name().is_some() || glomers_toolchains::program::is_program(path));
+    let of_callers =
+        || callers.directories().into_iter().map(|dir| dir.join(path)).find(|path| path.exists());
+    in_shell.or_else(|| (!is_here()).then(of_callers)?).unwrap_or_else(|| path.to_owned())
+}
+
+fn run_program(built: &Program, node: &Running, flags: &Stdio) -> Result<ExitCode> {
     let options = glomers_runtime::program::Options {
         arguments: command_line(&flags.arguments),
         environment: flags.env.clone(),
@@ -233,7 +310,7 @@ fn run_program(path: &Path, node: &Running, flags: &Stdio) -> Result<ExitCode> {
     let frames: String = frames.iter().map(|frame| format!("\n    at {frame}")).collect();
     match stop {
         Stop::Status(status) => Ok(ExitCode::from(u8::try_from(status).unwrap_or(u8::MAX))),
-        _ if stop.is_limitation() => bail!("the program {stop}. {ADVICE}{frames}"),
+        _ if stop.is_limitation() => bail!("the program {stop}. {NATIVE_ADVICE}{frames}"),
         _ => bail!("the program {stop}{frames}"),
     }
 }

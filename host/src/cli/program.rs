@@ -9,10 +9,11 @@ use glomers_campaign::subject::program::explain_unsupported;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_protocol::HOST;
 use glomers_runtime::program::ProcessModel;
-use glomers_toolchains::Missing;
 use glomers_toolchains::program::{self, Native, Program, Unsupported};
+use glomers_toolchains::{Inputs, Missing};
 
-use super::terminal::{note_once, with_spinner};
+use super::build_log;
+use super::terminal::with_spinner;
 
 /// A program, or the text of its build error.
 type Outcome = Result<Program, String>;
@@ -26,9 +27,8 @@ pub(super) fn forget_builds() {
     BUILT.lock().unwrap_or_else(PoisonError::into_inner).clear();
 }
 
-/// Builds a program from its current sources.
-pub(super) fn rebuild(path: &Path) -> Result<()> {
-    forget_builds();
+/// Builds a program for the latest process model, without a spinner or advice.
+pub(super) fn compile(path: &Path) -> Result<()> {
     build_once(path, ProcessModel::LATEST, || program::build_for(path, ProcessModel::LATEST)).map(drop)
 }
 
@@ -44,6 +44,11 @@ pub(super) fn build_once(
         return known.map_err(|text| anyhow!(text));
     }
     let result = build();
+    if let Err(error) = &result {
+        let mut inputs = Inputs::default();
+        inputs.add_mentioned(&format!("{error:#}"), &program::project_of(&key.0));
+        build_log::add_failure(inputs);
+    }
     let outcome = match &result {
         Ok(program) => Ok(program.clone()),
         // Callers need the types of these errors.
@@ -92,7 +97,7 @@ fn build_and_report(
 ) -> Result<Program> {
     let built = build_once(key, model, || with_spinner(&format!("building {}", shown.display()), build));
     let built = built.map_err(|error| explain_unsupported(error, shown, advice))?;
-    built.notes.iter().for_each(|text| note_once(format!("note: {text}")));
+    built.notes.iter().for_each(|text| build_log::warn(format!("note: {text}")));
     Ok(built)
 }
 

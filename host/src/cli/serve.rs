@@ -3,7 +3,6 @@
 use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
@@ -71,9 +70,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let Arguments { node, nodes, nats, js_domain, http, guest, .. } = arguments;
     ensure!(nodes.contains(&node), "--node {node} is not one of --nodes {}", nodes.join(","));
     services::check_nodes(&nodes).map_err(anyhow::Error::msg)?;
-    // Unlike Maelstrom, NATS tolerates messages to a node that has not started, so there is no need to wait
-    // for the cluster.
-    let Loaded { path, wasm, plugin, mut options } = guest.load(Duration::ZERO, None)?;
+    let Loaded { path, wasm, plugin, mut options } = guest.load()?;
     if let Some(data) = &mut options.data.directory {
         *data = cluster_directory(data, nats.names().cluster(), &node)?;
     }

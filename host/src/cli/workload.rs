@@ -12,20 +12,21 @@ use glomers_runtime::sandbox::Limits;
 use glomers_simulator::workload::component::Component;
 use glomers_simulator::workload::{Definition, Descriptor};
 
-use super::plugin::{self, Location, NotBuilt};
+use super::plugin::{self, Location, NotBuilt, Rebuild, UserDirectories};
 
 /// Loads a built-in workload or a component. For example, `lock` selects `plugins/lock-workload.wasm`.
-pub(super) fn load(name: &str, limits: Limits) -> Result<Definition> {
+pub(super) fn load(name: &str, limits: Limits, rebuild: Rebuild) -> Result<Definition> {
     if let Ok(definition) = Definition::named(name) {
         return Ok(definition);
     }
     let location = locate(name).with_context(|| format!("cannot find the workload {name}"))?;
-    load::workload(&location.into_file()?, limits)
+    load::workload(&plugin::component_of(location, rebuild)?, limits)
 }
 
 fn locate(name: &str) -> Result<Location> {
+    let search = |name: &str| plugin::locate(name, UserDirectories::default());
     if !plugin::is_bare_name(name) {
-        return plugin::locate(name, None);
+        return search(name);
     }
     let suffixed = format!("{name}{WORKLOAD_SUFFIX}");
     // Try both names in each directory, so that a project's workload takes precedence over a bundled one.
@@ -33,18 +34,18 @@ fn locate(name: &str) -> Result<Location> {
     let has_source = |path: &PathBuf| glomers_toolchains::source_of(path).is_some();
     for (long, short) in plugin::candidate_paths(&suffixed).into_iter().zip(plugin::candidate_paths(name)) {
         if long.is_file() {
-            return Ok(Location::File(long));
+            return Ok(Location::of_name(long));
         }
         if is_workload(&short) {
-            return Ok(Location::File(short));
+            return Ok(Location::of_name(short));
         }
         // A workload that is not built yet must not fall back to the host's workload of the same name.
         if has_source(if name.ends_with(WORKLOAD_SUFFIX) { &short } else { &long }) {
             break;
         }
     }
-    let found = plugin::locate(&suffixed, None);
-    if exists(&found) { found } else { plugin::locate(name, None) }
+    let found = search(&suffixed);
+    if exists(&found) { found } else { search(name) }
 }
 
 /// Whether the search found a component or its source.

@@ -44,6 +44,7 @@ mod releases;
 mod remembering;
 mod repeated_work;
 mod repository;
+mod saves;
 mod script_programs;
 mod script_swaps;
 mod sdk_update;

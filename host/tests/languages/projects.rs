@@ -54,7 +54,7 @@ fn an_unchanged_build_compiles_nothing(dir: &Path, language: &Language) {
 fn a_second_one_shares_the_build(dir: &Path) {
     let made = host_ok(dir, &["new", "memchr"]);
     assert!(made.starts_with("plugins/memchr: "), "{made}");
-    let missing = call(host_executable(), dir, &["test", "-w", "echo", "--plugin", "memchr"]);
+    let missing = call(host_executable(), dir, &["--plugin", "memchr"]);
     let stderr = String::from_utf8_lossy(&missing.stderr);
     assert_eq!(stderr, "host: the plugin memchr is not built yet; run: host build plugins/memchr\n");
 
@@ -75,13 +75,16 @@ fn its_folder_may_have_another_name(dir: &Path) {
 }
 
 fn a_change_that_was_not_built_is_told(dir: &Path, language: &Language) {
-    let test = ["test", "-w", "echo", "--plugin", "parrot", "--time-limit", "1"];
-    let stderr = || String::from_utf8(call(host_executable(), dir, &test).stderr).unwrap();
-    assert_eq!(stderr(), "");
+    let stderr = |plugin: &str| {
+        let test = host(dir, &["test", "-w", "echo", "--plugin", plugin, "--time-limit", "1"]);
+        String::from_utf8(test.stderr).unwrap()
+    };
+    assert_eq!(stderr("plugins/parrot.wasm"), "");
     let marker = fs::File::options().append(true).open(dir.join(language.markers[0])).unwrap();
     marker.set_modified(std::time::SystemTime::now() + std::time::Duration::from_secs(60)).unwrap();
-    let told = stderr();
+    let told = stderr("plugins/parrot.wasm");
     assert!(told.contains("plugins/parrot.wasm is older than ") && told.contains("host build ."), "{told}");
+    assert_eq!([stderr("parrot"), stderr("plugins/parrot.wasm")], ["", ""], "a name is built");
 }
 
 /// Runs the command that `host new` recommends.

@@ -4,7 +4,7 @@
 //! | block | meaning |
 //! |---|---|
 //! | `rust` | the new contents of `src/lib.rs` |
-//! | `diff` | an edit of that file, followed by `host build` in a second terminal; a line with `…` separates its parts |
+//! | `diff` | an edit of that file, which a running node builds; a line with `…` separates its parts |
 //! | `sh` | commands, which must succeed unless their comment says `exits with 1`; `maelstrom` is `host` |
 //! | `text` | requests to type, and output of the last command; `…` matches any characters |
 
@@ -74,10 +74,7 @@ impl Reader {
             let source = self.dir.join("src/lib.rs");
             match language {
                 "rust" => fs::write(source, text).unwrap(),
-                "diff" => {
-                    fs::write(&source, apply(text, fs::read_to_string(&source).unwrap())).unwrap();
-                    terminal_in(&self.dir).run("host build").assert_status(0);
-                }
+                "diff" => fs::write(&source, apply(text, fs::read_to_string(&source).unwrap())).unwrap(),
                 "sh" => text.replace("\\\n", "").lines().for_each(|line| self.run(line)),
                 // A diagram.
                 "text" if text.contains('│') => {}
@@ -142,6 +139,15 @@ fn the_readme_can_be_followed() {
         let turns = reader.terminal.run("host report store/latest --file turns.jsonl");
         turns.assert_status(0).assert_shows(&["count"]);
     });
+}
+
+#[test]
+#[ignore = "suite: guide"]
+fn the_last_screen_of_the_demo_has_the_grades_and_the_swap() {
+    let settings: toml::Table = toml::from_str(&read(".cargo/config.toml")).unwrap();
+    let (_, arguments) = settings["alias"]["demo"].as_str().unwrap().split_once(" -- ").unwrap();
+    let screen = Terminal::open(root()).with_patience(PATIENCE).run(&format!("host {arguments}"));
+    screen.assert_status(0).assert_shows(&["challenges: 14 of 14 pass", "hot swap: valid"]);
 }
 
 #[test]

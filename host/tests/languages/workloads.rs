@@ -14,10 +14,6 @@ use super::support::{call, host, host_ok};
 fn a_new_workload_in_rust_builds_and_runs_as_it_is() {
     let place = tempfile::tempdir().unwrap();
     let dir = new_workload(place.path(), "parrot-workload", "rust");
-    let early = host(&dir, &["test", "-w", "parrot", "--plugin", "echo"]);
-    let told = String::from_utf8_lossy(&early.stderr).into_owned();
-    assert!(told.contains("the plugin parrot-workload is not built yet; run: host build ."), "{told}");
-    host_ok(&dir, &["build"]);
     let echo = plugin("echo");
     let echo = echo.to_str().expect("a path of letters");
     let verdict = host_ok(&dir, &["test", "-w", "parrot", "--plugin", echo, "--time-limit", "5"]);

@@ -9,10 +9,14 @@ use glomers_test_support::process::Process;
 /// A node in a process of its own.
 pub type Node = Process;
 
-/// The host binary, with its working directory far away from the project, as Maelstrom has it.
+/// Keeps a busy machine from making a reply late. A later flag overrides it.
+pub const PATIENT_CLIENTS: &str = "--request-timeout=100s";
+
+/// The host binary, with its working directory far away from the project, as Maelstrom has it. It is not the
+/// temporary directory, where a slow start would end the node.
 pub fn host() -> Command {
     let mut host = Command::new(host_executable());
-    host.current_dir(std::env::temp_dir());
+    host.current_dir("/");
     host
 }
 
@@ -54,7 +58,7 @@ pub trait Conversation {
 
 impl Conversation for Node {
     fn with(name: &str, arguments: &[&str]) -> Node {
-        Node::start(host().arg("--plugin").arg(plugin(name)).args(arguments))
+        Node::start(host().arg("--plugin").arg(plugin(name)).arg(PATIENT_CLIENTS).args(arguments))
     }
 
     fn initialised(name: &str, arguments: &[&str]) -> Node {

@@ -55,11 +55,11 @@ impl Checkout {
         fs::write(self.path(file), text).unwrap();
     }
 
-    /// Runs the host as Maelstrom does: in the temporary directory, with the checkout as `$PWD`.
+    /// Runs the host as Maelstrom does: in another directory, with the checkout as `$PWD`.
     fn host(&self, arguments: &str) -> Command {
         let own = self.path("target/host");
         let mut command = if own.exists() { Command::new(own) } else { host() };
-        command.current_dir(std::env::temp_dir());
+        command.current_dir("/");
         command.args(arguments.split(' ')).env("PWD", self.0.path()).env("CARGO", "sh");
         command
     }
@@ -116,7 +116,7 @@ fn a_failed_build_names_the_plugin() {
 }
 
 #[test]
-fn a_plugin_outside_the_executables_checkout_is_not_built() {
+fn a_node_does_not_build_a_name_outside_the_executables_checkout() {
     let (checkout, project) = (Checkout::new("mine", None), Checkout::new("echo", None));
     fs::remove_dir_all(project.path("host")).unwrap();
     fs::remove_dir_all(checkout.path("target")).unwrap();
@@ -132,5 +132,5 @@ fn a_users_unbuilt_workload_is_not_replaced_by_ours() {
     let project = Checkout::new("g-set-workload", None);
     fs::remove_dir_all(project.path("target")).unwrap();
     let error = project.error_of("test -w g-set-workload --plugin g-set");
-    assert!(error.contains("g-set-workload is not built yet"), "{error}");
+    assert!(error.contains("g-set-workload does not compile") && project.builds() == 1, "{error}");
 }

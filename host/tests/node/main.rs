@@ -15,14 +15,16 @@ mod first_use;
 mod health;
 mod input;
 mod large_messages;
+mod late_replies;
 mod lifecycle;
 mod manual;
 #[cfg(target_os = "linux")]
 mod memory;
 mod nats_access;
 mod outside_requests;
-mod pauses;
 mod plugins;
+mod projects;
+mod real_swaps;
 mod recovery;
 mod renewal;
 mod rollback;

@@ -1,5 +1,12 @@
 //! Plugins that are swapped under load, while everything else goes wrong too.
 
+use std::sync::Arc;
+
+use glomers_campaign::subject::plugin::PluginSource;
+use glomers_campaign::swap_traffic::SwapTraffic;
+use glomers_campaign::{Campaign, Files, Goal, Plan, Request};
+use glomers_simulator::random::Seed;
+use glomers_test_support::plugins::plugin;
 use glomers_test_support::promises::Promise;
 use glomers_test_support::runs::{EVERYTHING, Finished, test, test_with};
 use serde_json::Value;
@@ -207,4 +214,26 @@ fn swaps_hit_open_calls_and_all_nodes_at_once_and_go_back() {
 
     let released = swaps_in(&test(&format!("{words} --swap-model 2")));
     assert!(released.len() < swaps.len() && released.iter().all(|swap| swaps.contains(swap)), "{released:?}");
+}
+
+#[test]
+fn the_traffic_of_a_version_counts_only_while_every_node_runs_it() {
+    let traffic = |successor: &str, seed: u64| {
+        let load = "-w broadcast --node-count 5 --rate 100 --time-limit 6 --nemesis-interval 1";
+        let spec = format!("{load} --nemesis swap={}", plugin(successor).display()).parse().unwrap();
+        let source = Arc::new(PluginSource(plugin("broadcast-flood").display().to_string()));
+        let mut request = Request::new(source, spec, "store".as_ref());
+        request.seed = Some(Seed(seed));
+        let plan = Plan::new(request, Goal::Test, &Files).unwrap();
+        SwapTraffic::of(
+            &plan.trial.test,
+            &Campaign::new(&plan).run(&plan.trial.test, &mut |_| {}).outcome.run,
+        )
+    };
+    // The last two seeds also swap back.
+    for seed in [1, 28, 53] {
+        let SwapTraffic { before, after } = traffic("broadcast", seed).unwrap();
+        assert!(before > 5.0 && after < 1.2, "seed {seed}: {before} and {after}");
+    }
+    assert!(traffic("mortal", 1).is_none(), "no swap succeeds");
 }

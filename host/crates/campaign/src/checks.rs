@@ -39,7 +39,7 @@ pub(super) fn check(request: &Request, goal: Goal<'_>, loader: &dyn Loader) -> R
         check_real_time(spec, &faults)?;
     }
     ensure!(
-        capabilities.versions || faults.successor().is_none(),
+        capabilities.swaps || faults.successor().is_none(),
         "--nemesis swap needs a plugin: a program cannot hand over its state"
     );
     ensure!(
@@ -121,10 +121,6 @@ fn check_real_time(spec: &TestSpec, faults: &Faults) -> Result<()> {
             "--nemesis {fault} needs virtual time: --program, or --plugin without --real-time"
         );
     }
-    ensure!(
-        faults.successor().is_none(),
-        "--nemesis swap needs a plugin in virtual time: --plugin, without --real-time"
-    );
     Ok(())
 }
 
@@ -142,6 +138,10 @@ fn check_transport(spec: &TestSpec, faults: &Faults, transport: Transport) -> Re
             "--nemesis {fault} needs NATS servers that the test starts itself; remove --nats"
         );
     }
+    ensure!(
+        faults.successor().is_none(),
+        "--nemesis swap needs the simulated network; replace --on nats with --real-time"
+    );
     ensure!(
         spec.actions.is_empty() && spec.links == Default::default(),
         "--actions and --links need the simulator's network; remove --on nats"

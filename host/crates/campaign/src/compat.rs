@@ -76,7 +76,9 @@ impl Subject {
                 swap_model: glomers_runtime::node::SwapModel::CURRENT,
                 optimizer: None,
             }),
-            Subject::Program(program) => Arc::new(ProcessSubject { program: program.clone(), plugin: None }),
+            Subject::Program(program) => {
+                Arc::new(ProcessSubject { program: program.clone(), plugin: None, swaps: None })
+            }
             Subject::SimulatedProgram { name, program } => {
                 Arc::new(ProgramSubject::new(name.clone(), SimulatedProgram::clone(program)))
             }

@@ -24,6 +24,7 @@ mod shrink;
 pub mod simulation;
 mod start_check;
 pub mod subject;
+pub mod swap_traffic;
 mod sweep;
 pub mod sweep_coverage;
 pub mod targets;

@@ -62,6 +62,11 @@ pub trait Loader {
         bail!("tests in real time need the command line")
     }
 
+    /// The components of a real-time test that swaps its plugin for `successor`, compiled so that nodes load them quickly.
+    fn swap_files(&self, _successor: &str) -> Result<glomers_processes::SwapFiles> {
+        bail!("tests in real time need the command line")
+    }
+
     /// Parses the `test` string of a scenario into its options and targets.
     fn scenario_spec(&self, flags: &str) -> Result<(TestSpec, Vec<Target>)> {
         Ok(stored::spec_of(flags)?)

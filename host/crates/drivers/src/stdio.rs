@@ -1,26 +1,30 @@
 //! Driver: one node on standard input and output, in real time (spec §3.1, §4).
 //!
 //! One thread runs one loop: it waits for input or the next alarm, passes the events to the node, and writes
-//! the node's outbox. It handles all complete lines of a read and then writes once. This batching adds no
-//! latency, because no output is buffered while the loop waits. A node that is waiting only for input blocks
+//! the node's outbox. It handles all complete lines of a read and then writes once, unless they take long.
+//! No output is buffered while the loop waits. A node that is waiting only for input blocks
 //! in `read` instead of `poll`, so a batch costs two system calls.
 
-mod heartbeat;
+mod ages;
 mod input;
-mod pauses;
+mod observer;
+mod output;
+mod swap_reports;
 
 use std::io;
 use std::ops::Range;
-use std::os::fd::BorrowedFd;
 
 use glomers_protocol::{Envelope, json};
 use glomers_runtime::guest::{Level, Plugin};
 use glomers_runtime::node::{Environment, Node};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::fs::{FileType, fstat};
 use rustix::io::{Errno, retry_on_intr};
 
 use self::input::{Input, Line};
-use self::pauses::{Filtered, Pauses};
+use self::output::Output;
+use self::swap_reports::Reporter;
+pub use self::swap_reports::{Crash, SwapReport};
 use crate::keyboard::{self, Keyboard};
 use crate::process::{self, Fatal, Stop, fallback, finish_syncs, fire, swap};
 
@@ -31,14 +35,36 @@ pub use crate::process::{End, Load, Options, Process, Reload};
 /// Runs a node until its input ends, SIGTERM or SIGINT arrives, the reader closes standard output, or the
 /// plugin traps.
 pub fn run(plugin: &Plugin, options: Options) -> io::Result<End> {
+    run_with(plugin, options, None)
+}
+
+/// Like [`run`], but also writes a [`SwapReport`] for each outcome of a swap.
+pub fn run_reporting_swaps(plugin: &Plugin, options: Options) -> io::Result<End> {
+    run_with(plugin, options, Some(Reporter::default()))
+}
+
+fn run_with(plugin: &Plugin, options: Options, reporter: Option<Reporter>) -> io::Result<End> {
     let mut stop = Stop::on_signals()?;
     let request_timeout = options.timeouts.request_timeout;
     let Some((mut node, reload)) = process::start(plugin, options) else { return Ok(End::Trapped) };
-    match serve(&mut node, &mut stop, &reload, Pauses::watch(request_timeout)?) {
+    let output = Output::new(node.environment(), request_timeout)?;
+    match serve(&mut node, &mut stop, &reload, output, reporter) {
         Ok(end) => Ok(end),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(End::Finished),
         Err(error) => Err(error),
     }
+}
+
+/// Whether another program writes the input, as opposed to a file or a terminal.
+pub fn has_piped_input() -> bool {
+    let kind = fstat(rustix::stdio::stdin()).map(|input| FileType::from_raw_mode(input.st_mode));
+    matches!(kind, Ok(FileType::Fifo | FileType::Socket))
+}
+
+/// Waits until there is input, without reading it. Returns false if the input has been closed instead.
+pub fn await_input() -> bool {
+    let mut input = [PollFd::from_borrowed_fd(rustix::stdio::stdin(), PollFlags::IN)];
+    retry_on_intr(|| poll(&mut input, None)).is_ok() && input[0].revents() == PollFlags::IN
 }
 
 /// The event loop.
@@ -46,7 +72,8 @@ fn serve(
     node: &mut Node<Process>,
     stop: &mut Stop,
     reload: &Reload,
-    mut pauses: Option<Pauses>,
+    mut output: Output,
+    mut reporter: Option<Reporter>,
 ) -> io::Result<End> {
     let mut input = Input::default();
     let mut woken = Woken::Alarm;
@@ -55,16 +82,21 @@ fn serve(
         node.log(Level::Info, keyboard::HINT);
     }
     loop {
-        let handled = match woken {
+        let mut handled = match woken {
             Woken::Version => swap(node, reload).map(drop),
             _ => Ok(()),
         };
-        let handled = handled
-            .and_then(|()| finish_syncs(node))
-            .and_then(|()| handle_lines(node, &mut input, reload, &mut keyboard))
-            .and_then(|()| fire(node));
-        fallback::record(node, reload);
-        write_outbox(node, &mut input, pauses.as_mut())?;
+        handled = handled.and_then(|()| finish_syncs(node));
+        let mut has_lines = true;
+        while has_lines && handled.is_ok() {
+            handled =
+                handle_lines(node, &mut input, reload, &mut keyboard, &output).map(|more| has_lines = more);
+            // Write before the timers fire, because their handlers may be slow.
+            output.flush(node, reload)?;
+        }
+        handled = handled.and_then(|()| fire(node));
+        output.flush(node, reload)?;
+        reporter.iter_mut().try_for_each(|reporter| reporter.report(node))?;
         if let Err((occasion, trap)) = handled {
             let id = node.id().to_owned();
             node.environment().report(&id, &occasion, &trap);
@@ -74,36 +106,28 @@ fn serve(
             warn_if_uninitialised(node);
             return Ok(End::Finished);
         }
+        output.before_wait();
         if waits_for_input_only(node, reload) {
-            match stop.while_idle(|| input.read(rustix::stdio::stdin()))? {
+            match stop.while_idle(|| read(node, &mut input, &mut output))? {
                 None => return Ok(End::Finished),
                 Some(true) => continue,
-                Some(false) if pauses.as_ref().is_some_and(Pauses::is_pending) => continue,
-                Some(false) => {}
+                Some(false) => output.before_wait(),
             }
         }
         woken = wait(node, stop, reload)?;
         match woken {
-            Woken::Input => drop(input.read(rustix::stdio::stdin())?),
+            Woken::Input => drop(read(node, &mut input, &mut output)?),
             Woken::Alarm | Woken::Version => {}
             Woken::Stop => return Ok(End::Finished),
         }
     }
 }
 
-/// Writes and clears the outbox, without the replies that a pause has made late.
-fn write_outbox(node: &mut Node<Process>, input: &mut Input, pauses: Option<&mut Pauses>) -> io::Result<()> {
-    let all = node.outbox().bytes();
-    let filtered = pauses.and_then(|pauses| pauses.filter(input.take_returned(), all));
-    write_all(rustix::stdio::stdout(), filtered.as_ref().map_or(all, |filtered| &filtered.output))?;
-    node.outbox().clear();
-    if let Some(Filtered { dropped: count @ 1.., .. }) = filtered {
-        let replies = if count == 1 { "1 reply".to_owned() } else { format!("{count} replies") };
-        let text =
-            format!("dropped {replies} that a pause of this process may have delayed past --request-timeout");
-        node.log(Level::Warn, &text);
-    }
-    Ok(())
+/// Reads once. Returns false if a non-blocking input was empty, or if a signal interrupted the read.
+fn read(node: &mut Node<Process>, input: &mut Input, output: &mut Output) -> io::Result<bool> {
+    let bytes = input.read(rustix::stdio::stdin())?;
+    bytes.iter().for_each(|bytes| output.after_read(node.environment().now_ns(), *bytes));
+    Ok(bytes.is_some())
 }
 
 /// Warns about messages that are still queued for `init`. Otherwise the node would appear to have ignored
@@ -121,15 +145,25 @@ fn warn_if_uninitialised(node: &mut Node<Process>) {
     node.log(Level::Warn, &text);
 }
 
-/// Passes every complete line to the node. An error holds the trap and describes what the node was doing.
+/// Passes the complete lines to the node. Returns true if it has stopped early because the output is due. An
+/// error holds the trap and describes what the node was doing.
 fn handle_lines(
     node: &mut Node<Process>,
     input: &mut Input,
     reload: &Reload,
     keyboard: &mut Option<Keyboard>,
-) -> Result<(), Fatal> {
+    output: &Output,
+) -> Result<bool, Fatal> {
     let (mut gathered, mut now_ns) = (0..0, 0);
-    while let Some(Line { number, text }) = input.next_line() {
+    loop {
+        // No plugin code runs between the lines of a batch, so they share one reading of the clock.
+        if gathered.is_empty() {
+            now_ns = node.environment().now_ns();
+            if output.is_due(now_ns) && !node.outbox().is_empty() {
+                return Ok(true);
+            }
+        }
+        let Some(Line { number, text }) = input.next_line() else { break };
         let message = match text.map(Envelope::parse) {
             Some(Ok(message)) => message,
             Some(Err(reason)) => {
@@ -151,10 +185,6 @@ fn handle_lines(
                 continue;
             }
         };
-        // No plugin code runs between the lines of a batch, so they share one reading of the clock.
-        if gathered.is_empty() {
-            now_ns = node.environment().now_ns();
-        }
         if node.gather(now_ns, &message) {
             gathered = if gathered.is_empty() { number..number + 1 } else { gathered.start..number + 1 };
             if node.has_gathered_enough() {
@@ -165,7 +195,7 @@ fn handle_lines(
         receive_gathered(node, std::mem::take(&mut gathered))?;
         receive(node, reload, now_ns, &message, number)?;
     }
-    receive_gathered(node, gathered)
+    receive_gathered(node, gathered).map(|()| false)
 }
 
 /// Passes the message on line `number` to the node. The node's name, and so its data directory, is known only
@@ -251,18 +281,4 @@ fn wait(node: &mut Node<Process>, stop: &Stop, reload: &Reload) -> io::Result<Wo
         return Ok(Woken::Version);
     }
     Ok(if stdin.is_empty() { Woken::Alarm } else { Woken::Input })
-}
-
-fn write_all(fd: BorrowedFd<'_>, mut bytes: &[u8]) -> io::Result<()> {
-    while !bytes.is_empty() {
-        match rustix::io::write(fd, bytes) {
-            Ok(written) => bytes = &bytes[written..],
-            Err(Errno::INTR) => {}
-            Err(Errno::AGAIN) => {
-                retry_on_intr(|| poll(&mut [PollFd::from_borrowed_fd(fd, PollFlags::OUT)], None))?;
-            }
-            Err(error) => return Err(error.into()),
-        }
-    }
-    Ok(())
 }

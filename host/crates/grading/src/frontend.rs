@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use anyhow::Result;
 use glomers_campaign::Loader;
 use glomers_simulator::Progress;
 
@@ -16,8 +17,8 @@ pub trait Frontend: Sync {
     /// The loader that plans `test`.
     fn loader_for(&self, test: &Invocation) -> Box<dyn Loader>;
 
-    /// The name under which a loader finds this plugin component.
-    fn plugin_name(&self, component: &Path) -> String;
+    /// Builds the plugin in a directory, once, and returns the name under which a loader finds it.
+    fn build_plugin(&self, directory: &Path) -> Result<String>;
 
     /// The command that runs `test`. Tests with the same command share one run, so it must cover every field.
     fn replay_command(&self, test: &Invocation) -> String;

@@ -11,7 +11,7 @@ use glomers_campaign::subject::plugin::is_bare_name;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::trial::spec::{TestSpec, setting};
 use glomers_toolchains::program::Variant;
-use glomers_toolchains::{Missing, Profile, from_here, subprocess};
+use glomers_toolchains::{Missing, from_here, subprocess};
 
 use super::list::Challenge;
 use crate::{Code, Frontend, Invocation};
@@ -105,7 +105,7 @@ impl Solution {
         }
     }
 
-    /// The source directory of a plugin. A bare name never means one, because it is looked up in `plugins`.
+    /// The source directory of a plugin, if it is given by its path. The loader resolves a bare name.
     fn plugin_source(&self) -> Option<&Path> {
         let Solution::Plugin { name, .. } = self else { return None };
         let is_path = name == "." || !is_bare_name(name);
@@ -116,10 +116,6 @@ impl Solution {
 
     /// Builds and compiles it, so that its tests only have to load it. Errors suggest commands with the flags of `challenge`.
     pub(crate) fn build(&self, challenge: &Challenge, frontend: &dyn Frontend) -> Result<()> {
-        if let Some(source) = self.plugin_source() {
-            let build = || glomers_toolchains::one_with(source, None, Profile::Test);
-            frontend.loader().during(&format!("building {}", source.display()), build)?;
-        }
         if let Solution::Command { build: Some(line), directory, .. } = self {
             run_build(line, directory, frontend.loader())?;
         }
@@ -157,10 +153,9 @@ impl Solution {
     pub(crate) fn test(&self, mut spec: TestSpec, frontend: &dyn Frontend) -> Result<Invocation> {
         let (code, arguments) = match self {
             Solution::Plugin { name, settings } => {
-                let component = self.plugin_source().map(glomers_toolchains::component_of).transpose()?;
-                let name = component.map_or_else(|| name.clone(), |path| frontend.plugin_name(&path));
+                let built = self.plugin_source().map(|source| frontend.build_plugin(source)).transpose()?;
                 spec.settings.clone_from(settings);
-                (Code::Plugin(name), Vec::new())
+                (Code::Plugin(built.unwrap_or_else(|| name.clone())), Vec::new())
             }
             Solution::Program { path, arguments, env } => {
                 spec.env.clone_from(env);

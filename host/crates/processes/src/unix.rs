@@ -10,6 +10,7 @@ mod kin;
 mod nats;
 mod pipes;
 mod program;
+mod swaps;
 
 use std::collections::VecDeque;
 use std::ffi::OsString;
@@ -20,18 +21,20 @@ use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
+use glomers_drivers::stdio::SwapReport;
 use glomers_runtime::sandbox::{TrapCause, shortage};
-use glomers_simulator::cluster::{Cluster, Death, Delivery, Output, Written};
+use glomers_simulator::cluster::{Cluster, Death, Delivery, Output, SwapIncident, Written};
 use glomers_simulator::nemesis::Skew;
 use glomers_simulator::stdio::{line_of, read_line};
 use glomers_simulator::{log, offence};
-use rustix::process::Signal;
+use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
 use self::kin::Kin;
 use self::pipes::Log;
+use self::swaps::Swaps;
 
-pub use self::cluster::cluster;
+pub use self::cluster::{cluster, swapping_cluster};
 pub use self::descent::is_ignored;
 pub use self::files::most_nodes;
 pub use self::kin::{end_on_signals, is_ending};
@@ -55,6 +58,9 @@ const PATIENCE: Duration = Duration::from_millis(500);
 /// The environment variable that names a directory of the run: what is in it outlives a node, and is gone after the run.
 pub const DATA: &str = "GLOMERS_DATA";
 
+/// The environment variable that names the directory in which the test was started. Nodes run in another one.
+pub const START_DIRECTORY: &str = "GLOMERS_START_DIR";
+
 /// Processes as nodes.
 pub struct Processes {
     program: Program,
@@ -69,6 +75,8 @@ pub struct Processes {
     data: Option<TempDir>,
     /// Present until the cluster stops.
     registration: Option<kin::Registration>,
+    /// Present if the nodes can swap their plugins.
+    swaps: Option<Swaps>,
 }
 
 struct Slot {
@@ -107,6 +115,8 @@ enum What {
     End,
     /// It could not be started.
     NoStart(io::Error),
+    /// Its swap could not be requested.
+    NoSwap(io::Error),
     /// It does not read its input.
     Deaf,
     /// No node can be started, for this reason.
@@ -132,7 +142,7 @@ impl Processes {
         let nodes = names.iter().map(slot).collect();
         let (began, pending, data) = (Instant::now(), VecDeque::new(), kin::temporary_directory().ok());
         let registration = Some(kin::Registration::new());
-        Processes { program, nodes, names, began, heard, tell, pending, data, registration }
+        Processes { program, nodes, names, began, heard, tell, pending, data, registration, swaps: None }
     }
 
     fn now_ns(&self) -> u64 {
@@ -142,11 +152,14 @@ impl Processes {
 
     /// Starts the process and the threads on its pipes.
     fn spawn(&mut self, node: usize) -> io::Result<()> {
+        let version = self.swaps.as_mut().map(|swaps| swaps.start(node)).transpose()?;
         let mut command = Command::new(&self.program.file);
         command
             .args(&self.program.arguments)
             .args(&self.nodes[node].arguments)
+            .args(version.into_iter().flatten())
             .current_dir(std::env::temp_dir())
+            .envs(std::env::current_dir().map(|here| (START_DIRECTORY, here)))
             .envs(self.data.as_ref().map(|data| (DATA, data.path())))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -176,6 +189,16 @@ impl Processes {
     fn signal(&self, node: usize, signal: Signal) {
         if let Some((_, kin)) = &self.nodes[node].child {
             kin.signal(signal);
+        }
+    }
+
+    /// Asks a node to swap, if `prepare` has replaced its file and returns true.
+    fn request_swap(&mut self, node: usize, prepare: impl FnOnce(&mut Swaps) -> io::Result<bool>) {
+        let (Some(swaps), Some((child, _))) = (&mut self.swaps, &self.nodes[node].child) else { return };
+        let signal =
+            |is_needed| if is_needed { kill_process(Pid::from_child(child), Signal::HUP) } else { Ok(()) };
+        if let Err(error) = prepare(swaps).and_then(|is_needed| Ok(signal(is_needed)?)) {
+            self.pending.push_back(Heard { node, life: None, what: What::NoSwap(error) });
         }
     }
 
@@ -211,6 +234,9 @@ impl Processes {
                 let reason = self.program.cannot_start(&error);
                 return take(node, Output::Death(Death { reason, details: Vec::new() }));
             }
+            What::NoSwap(error) => {
+                return take(node, Output::Swap(Err(format!("the test cannot request the swap: {error}"))));
+            }
             What::NeverMore(reason) => {
                 return take(node, Output::Death(Death { reason, details: Vec::new() }));
             }
@@ -226,6 +252,12 @@ impl Processes {
                 return take(node, Output::Death(death));
             }
         };
+        if let Some((swaps, report)) = self.swaps.as_mut().zip(SwapReport::parse(&line)) {
+            return swaps
+                .receive(node, report)
+                .into_iter()
+                .for_each(|outcome| take(node, Output::Swap(outcome)));
+        }
         self.nodes[node].lines += 1;
         if self.is_flooding(node) {
             let text = format!(
@@ -293,6 +325,7 @@ impl Cluster for Processes {
     }
 
     fn kill(&mut self, node: usize) {
+        self.swaps.iter_mut().for_each(|swaps| swaps.end(node));
         let slot = &mut self.nodes[node];
         slot.input = None;
         slot.life += 1;
@@ -309,8 +342,17 @@ impl Cluster for Processes {
     /// Processes share our clock. The command line refuses this fault for them.
     fn skew(&mut self, _node: usize, _skew: Option<Skew>, _now_ns: u64) {}
 
-    /// Whoever starts processes asks for no swaps.
-    fn swap(&mut self, _node: usize, _again: bool, _now_ns: u64) {}
+    fn swap(&mut self, node: usize, again: bool, _now_ns: u64) {
+        self.request_swap(node, |swaps| swaps.forward(node, again));
+    }
+
+    fn swap_back(&mut self, node: usize, _now_ns: u64) {
+        self.request_swap(node, |swaps| swaps.back(node));
+    }
+
+    fn take_swap_incidents(&mut self) -> Vec<(usize, SwapIncident)> {
+        self.swaps.as_mut().map(Swaps::take_incidents).unwrap_or_default()
+    }
 
     fn deliver(&mut self, node: usize, _now_ns: u64, message: Delivery<'_>) {
         let slot = &mut self.nodes[node];

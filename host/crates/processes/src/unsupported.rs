@@ -24,6 +24,11 @@ pub fn cluster(program: &Program, _: &[String]) -> Box<dyn Cluster> {
     match *program {}
 }
 
+/// Nodes that run a plugin, and can swap it.
+pub fn swapping_cluster(program: &Program, _: &[String], _: &crate::SwapFiles) -> Box<dyn Cluster> {
+    match *program {}
+}
+
 /// How many nodes the system allows at once: it is never asked.
 pub fn most_nodes() -> Option<u64> {
     None

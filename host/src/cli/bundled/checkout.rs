@@ -10,7 +10,7 @@ use glomers_protocol::HOST;
 use glomers_runtime::sandbox::file_lock::FileLock;
 use glomers_toolchains::from_here;
 
-use crate::cli::terminal::{note, note_once, with_spinner};
+use crate::cli::terminal::{add_caveat, note, with_spinner};
 
 /// The source of a bundled plugin or workload in a checkout.
 pub(in crate::cli) struct Source {
@@ -35,7 +35,7 @@ impl Source {
         let dir = self.root.join("plugins").join(name);
         let command = format!("{HOST} build {}", quoted_path(from_here(&dir)));
         if let Some(carried) = super::find(name)? {
-            note_once(format!("using this executable's copy of {name}; to use its source, run: {command}"));
+            add_caveat(format!("using this executable's copy of {name}; to use its source, run: {command}"));
             return Ok(carried);
         }
         self.build(&dir).with_context(|| format!("cannot build the plugin {name} (`{command}`)"))
@@ -58,7 +58,7 @@ impl Source {
 }
 
 /// Whether this executable was built in `root`, even if the checkout has moved since. A build runs code
-/// outside the sandbox, so `--plugin` must not start one in any other directory.
+/// outside the sandbox, so a node must not start one in any other directory that it finds by a name.
 fn is_own_checkout(root: &Path) -> bool {
     let origin = dunce::canonicalize(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
     let executable = std::env::current_exe().and_then(dunce::canonicalize);

@@ -77,8 +77,8 @@ impl Frontend for Console {
         Box::new(host_test::Arguments::from(test))
     }
 
-    fn plugin_name(&self, component: &Path) -> String {
-        plugin::name_from_here(component)
+    fn build_plugin(&self, directory: &Path) -> Result<String> {
+        plugin::build_project(directory)
     }
 
     fn replay_command(&self, test: &Invocation) -> String {

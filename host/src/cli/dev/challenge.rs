@@ -1,19 +1,19 @@
 //! `host dev 3c`: grades a challenge after each save, as `host challenges 3c` does, and shrinks its failure.
 
-use std::process::ExitCode;
+use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
 use glomers_campaign::project_file::{self, ProjectFile};
 use glomers_grading::list::{self, Challenge};
-use glomers_grading::{Row, foreign_extensions};
+use glomers_grading::{Row, Summary, foreign_extensions};
 use glomers_protocol::HOST;
 use glomers_toolchains::program::Variant;
 
 use super::project::TestEntry;
-use super::{Arguments, Round, watch};
+use super::{Arguments, Round, Task};
 use crate::cli::challenges::{self, grade_own};
-use crate::cli::terminal::{clear_screen, note, print_line, with_spinner};
-use crate::cli::{host_test, program};
+use crate::cli::host_test;
+use crate::cli::terminal::{note, print_line, with_spinner};
 
 /// The challenges that the command line selects, if any. A name such as `3c` means a directory instead if
 /// that exists and has tests to run. Without a name, the challenges come from `host.toml`, unless it lists
@@ -28,38 +28,61 @@ pub(super) fn requested(arguments: &Arguments) -> Option<Vec<&'static Challenge>
     (!(challenges.is_empty() || has_tests && arguments.path.is_dir())).then_some(challenges)
 }
 
-pub(super) fn run(arguments: &Arguments, challenges: &[&'static Challenge]) -> Result<ExitCode> {
-    ensure!(
-        arguments.workloads.is_empty() && arguments.flags.is_empty(),
-        "a challenge has fixed flags; for your own, omit the challenge: {HOST} dev -w WORKLOAD -- FLAGS"
-    );
-    let here = dunce::canonicalize(".")?;
-    let program = arguments.program.as_deref().and_then(|path| Some(Variant::find(path).ok()?.source));
-    // Watch the whole project, because a package may import others from anywhere in it.
-    let sources = glomers_toolchains::program::project_of(program.as_deref().unwrap_or(&here));
-    let foreign = foreign_extensions().map(|extension| sources.join(format!("**/*.{extension}")));
-    let files: Vec<_> = foreign.chain(program).collect();
-    watch(arguments, || (sources.clone(), files.clone()), |round| grade(round, challenges))
+/// The challenges to grade, and the files of their solutions.
+pub(super) struct Grading {
+    challenges: Vec<&'static Challenge>,
+    sources: PathBuf,
+    files: Vec<PathBuf>,
 }
 
-fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()> {
-    program::forget_builds();
-    let summary = grade_own(challenges, round.arguments.program.as_deref(), round.interrupt.cancel_flag());
-    if round.interrupt.is_pending() {
-        return Ok(());
+impl Grading {
+    pub fn new(arguments: &Arguments, challenges: Vec<&'static Challenge>) -> Result<Grading> {
+        ensure!(
+            arguments.workloads.is_empty() && arguments.flags.is_empty(),
+            "a challenge has fixed flags; for your own, omit the challenge: {HOST} dev -w WORKLOAD -- FLAGS"
+        );
+        let here = dunce::canonicalize(".")?;
+        let program = arguments.program.as_deref().and_then(|path| Some(Variant::find(path).ok()?.source));
+        // Watch the whole project, because a package may import others from anywhere in it.
+        let sources = glomers_toolchains::program::project_of(program.as_deref().unwrap_or(&here));
+        let foreign = foreign_extensions().map(|extension| sources.join(format!("**/*.{extension}")));
+        let files = foreign.chain(program).collect();
+        Ok(Grading { challenges, sources, files })
     }
-    clear_screen();
-    let summary = summary?;
+}
+
+impl Task for Grading {
+    type Results = Summary;
+
+    fn locate(&mut self, _: &Arguments) -> (PathBuf, Vec<PathBuf>) {
+        (self.sources.clone(), self.files.clone())
+    }
+
+    fn test(&self, round: &mut Round<'_>) -> Result<Option<Summary>> {
+        let summary =
+            grade_own(&self.challenges, round.arguments.program.as_deref(), round.interrupt.cancel_flag())?;
+        if round.interrupt.is_pending() {
+            return Ok(None);
+        }
+        let inputs =
+            summary.shown_test().and_then(|(test, _)| host_test::Arguments::from(test).build_inputs());
+        inputs.into_iter().for_each(|inputs| round.changes.follow(inputs));
+        Ok(Some(summary))
+    }
+
+    fn print(&self, round: &mut Round<'_>, summary: Summary) -> Result<()> {
+        print_grades(round, &summary)
+    }
+}
+
+fn print_grades(round: &mut Round<'_>, summary: &Summary) -> Result<()> {
     let shown = summary.shown_test().map(|(test, is_invalid)| (host_test::Arguments::from(test), is_invalid));
-    if let Some(inputs) = shown.as_ref().and_then(|(test, _)| test.build_inputs()) {
-        round.changes.follow(inputs);
-    }
     let shown = shown
         .filter(|(test, is_invalid)| !test.is_real_time() && (*is_invalid || round.live_report.is_some()));
     // Omit the original failure's details if a shrunk run follows, since they would repeat it with different
     // numbers.
     let is_shrunk = shown.as_ref().is_some_and(|(_, is_invalid)| *is_invalid);
-    let (rows, total) = (summary.rows(), challenges::total(&summary));
+    let (rows, total) = (summary.rows(), challenges::total(summary));
     let remarks = if is_shrunk { summary.remarks_before_shrunk_run() } else { Row::remarks_of(rows) };
     challenges::print_remarks(remarks, &total)?;
     summary.notes().iter().for_each(note);

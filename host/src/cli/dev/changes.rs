@@ -12,7 +12,7 @@ use anyhow::{Context, Result};
 use glob::Pattern;
 use glomers_campaign::trial::scenario::glob_pattern;
 use glomers_runtime::sandbox::{Sandbox, shared_engines};
-use glomers_toolchains::{Inputs, concerns_sources, is_editor_file, source_dirs, subprocess};
+use glomers_toolchains::{Inputs, concerns_sources, is_editor_file, is_saved_since, source_dirs, subprocess};
 use notify::event::ModifyKind;
 use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher};
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -35,7 +35,6 @@ const EXIT_GRACE: Duration = Duration::from_secs(1);
 
 /// A file watcher for a plugin's sources and test configuration.
 pub(super) struct Changes {
-    plugin: PathBuf,
     /// The working directory at the start.
     here: PathBuf,
     anchors: Anchors,
@@ -140,7 +139,6 @@ impl Changes {
         let watcher = watcher.context("cannot watch files")?;
         let here = std::env::current_dir().context("cannot read the working directory")?;
         Ok(Changes {
-            plugin: here.clone(),
             here,
             anchors: Anchors::default(),
             watcher,
@@ -166,7 +164,6 @@ impl Changes {
     /// Starts a round: refreshes the watches and clears the pending saves. Returns the time of the earliest
     /// one. `named` holds additional paths or patterns to watch.
     pub fn take(&mut self, plugin: &Path, named: &[PathBuf]) -> Result<Option<Instant>> {
-        self.plugin = plugin.to_owned();
         let sources = source_dirs(plugin);
         let inputs = self.filter().inputs.clone();
         let parents = named.iter().filter_map(|path| path.parent());
@@ -204,14 +201,9 @@ impl Changes {
         }
     }
 
-    /// Also watches the files that a compiler's error mentions. They may be missing, or outside the project.
-    pub fn follow_error(&mut self, error: &str) {
-        let mut inputs = self.filter().inputs.clone();
-        let quoted =
-            error.split(['`', '"', '\'', ':', '\n']).map(|part| part.trim_start_matches([' ', '-', '>']));
-        let paths =
-            quoted.filter(|part| Path::new(part).extension().is_some()).map(|part| self.plugin.join(part));
-        paths.filter(|path| !path.is_dir()).for_each(|path| inputs.add(&path));
+    /// Also watches the inputs of a build that has failed.
+    pub fn follow_failure(&mut self, mut inputs: Inputs) {
+        inputs.merge(self.filter().inputs.clone());
         self.follow(inputs);
     }
 
@@ -223,14 +215,7 @@ impl Changes {
             let _ = self.watcher.watch(directory, RecursiveMode::NonRecursive);
         }
         // A new input may have been saved during the build, before it was watched.
-        let is_recent = |file: &Path| {
-            let modified = file.metadata().and_then(|file| file.modified());
-            modified.is_ok_and(|time| (self.began..SystemTime::now()).contains(&time))
-        };
-        if inputs
-            .files()
-            .any(|file| !known.includes(file) && !file.ends_with("Cargo.lock") && is_recent(file))
-        {
+        if inputs.files().any(|file| !known.includes(file) && is_saved_since(file, self.began)) {
             self.interrupt.note_save();
         }
     }

@@ -4,32 +4,33 @@
 mod anchors;
 mod challenge;
 mod changes;
-mod compile;
 mod live_report;
 mod project;
 mod round;
 mod server;
 mod subject;
+mod test_list;
 
-use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::Args;
-use glomers_campaign::project_file;
+use glomers_protocol::HOST;
 use glomers_report::recording::Recording;
-use glomers_toolchains::{from_here, is_module};
 
+use self::challenge::Grading;
 use self::changes::{Changes, Interrupt};
 use self::live_report::LiveReport;
-use self::round::{Explanation, Rounds, SelectedRun, TestSummary};
-use self::subject::Subject;
-use super::report;
-use super::terminal::{
-    Cell, Table, Tone, clear_screen, mark_answer, print_line, print_table, repeat_answer, with_spinner,
-};
+use self::round::{Explanation, Rounds, SelectedRun};
+use self::test_list::TestList;
+use super::build_log::{self, BuildLog};
+use super::terminal::{clear_screen, mark_answer, print_line, repeat_answer, with_spinner};
+use super::{plugin, program, report};
+
+/// More warnings would push a failure off the screen.
+const MAX_WARNINGS: usize = 3;
 
 /// Rebuild and test a plugin, program or server on every save
 ///
@@ -86,42 +87,29 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
-    if let Some(challenges) = challenge::requested(arguments) {
-        return challenge::run(arguments, &challenges);
+    match challenge::requested(arguments) {
+        Some(challenges) => watch(arguments, Grading::new(arguments, challenges)?),
+        None => watch(arguments, TestList::find(arguments)?),
     }
-    let path = &arguments.path;
-    let find = || -> Result<(PathBuf, Subject)> {
-        let dir = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
-        let subject = Subject::of(&dir, arguments.program.as_deref())?;
-        let dir = match &subject {
-            Subject::Server(server) if !dir.is_dir() => server.directory.clone(),
-            _ if is_module(&dir) => project::directory_of_module(&dir)?,
-            _ => dir,
-        };
-        Ok((dir, subject))
-    };
-    let found = RefCell::new(find()?);
-    let locate = || {
-        // Resolve the path again, since a symbolic link may have changed. If the sources are missing, the
-        // build reports that.
-        let _ = find().map(|now| found.replace(now));
-        let (dir, subject) = &*found.borrow();
-        let files = [project::files(dir, &arguments.workloads, &arguments.flags), subject.files(dir)];
-        (subject.sources().to_owned(), files.concat())
-    };
-    watch(arguments, locate, |round| {
-        let (dir, subject) = &*found.borrow();
-        round.run_round(dir, subject)
-    })
 }
 
-/// Calls `run_round` now and after every save. `locate` returns the source directory and any other files to
-/// watch.
-fn watch(
-    arguments: &Arguments,
-    locate: impl Fn() -> (PathBuf, Vec<PathBuf>),
-    run_round: impl Fn(&mut Round<'_>) -> Result<()>,
-) -> Result<ExitCode> {
+/// What each round builds and tests.
+trait Task {
+    type Results;
+
+    /// The source directory, and any other files to watch.
+    fn locate(&mut self, arguments: &Arguments) -> (PathBuf, Vec<PathBuf>);
+
+    /// Builds and tests, while the screen still shows the previous round. Returns `None` if the round is
+    /// cancelled.
+    fn test(&self, round: &mut Round<'_>) -> Result<Option<Self::Results>>;
+
+    /// Prints the results on an empty screen.
+    fn print(&self, round: &mut Round<'_>, results: Self::Results) -> Result<()>;
+}
+
+/// Runs a round now and after every save.
+fn watch(arguments: &Arguments, mut task: impl Task) -> Result<ExitCode> {
     let mut changes = Changes::new()?;
     let typed: Vec<&Path> = arguments.program.as_deref().into_iter().chain([&*arguments.path]).collect();
     let live_report = (arguments.open || arguments.serve).then(LiveReport::open).transpose()?;
@@ -129,7 +117,7 @@ fn watch(
     loop {
         changes.reattach(&typed);
         glomers_runtime::sandbox::cache::release();
-        let (sources, files) = locate();
+        let (sources, files) = task.locate(arguments);
         let saved = changes.take(&sources, &files)?;
         let interrupt = changes.interrupt().clone();
         let mut round = Round {
@@ -140,16 +128,7 @@ fn watch(
             changes: &mut changes,
             live_report: live_report.as_ref(),
         };
-        if let Err(error) = run_round(&mut round)
-            && !interrupt.is_pending()
-        {
-            // Keep watching after an error, because the next save may fix it.
-            print_line(&format!("{error:#}"))?;
-        }
-        if !changes.interrupt().is_pending() {
-            print_line("")?;
-            repeat_answer();
-        }
+        round.run(&task)?;
         if !changes.wait() {
             return Ok(ExitCode::SUCCESS);
         }
@@ -168,52 +147,27 @@ struct Round<'a> {
 }
 
 impl Round<'_> {
-    fn run_round(&mut self, dir: &Path, subject: &Subject) -> Result<()> {
-        let (name, saved) = (subject.name(), self.saved);
-        let began = Instant::now();
-        let with_all = if saved.is_none() { " and its dependencies" } else { "" };
-        let compiled = with_spinner(&format!("compiling {name}{with_all}"), || subject.compile())?;
-        let compiling = began.elapsed();
-        match &compiled {
-            Ok(()) => self.changes.follow_only(subject.inputs()),
-            Err(error) => self.changes.follow_error(error),
-        }
-        if self.interrupt.is_pending() {
-            return Ok(());
-        }
-        if let Err(error) = compiled {
-            clear_screen();
-            let text = format!("{name} does not compile:\n\n{error}");
-            mark_answer(&text, "");
-            return print_line(&text);
-        }
-        let (workloads, flags) = (&self.arguments.workloads, &self.arguments.flags);
-        let mut tests = project::tests(dir, workloads, flags, matches!(subject, Subject::Server(_)))
-            .inspect_err(|_| clear_screen())?;
-        tests
-            .iter_mut()
-            .try_for_each(|test| subject.select(&mut test.flags))
-            .inspect_err(|_| clear_screen())?;
-        let tested = with_spinner(&format!("testing {name}"), || self.rounds.test(&tests, self.interrupt));
-        let Some((tested, shown)) = tested.inspect_err(|_| clear_screen())? else { return Ok(()) };
+    /// Fails only if the output cannot be written. Other errors are printed, because the next save may fix them.
+    fn run(&mut self, task: &impl Task) -> Result<()> {
+        plugin::forget_builds();
+        program::forget_builds();
+        let (tested, BuildLog { warnings, failed }) = build_log::collect(|| task.test(self));
+        failed.into_iter().for_each(|inputs| self.changes.follow_failure(inputs));
+        let Some(tested) = tested.transpose().filter(|_| !self.interrupt.is_pending()) else { return Ok(()) };
         clear_screen();
-        tests.iter().for_each(project::TestEntry::warn_ignored);
-        let since = saved.unwrap_or(began).elapsed();
-        let total = total(&name, &tested, since, compiling);
-        let recording = self.explain(shown, &total)?;
+        let printed = tested.and_then(|results| task.print(self, results));
         if self.interrupt.is_pending() {
             return Ok(());
         }
-        print_table(&table(&tested))?;
-        // The template's tests fail as soon as the plugin implements another workload.
-        if workloads.is_empty()
-            && !tested.iter().any(|test| test.has_passed)
-            && !matches!(subject, Subject::Server(_))
-        {
-            print_line(&format!("to run other tests, edit {}", from_here(&dir.join(project_file::NAME))))?;
+        if let Err(error) = printed {
+            let text = format!("{error:#}");
+            mark_answer(&text, "");
+            print_line(&text)?;
         }
-        print_line(&total)?;
-        self.update_report(recording)
+        print_warnings(&warnings)?;
+        print_line("")?;
+        repeat_answer();
+        Ok(())
     }
 
     /// Shrinks and prints a failure, while a terminal shows `total`. Returns the run for the live report.
@@ -243,19 +197,11 @@ impl Round<'_> {
     }
 }
 
-fn total(name: &str, tested: &[TestSummary], since: Duration, compiling: Duration) -> String {
-    let passed = tested.iter().filter(|tested| tested.has_passed).count();
-    let count =
-        if passed == tested.len() { "all".to_owned() } else { format!("{passed} of {}", tested.len()) };
-    let (since, compiling) = (since.as_secs_f64(), compiling.as_secs_f64());
-    format!("{name}: {count} pass, after {since:.1} s ({compiling:.1} s compiling)")
-}
-
-fn table(tested: &[TestSummary]) -> Table {
-    let mut table = Table::default();
-    for TestSummary { words, has_passed, details } in tested {
-        let (word, tone) = if *has_passed { ("pass", Tone::Good) } else { ("FAIL", Tone::Bad) };
-        table.add_row([Cell::new(word, tone), words.into(), details.into()]);
+fn print_warnings(warnings: &[String]) -> Result<()> {
+    let (shown, others) = warnings.split_at(warnings.len().min(MAX_WARNINGS));
+    shown.iter().try_for_each(print_line)?;
+    match others.len() {
+        0 => Ok(()),
+        count => print_line(&format!("and {count} more; `{HOST} build` shows all warnings")),
     }
-    table
 }

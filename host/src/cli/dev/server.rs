@@ -93,9 +93,8 @@ impl Server {
         server.into_iter().chain(client).collect()
     }
 
-    /// Builds the server and its client program from their current sources.
-    pub fn rebuild(&self) -> Result<()> {
-        program::forget_builds();
+    /// Builds the server and its client program.
+    pub fn compile(&self) -> Result<()> {
         self.packages().iter().try_for_each(|package| self.build(package).map(drop))
     }
 

@@ -3,13 +3,14 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 use glomers_campaign::project_file;
+use glomers_protocol::diagnostics::{self, Diagnostic};
 use glomers_toolchains::program::{self, Variant, inputs_of};
 use glomers_toolchains::{Inputs, first_error, from_module, is_module};
 
-use super::compile::compile;
 use super::server::Server;
+use crate::cli::terminal::print_line;
 use crate::cli::{host_test, plugin};
 
 pub(super) enum Subject {
@@ -92,25 +93,26 @@ impl Subject {
         }
     }
 
-    /// Builds the code under test. The inner error is the compiler's first diagnostic.
-    pub fn compile(&self) -> Result<Result<(), String>> {
-        match self {
-            Subject::Plugin { directory, .. } => compile(directory),
-            Subject::Module { file } => {
-                let load = || plugin::optimize(&binary_of(file)?);
-                Ok(load().map_err(|error| format!("{error:#}")))
+    /// Builds the code under test. A compile error has the compiler's first diagnostic.
+    pub fn compile(&self) -> Result<()> {
+        let built = match self {
+            Subject::Plugin { directory, .. } => {
+                return diagnostics::redirect(print_waits, || plugin::build_project(directory)).map(drop);
             }
-            Subject::Program { typed, .. } => Ok(compiler_error(crate::cli::program::rebuild(typed))),
-            Subject::Server(server) => Ok(compiler_error(server.rebuild())),
-        }
+            Subject::Module { file } => {
+                binary_of(file).and_then(|binary| plugin::optimize(&binary)).map_err(text_of)
+            }
+            Subject::Program { typed, .. } => compiler_error(crate::cli::program::compile(typed)),
+            Subject::Server(server) => compiler_error(server.compile()),
+        };
+        built.map_err(|error| anyhow!("{} does not compile:\n\n{error}", self.name()))
     }
 
     /// Sets a test's `--plugin` or `--program` to this subject, which must already be built.
     pub fn select(&self, test: &mut host_test::Arguments) -> Result<()> {
         match self {
-            Subject::Plugin { component, .. } => {
-                (test.plugin, test.program) =
-                    (Some(plugin::name_from_here(&dunce::canonicalize(component)?)), None);
+            Subject::Plugin { directory, .. } => {
+                (test.plugin, test.program) = (Some(plugin::build_project(directory)?), None);
             }
             Subject::Module { file } => {
                 (test.plugin, test.program) = (Some(plugin::from_here(&binary_of(file)?)), None);
@@ -123,11 +125,23 @@ impl Subject {
     }
 }
 
+/// Shows a wait on standard output, with the rest of the round.
+fn print_waits(diagnostic: Diagnostic<'_>) {
+    match diagnostic {
+        Diagnostic::Wait(text) => drop(print_line(text)),
+        other => diagnostics::emit(other),
+    }
+}
+
+fn text_of(error: anyhow::Error) -> String {
+    format!("{error:#}")
+}
+
 fn compiler_error(built: Result<()>) -> Result<(), String> {
     match built {
         // Leave unsupported programs for the test to report, because it has the flags needed to suggest a
         // native run.
-        Err(error) if !error.is::<program::Unsupported>() => Err(first_error(&format!("{error:#}"))),
+        Err(error) if !error.is::<program::Unsupported>() => Err(first_error(&text_of(error))),
         _ => Ok(()),
     }
 }

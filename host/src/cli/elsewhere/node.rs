@@ -26,6 +26,10 @@ pub(super) struct Running {
     plugin: Option<String>,
 }
 
+pub(super) fn advice_without_arguments() -> Option<&'static str> {
+    None
+}
+
 pub(super) fn run(node: Running, stdio: &Stdio) -> Result<ExitCode> {
     let subject = match &stdio.program {
         Some(program) => format!("--program {}", quoted(program)),

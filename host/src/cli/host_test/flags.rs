@@ -12,7 +12,7 @@ use glomers_campaign::trial::spec::{OptionSet, Options, Schema, TestSpec, notati
 use glomers_simulator::random::Seed;
 use serde::{Deserialize, Serialize};
 
-use crate::cli::plugin::LogLevel;
+use crate::cli::plugin::{LogLevel, Rebuild};
 use crate::cli::report;
 use crate::cli::workload::WorkloadName;
 
@@ -48,6 +48,10 @@ pub(in crate::cli) struct Arguments {
     /// Arguments to pass to the program under test.
     #[arg(last = true, value_name = "ARGS", requires = "node_program")]
     pub program_arguments: Vec<OsString>,
+
+    /// When the plugins and the workload are built.
+    #[arg(skip)]
+    pub rebuild: Rebuild,
 }
 
 impl Deref for Arguments {
@@ -68,9 +72,10 @@ impl DerefMut for Arguments {
 #[derive(Args, Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(in crate::cli) struct RunOptions {
-    /// Plugin to test: a path, or a name such as `broadcast`.
+    /// Plugin to test: a name, a directory or a component.
     ///
-    /// The name `broadcast` stands for `plugins/broadcast.wasm`.
+    /// The name `broadcast` stands for `plugins/broadcast.wasm`. A name or a project's directory is built if its
+    /// sources have changed. A .wasm file is used as it is.
     #[arg(long, value_name = "FILE", conflicts_with = "bin")]
     pub plugin: Option<String>,
 

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use anyhow::Result;
 use glomers_campaign::counterexample::{what_is_wrong, why_large};
+use glomers_campaign::swap_traffic::SwapTraffic;
 use glomers_campaign::targets::{self, Target};
 use glomers_campaign::trial::Kept;
 use glomers_campaign::verdict::{RunResult, Verdict};
@@ -29,7 +30,7 @@ use crate::cli::terminal::{
 };
 
 /// Stores a run and prints its verdict. `scenario` is the file that it replays, if any.
-pub(super) fn store_and_print(
+pub(in crate::cli) fn store_and_print(
     arguments: &Arguments,
     plan: &Plan,
     test: &Test,
@@ -66,6 +67,9 @@ pub(super) fn store_and_print(
         replay,
     };
     let description = verdict::describe_as(verdict, &occasion, &outcome.results, Some(&outcome.run.history));
+    // In the simulator, a separate run of each version gives exact figures.
+    let traffic = arguments.is_real_time().then(|| SwapTraffic::of(test, &outcome.run)).flatten();
+    let description = description + &traffic.map(|traffic| format!("  {traffic}\n")).unwrap_or_default();
     let conclusion = verdict::last_words(valid, outcome.results.doubt.as_deref());
     let (description, conclusion) = match missed[..] {
         [] => (description, conclusion),
@@ -183,7 +187,7 @@ pub(super) fn report_signal(signal: &str) {
 }
 
 /// Runs a test of the plan, and shows its progress on a terminal.
-pub(super) fn run_with_progress(arguments: &Arguments, plan: &Plan, test: &Test) -> RunResult {
+pub(in crate::cli) fn run_with_progress(arguments: &Arguments, plan: &Plan, test: &Test) -> RunResult {
     let (is_quiet, load_ns) = (arguments.quiet || arguments.json, test.time_limit_ns);
     if arguments.is_real_time() && !is_quiet && !terminal::shows_progress() {
         let (nodes, seconds) = (counted(test.options.nodes.len(), "node"), load_ns / 1_000_000_000);

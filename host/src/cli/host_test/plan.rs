@@ -11,6 +11,7 @@ use glomers_campaign::subject::{Source, Transport, program};
 use glomers_campaign::targets::{Figure, Target};
 use glomers_campaign::trial::spec::{TestSpec, shell};
 use glomers_campaign::{Goal, Loader, Plan, Request, project_file};
+use glomers_processes::SwapFiles;
 use glomers_runtime::guest::{Limits, Plugin};
 use glomers_runtime::program::ProcessModel;
 use glomers_simulator::workload::Definition;
@@ -78,15 +79,11 @@ impl Arguments {
 
 impl Loader for Arguments {
     fn workload(&self, name: &str, limits: Limits) -> Result<Definition> {
-        cli::workload::load(name, limits)
+        cli::workload::load(name, limits, self.rebuild)
     }
 
     fn find_plugin(&self, name: &str) -> Result<PathBuf> {
-        let path = plugin::find(name)?;
-        if self.plugin.as_deref() == Some(name) {
-            plugin::warn_if_stale(&path);
-        }
-        Ok(path)
+        plugin::find(name, self.rebuild)
     }
 
     fn compile_plugin(&self, path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
@@ -117,6 +114,18 @@ impl Loader for Arguments {
             Some(file) => self.program(file),
             None => self.own_program(&self.find_plugin(self.plugin.as_deref().unwrap_or_default())?),
         }
+    }
+
+    fn swap_files(&self, successor: &str) -> Result<SwapFiles> {
+        let compiled = |name: &str| -> Result<PathBuf> {
+            let file = self.find_plugin(name)?;
+            plugin::optimize(&file)?;
+            Ok(dunce::canonicalize(file)?)
+        };
+        Ok(SwapFiles {
+            first: compiled(self.plugin.as_deref().unwrap_or_default())?,
+            successor: compiled(successor)?,
+        })
     }
 
     fn scenario_spec(&self, flags: &str) -> Result<(TestSpec, Vec<Target>)> {

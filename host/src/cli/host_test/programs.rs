@@ -64,6 +64,7 @@ impl Arguments {
                 format!("{}s", self.spec.cluster_wait.as_secs_f64()).into(),
             ]);
         }
+        arguments.extend(self.spec.swap_fresh.then(|| "--swap-fresh".into()));
         for (key, value) in &self.spec.settings {
             arguments.extend(["--set".into(), format!("{key}={value}").into()]);
         }

@@ -25,7 +25,7 @@ impl Arguments {
     }
 
     /// The command that reruns one seed. It names this executable the way it was invoked.
-    pub(super) fn replay(&self, seed: Seed) -> String {
+    pub(in crate::cli) fn replay(&self, seed: Seed) -> String {
         let host = std::env::args_os().next().unwrap_or_else(|| "host".into());
         let (host, flags) = (host.to_string_lossy(), self.replay_flags());
         format!("{} test {flags} --seed {seed}{}", quoted(&host), self.replay_arguments())

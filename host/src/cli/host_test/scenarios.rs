@@ -26,6 +26,7 @@ use super::flags::RunOptions;
 use super::replay::replay;
 use super::{Arguments, output};
 use crate::cli::junit::{self, Case, Report};
+use crate::cli::plugin::Rebuild;
 use crate::cli::terminal::{mark_answer, note, print_line, print_next_steps, print_verbatim};
 use crate::cli::{divergence, status};
 
@@ -195,6 +196,8 @@ pub(in crate::cli) struct Stored {
     pub run: PathBuf,
 
     /// Plugin to run instead of the schedule's.
+    ///
+    /// It is built if its sources have changed. Without this flag, a stored run keeps its component.
     #[arg(long, value_name = "FILE")]
     plugin: Option<String>,
 
@@ -257,6 +260,11 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
                 bail!("{} names no plugin or program; pass --plugin or --program", path.display())
             }
         }
+    }
+    // A recorded run has the hash of its plugin. A scenario that expects `valid` is a test of later versions.
+    let is_recorded = header.plugin.as_ref().is_some_and(|plugin| plugin.hash.is_some());
+    if is_recorded && header.expect.as_deref() != Some("valid") && typed.plugin.is_none() {
+        arguments.rebuild = Rebuild::Never;
     }
     let mut overrides = typed.run.clone();
     overrides.schedule.clear();

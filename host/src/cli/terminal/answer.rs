@@ -1,11 +1,12 @@
 //! Keeps a command's answer on the last screen. A backtrace, many warnings or a coverage report can push it
 //! off the top, and a short form is then printed at the end.
 
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use anyhow::Result;
 
-use super::{Size, Stream, lock, print_escaped, wrap};
+use super::{Size, Stream, lock, note, print_escaped, wrap};
 
 const HEADING: &str = "\n── summary ──";
 
@@ -16,6 +17,9 @@ const CUT: &str = "      … (the rest is above)";
 const SPARE_ROWS: usize = 6;
 
 static ANSWER: Mutex<Option<Answer>> = Mutex::new(None);
+
+/// Each caveat, and whether it has been printed.
+static CAVEATS: Mutex<BTreeMap<String, bool>> = Mutex::new(BTreeMap::new());
 
 struct Answer {
     finding: String,
@@ -31,6 +35,18 @@ pub(in crate::cli) fn mark_answer(finding: &str, next_step: &str) {
     *lock(&ANSWER) = Some(Answer { finding, next_step, rows: 0 });
 }
 
+/// Adds a line that qualifies the command's answer. It follows each verdict's last lines, or else ends the
+/// output on standard error.
+pub(in crate::cli) fn add_caveat(text: String) {
+    lock(&CAVEATS).entry(text).or_default();
+}
+
+/// Removes the caveats, for a command that has no answer.
+#[cfg(unix)]
+pub(in crate::cli) fn take_caveats() -> impl Iterator<Item = String> {
+    std::mem::take(&mut *lock(&CAVEATS)).into_keys()
+}
+
 pub(super) fn forget() {
     *lock(&ANSWER) = None;
 }
@@ -44,7 +60,12 @@ pub(super) fn count_rows(rows: usize) {
 /// Prints the lines that end an answer. If they would push its start off the screen, its finding is repeated
 /// above them.
 pub(in crate::cli) fn print_next_steps(text: &str) -> Result<()> {
-    let mut text = Stream::Stdout.lay_out(text.trim_end());
+    let mut text = text.trim_end().to_owned();
+    for (caveat, is_printed) in lock(&CAVEATS).iter_mut() {
+        text.extend(["\n", caveat]);
+        *is_printed = true;
+    }
+    let mut text = Stream::Stdout.lay_out(&text);
     if let (Some(answer), Some(size)) = (&mut *lock(&ANSWER), Stream::Stdout.size())
         && answer.rows + wrap::rows(&text, size.columns) >= size.rows
     {
@@ -54,14 +75,19 @@ pub(in crate::cli) fn print_next_steps(text: &str) -> Result<()> {
     print_escaped(&text)
 }
 
-/// Prints the marked answer again, if its first row is no longer on the screen.
+/// Ends the output of a command, or of a round of `host dev`. Prints the marked answer again if its first row
+/// is no longer on the screen, and then the caveats that are not.
 pub(in crate::cli) fn repeat_answer() {
-    let (Some(answer), Some(size)) = (lock(&ANSWER).take(), Stream::Stdout.size()) else { return };
-    if answer.rows >= size.rows {
+    let (mut caveats, answer) = (std::mem::take(&mut *lock(&CAVEATS)), lock(&ANSWER).take());
+    if let Some((answer, size)) = answer.zip(Stream::Stdout.size())
+        && answer.rows >= size.rows
+    {
+        caveats.values_mut().for_each(|is_printed| *is_printed = false);
         let [finding, next_step] =
             [answer.finding, answer.next_step].map(|text| Stream::Stdout.lay_out(&text));
         let _ = Stream::Stdout.write_line(&summary(&finding, &next_step, size));
     }
+    caveats.into_iter().filter(|(_, is_printed)| !is_printed).for_each(|(caveat, _)| note(caveat));
 }
 
 /// Joins wrapped texts, with as many lines of the finding as fit on the screen.

@@ -44,7 +44,7 @@ pub(super) fn trailing(line: &str) -> Option<usize> {
 
 /// Replaces the name of this executable with its path in each command, if a shell would not find it by name.
 /// That is so after `cargo demo`, and where the DNS tool of the same name is installed.
-pub(super) fn runnable(text: &str) -> Cow<'_, str> {
+pub(in crate::cli) fn runnable(text: &str) -> Cow<'_, str> {
     static PATH: LazyLock<Option<String>> = LazyLock::new(path_unless_found_by_name);
     PATH.as_ref().map_or(text.into(), |path| with_executable(text, path).into())
 }

@@ -27,9 +27,11 @@ use glomers_protocol::diagnostics::{self, Diagnostic};
 use glomers_protocol::{HOST, printable};
 use terminal_size::terminal_size_of;
 
-pub(super) use self::answer::{mark_answer, print_next_steps, repeat_answer};
+pub(super) use self::answer::{add_caveat, mark_answer, print_next_steps, repeat_answer};
 pub(super) use self::progress::{Progress, end_progress, show_compilation, shows_progress, with_spinner};
 pub(super) use self::table::{Cell, Table, Tone};
+#[cfg(unix)]
+pub(super) use self::{answer::take_caveats, commands::runnable};
 
 /// One of the two output streams.
 #[derive(Clone, Copy)]
@@ -101,7 +103,7 @@ pub(super) fn init() {
         signals::erase_progress_on_signals();
     }
     diagnostics::install(|diagnostic| match diagnostic {
-        Diagnostic::Note(text) => note(text),
+        Diagnostic::Note(text) | Diagnostic::Wait(text) => note(text),
         Diagnostic::Output(text) => drop(Stream::Stderr.write_line(text)),
         Diagnostic::Step(text) => progress::set_step(text),
     });

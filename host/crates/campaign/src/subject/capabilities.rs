@@ -8,8 +8,8 @@ pub struct Capabilities {
     pub virtual_time: bool,
     /// The simulator can read a node's state, and start its timers.
     pub node_state: bool,
-    /// Nodes can run different versions, and swap them during a run.
-    pub versions: bool,
+    /// Nodes can swap their code during a run.
+    pub swaps: bool,
     /// Nodes take `--set` and the other options of the plugin host.
     pub settings: bool,
     /// Nodes take `--env`.
@@ -35,7 +35,7 @@ impl Capabilities {
     pub const NONE: Capabilities = Capabilities {
         virtual_time: false,
         node_state: false,
-        versions: false,
+        swaps: false,
         settings: false,
         environment: false,
         transport: Transport::Simulated,

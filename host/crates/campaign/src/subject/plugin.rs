@@ -18,13 +18,8 @@ use crate::trial::spec::TestSpec;
 use crate::trial::{Keeping, load};
 use crate::{Loader, Request};
 
-const CAPABILITIES: Capabilities = Capabilities {
-    virtual_time: true,
-    node_state: true,
-    versions: true,
-    settings: true,
-    ..Capabilities::NONE
-};
+const CAPABILITIES: Capabilities =
+    Capabilities { virtual_time: true, node_state: true, swaps: true, settings: true, ..Capabilities::NONE };
 
 /// The path of a plugin, or a name that the loader resolves.
 #[derive(Debug)]

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Result;
-use glomers_processes::Program;
+use glomers_processes::{Program, SwapFiles};
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
 
@@ -28,6 +28,8 @@ pub(crate) struct ProcessSubject {
     pub program: Program,
     /// The plugin, if the command runs one.
     pub plugin: Option<PluginName>,
+    /// Present if the test swaps that plugin.
+    pub swaps: Option<SwapFiles>,
 }
 
 impl Source for ProcessSource {
@@ -35,7 +37,7 @@ impl Source for ProcessSource {
         match *self {
             ProcessSource::Executable(_) => Capabilities::NONE,
             ProcessSource::Plugin(_, transport) => {
-                Capabilities { settings: true, transport, ..Capabilities::NONE }
+                Capabilities { settings: true, swaps: true, transport, ..Capabilities::NONE }
             }
         }
     }
@@ -47,12 +49,20 @@ impl Source for ProcessSource {
         }
     }
 
-    fn load(&self, _: &Request, _: &TestSpec, _: &mut Test, loader: &dyn Loader) -> Result<Arc<dyn Subject>> {
+    fn load(
+        &self,
+        _: &Request,
+        spec: &TestSpec,
+        _: &mut Test,
+        loader: &dyn Loader,
+    ) -> Result<Arc<dyn Subject>> {
         let plugin = match self {
             ProcessSource::Executable(_) => None,
             ProcessSource::Plugin(name, _) => Some(PluginName { name: name.clone(), hash: None }),
         };
-        Ok(Arc::new(ProcessSubject { program: loader.process()?, plugin }))
+        let program = loader.process()?;
+        let swaps = spec.successor().map(|successor| loader.swap_files(successor)).transpose()?;
+        Ok(Arc::new(ProcessSubject { program, plugin, swaps }))
     }
 }
 
@@ -63,7 +73,10 @@ impl Subject for ProcessSubject {
     }
 
     fn cluster<'a>(&'a self, test: &'a Test) -> Box<dyn Cluster + 'a> {
-        glomers_processes::cluster(&self.program, &test.options.nodes)
+        match &self.swaps {
+            Some(files) => glomers_processes::swapping_cluster(&self.program, &test.options.nodes, files),
+            None => glomers_processes::cluster(&self.program, &test.options.nodes),
+        }
     }
 
     fn keeping(&self, request: &Request, spec: &TestSpec) -> Keeping {

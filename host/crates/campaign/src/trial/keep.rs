@@ -70,7 +70,9 @@ const SWAP_MODEL: u8 = 5;
 impl Keeping {
     /// Stores runs of `spec` in `store`, with reports. `file` is the plugin or program under test.
     pub fn new(store: &Path, spec: &TestSpec, file: &Path, plugin: Option<PluginName>) -> Keeping {
-        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        // A path such as `.` has no name of its own.
+        let resolved = file.file_name().is_none().then(|| file.canonicalize().ok()).flatten();
+        let name = resolved.as_deref().unwrap_or(file).file_name().unwrap_or_default().to_string_lossy();
         let mut spec = spec.clone();
         // `write_schedule` records these versions.
         (spec.liveness_model, spec.run_model) = (None, None);

@@ -59,6 +59,11 @@ impl Process {
         Process { started: Instant::now(), log, data, disk: None }
     }
 
+    /// The time at which the node's clock was zero.
+    pub(crate) fn origin(&self) -> Instant {
+        self.started
+    }
+
     pub(super) fn data_directory(&self) -> Option<&std::path::Path> {
         self.data.directory.as_deref()
     }

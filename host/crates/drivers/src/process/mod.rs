@@ -55,6 +55,7 @@ pub enum End {
 pub(crate) fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload)> {
     let has_directory = options.data.directory.is_some();
     options.reload.files().take_if(|_| !has_directory);
+    options.reload.log_changes(options.log);
     let process = Process::new(options.log, options.data);
     let swaps = (SwapModel::CURRENT, Protection::Subprocess(subprocess::run));
     match new_node(plugin, process, options.limits, options.timeouts, options.settings, swaps) {

@@ -8,16 +8,17 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use anyhow::{Context, Result};
-use glomers_runtime::guest::Plugin;
+use glomers_runtime::guest::{Level, Origin, Plugin};
 use glomers_runtime::node::{Otherwise, SwapOptions};
 use signal_hook::consts::{SIGHUP, SIGUSR2};
 use signal_hook::iterator::Signals;
 
+use super::environment::Log;
 use super::fallback::Files;
 use super::wake::Sleeper;
 use super::watch::{self, anchored};
@@ -45,6 +46,7 @@ pub struct Reload {
     is_ready: Arc<AtomicBool>,
     reason: Sender<Reason>,
     load: SharedLoad,
+    log: Arc<OnceLock<Log>>,
     /// The plugin files to store after a rollback. `None` if the node has no data directory.
     files: Mutex<Option<Files>>,
 }
@@ -98,7 +100,7 @@ impl Reload {
         otherwise: Otherwise,
     ) -> Result<Reload> {
         let mut hangups = Signals::new([SIGHUP, SIGUSR2])?;
-        let (signalled, load, first) = (reason.clone(), file.load.clone(), file.seen);
+        let (signalled, load, log, first) = (reason.clone(), file.load.clone(), file.log.clone(), file.seen);
         thread::Builder::new().name("hangup".into()).spawn(move || {
             for signal in hangups.forever() {
                 if signalled.send(Reason::Request(SwapOptions::default().forced(signal == SIGUSR2))).is_err()
@@ -121,8 +123,14 @@ impl Reload {
             is_ready,
             reason,
             load,
+            log,
             files: Mutex::new(Some(Files::new(contents, first))),
         })
+    }
+
+    /// Makes the reload thread log each change before it compiles the file, which can take many seconds.
+    pub(super) fn log_changes(&self, log: Log) {
+        self.log.get_or_init(|| log);
     }
 
     /// Asks the reload thread to read and compile the file, as a signal does.
@@ -193,11 +201,13 @@ struct File {
     path: PathBuf,
     seen: blake3::Hash,
     load: SharedLoad,
+    log: Arc<OnceLock<Log>>,
 }
 
 impl File {
     fn new(path: &Path, contents: &[u8], load: Load) -> File {
-        File { path: anchored(path), seen: blake3::hash(contents), load: Arc::new(Mutex::new(load)) }
+        let load = Arc::new(Mutex::new(load));
+        File { path: anchored(path), seen: blake3::hash(contents), load, log: Arc::default() }
     }
 
     /// Runs the reload thread, which compiles each new version until the node ends.
@@ -227,6 +237,14 @@ impl File {
         let hash = blake3::hash(&contents);
         if hash == self.seen && !is_requested {
             return None;
+        }
+        if let Some(log) = self.log.get().filter(|_| hash != self.seen) {
+            log.write(
+                "",
+                Level::Info,
+                Origin::Host,
+                "the plugin's file has changed; compiling the new version",
+            );
         }
         self.seen = hash;
         let plugin = compile(&self.load, &contents).map(|plugin| (plugin, contents.into()));

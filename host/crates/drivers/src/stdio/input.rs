@@ -18,8 +18,6 @@ pub(super) struct Input {
     buffer: Vec<u8>,
     /// The part of `buffer` that has been read but not yet returned as a line.
     filled: Range<usize>,
-    /// The offset at which the next result of [`Input::take_returned`] starts.
-    taken: usize,
     /// `filled` has no line break before this offset.
     searched: usize,
     /// Whether the rest of an overlong line is being discarded.
@@ -37,17 +35,17 @@ pub(super) struct Line<'a> {
 }
 
 impl Input {
-    /// Reads once, and blocks if no input is available. Call it when no complete line is left. Returns false
-    /// if a non-blocking descriptor has no input, or if a signal interrupted the read.
-    pub fn read(&mut self, fd: BorrowedFd<'_>) -> io::Result<bool> {
+    /// Reads once, and blocks if no input is available. Call it when no complete line is left. Returns the
+    /// number of bytes, or `None` if a non-blocking descriptor has no input or a signal interrupted the read.
+    pub fn read(&mut self, fd: BorrowedFd<'_>) -> io::Result<Option<usize>> {
         self.make_room();
-        match rustix::io::read(fd, &mut self.buffer[self.filled.end..]) {
-            Ok(0) => self.ended = true,
-            Ok(count) => self.filled.end += count,
-            Err(Errno::INTR | Errno::AGAIN) => return Ok(false),
-            Err(error) => return Err(error.into()),
-        }
-        Ok(true)
+        let count = match rustix::io::read(fd, &mut self.buffer[self.filled.end..]) {
+            Err(Errno::INTR | Errno::AGAIN) => return Ok(None),
+            read => read?,
+        };
+        self.filled.end += count;
+        self.ended |= count == 0;
+        Ok(Some(count))
     }
 
     /// Whether all input has been read and returned.
@@ -79,11 +77,6 @@ impl Input {
         }
     }
 
-    /// The lines that [`Input::next_line`] has returned since the last call or read.
-    pub fn take_returned(&mut self) -> &[u8] {
-        &self.buffer[std::mem::replace(&mut self.taken, self.filled.start)..self.filled.start]
-    }
-
     /// Discards the buffered part of an overlong line, and reports the line once.
     fn give_up_long_line(&mut self) -> Option<Line<'_>> {
         if self.skipping {
@@ -103,7 +96,6 @@ impl Input {
     fn make_room(&mut self) {
         self.buffer.copy_within(self.filled.clone(), 0);
         self.searched -= self.filled.start;
-        self.taken = 0;
         self.filled = 0..self.filled.len();
         if self.filled.is_empty() && self.buffer.len() > CHUNK {
             self.buffer = Vec::new();

@@ -180,23 +180,25 @@ impl<E: Environment> Core<E> {
     /// Replies with error 13 to each of these requests that has not expired.
     fn fail_requests(&mut self, requests: &Requests, reason: &str) {
         let body = calls::error_body(ErrorCode::CRASH.0, reason);
-        for request in requests.iter() {
-            if self.has_expired(request) {
-                continue;
-            }
-            let Request { src, msg_id, .. } = request;
-            let posted = self.outbox.post(&self.id, src, &body, Stamp::Reply(msg_id));
-            debug_assert!(posted.is_ok(), "an error body is an object");
-        }
+        requests.iter().for_each(|request| self.post_error(request, &body));
     }
 
     /// Replies to a pending request with an error of the host.
     pub(super) fn fail_request(&mut self, request: u64, code: ErrorCode, text: &str) {
-        let Some(request) = self.requests.remove(request).filter(|request| !self.has_expired(request)) else {
+        if let Some(request) = self.requests.remove(request) {
+            self.post_error(&request, &calls::error_body(code.0, text));
+        }
+    }
+
+    /// Sends an error as the reply to a request, unless that has expired.
+    fn post_error(&mut self, request: &Request, body: &str) {
+        if self.has_expired(request) {
             return;
-        };
-        let posted = self.post(&request.src, &calls::error_body(code.0, text), Stamp::Reply(&request.msg_id));
+        }
+        let mark = self.outbox.mark();
+        let posted = self.post(&request.src, body, Stamp::Reply(&request.msg_id));
         debug_assert!(posted.is_ok(), "an error body is an object");
+        self.outbox.date_reply(mark, request.arrived_ns);
     }
 
     /// Returns a virtual world whose clocks are frozen at the node's current time.

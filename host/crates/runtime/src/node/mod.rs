@@ -33,7 +33,7 @@ use self::inbox::{Inbox, QueuedMessage};
 use self::init::{Init, intern_node_ids, with_context};
 pub use self::inspection::SHOWING;
 use self::outbox::Mark;
-pub use self::outbox::Outbox;
+pub use self::outbox::{Outbox, drop_late_replies};
 use self::recorder::Recorder;
 pub use self::swap::{
     Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped,
@@ -486,6 +486,9 @@ impl<E: Environment> Node<E> {
     }
 
     fn refuse(&mut self, dest: &str, msg_id: Option<MsgId>, code: ErrorCode, text: &str) {
+        let mark = self.core().outbox.mark();
         self.answer(dest, msg_id, &calls::error_body(code.0, text));
+        let core = self.core();
+        core.outbox.date_reply(mark, core.now_ns);
     }
 }

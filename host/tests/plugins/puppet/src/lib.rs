@@ -107,6 +107,10 @@ enum Deed {
         value: Option<String>,
     },
     DiskSync,
+    /// Keeps the node busy for this long, in real time.
+    Compute {
+        ms: u64,
+    },
     /// Decides what the next `state` says, and what it does before.
     Show {
         state: String,
@@ -212,6 +216,10 @@ fn perform(deed: Deed, request: Option<u64>, body: &str) {
             }
         }
         Deed::DiskWrite { key, value: None } => disk::remove(key.as_bytes()),
+        Deed::Compute { ms } => {
+            let until_ns = host::now() + ms * 1_000_000;
+            while host::now() < until_ns {}
+        }
         Deed::DiskSync => call = Some(disk::sync()),
         Deed::Show { state, first } => shown::show(state, first),
         Deed::Keep(keep) => migration::keep(keep),

@@ -244,7 +244,9 @@ impl<E: Environment> Core<E> {
             }
             return Ok(());
         }
+        let mark = self.outbox.mark();
         let posted = self.post_guest(&request.src, body, Stamp::Reply(&request.msg_id));
+        self.outbox.date_reply(mark, request.arrived_ns);
         self.answered.push((to, request));
         posted
     }

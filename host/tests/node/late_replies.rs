@@ -1,4 +1,4 @@
-//! A node that was paused does not reply to clients that have timed out meanwhile, and replies to all others.
+//! A node that was paused or busy does not reply to clients that have timed out meanwhile, and replies to all others.
 
 use std::thread::sleep;
 use std::time::Duration;
@@ -64,4 +64,36 @@ fn a_short_pause_and_a_long_idle_period_lose_no_reply() {
         pause(&mut node, 50, 1, REPLY);
         node.expect_reply(r#"{"in_reply_to":100}"#);
     }
+}
+
+/// A request of a peer, which has no timeout, that keeps the node busy for longer than a client waits.
+const SLOW_PEER_REQUEST: &str = r#"{"src":"n2","dest":"n1","body":{"msg_id":6,"script":[{"do":"compute","ms":1200},{"do":"reply","body":"{}"}]}}"#;
+const QUICK_REQUEST: &str =
+    r#"{"src":"c1","dest":"n1","body":{"msg_id":100,"script":[{"do":"reply","body":"{}"}]}}"#;
+
+#[test]
+fn a_slow_handler_loses_its_own_reply() {
+    let mut node = Node::initialised("puppet", &["--request-timeout", "1s"]);
+    node.request(100, r#"{"script":[{"do":"reply","body":"{}"},{"do":"compute","ms":1200}]}"#);
+    expect_only_peer_reply(&mut node);
+    node.expect_logged("dropped 1 reply that a pause, a slow handler or a swap delayed");
+}
+
+#[test]
+fn a_request_ages_behind_a_slow_handler_and_a_later_one_does_not() {
+    let mut node = Node::initialised("puppet", &["--request-timeout", "1s"]);
+    node.say(&format!("{SLOW_PEER_REQUEST}\n{QUICK_REQUEST}"));
+    node.expect(r#"{"src":"n1","dest":"n2","body":{"in_reply_to":6}}"#);
+    expect_only_peer_reply(&mut node);
+    node.expect_logged("dropped 1 reply");
+    node.say(QUICK_REQUEST);
+    node.expect_reply(r#"{"in_reply_to":100}"#);
+}
+
+#[test]
+fn a_script_that_has_closed_the_input_gets_every_reply() {
+    let mut node = Node::initialised("puppet", &["--request-timeout", "1s"]);
+    node.say(&format!("{SLOW_PEER_REQUEST}\n{QUICK_REQUEST}"));
+    let ending = node.finish();
+    assert_eq!(ending.stdout.len(), 2, "{}", ending.stderr);
 }

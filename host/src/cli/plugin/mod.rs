@@ -1,0 +1,70 @@
+//! Turns the value of `--plugin` into a loaded plugin, for every command. [`search`] finds a component or its
+//! project, and [`resolve`] builds it if necessary.
+
+mod missing;
+mod resolve;
+mod search;
+
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use clap::ValueEnum;
+pub(super) use glomers_campaign::subject::plugin::is_bare_name;
+use glomers_campaign::trial::load;
+pub(super) use glomers_campaign::trial::load::{engine, read};
+pub(super) use glomers_campaign::trial::spec::setting;
+use glomers_runtime::guest::{Cache, Level, Plugin, draft};
+pub(super) use glomers_toolchains::from_here;
+use serde::{Deserialize, Serialize};
+
+pub(super) use self::missing::{NotBuilt, known};
+pub(super) use self::resolve::{Rebuild, build_project, component_of, find, forget_builds};
+#[cfg(unix)]
+pub(super) use self::resolve::{Resolved, resolve};
+pub(super) use self::search::{Location, UserDirectories, candidate_paths, locate};
+use super::terminal::with_spinner;
+
+/// The lowest level of log lines to keep.
+#[derive(Clone, Copy, Debug, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum LogLevel {
+    Trace,
+    Debug,
+    Info,
+    Warn,
+    Error,
+}
+
+impl From<LogLevel> for Level {
+    fn from(level: LogLevel) -> Level {
+        match level {
+            LogLevel::Trace => Level::Trace,
+            LogLevel::Debug => Level::Debug,
+            LogLevel::Info => Level::Info,
+            LogLevel::Warn => Level::Warn,
+            LogLevel::Error => Level::Error,
+        }
+    }
+}
+
+/// Puts a plugin's optimized code in the cache.
+pub(super) fn optimize(path: &Path) -> Result<()> {
+    let wasm = read(path)?;
+    while_compiling(path, || load::plugin(path, &wasm, 1)).map(drop)
+}
+
+/// Loads a plugin as a real node does.
+pub(super) fn load_for_node(path: &Path) -> Result<Plugin> {
+    let (wasm, engine) = (read(path)?, load::engine(1)?);
+    while_compiling(path, || Ok(draft::load_for_node(engine, &Cache::for_user(), &wasm)?))
+        .with_context(|| format!("cannot use {}", path.display()))
+}
+
+/// Compiles a plugin for a simulation with the given number of nodes.
+pub(super) fn compile(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
+    while_compiling(path, || load::tiered_plugin(path, wasm, nodes))
+}
+
+fn while_compiling(path: &Path, compile: impl FnOnce() -> Result<Plugin>) -> Result<Plugin> {
+    with_spinner(&format!("compiling {}", from_here(path)), compile)
+}

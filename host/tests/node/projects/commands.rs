@@ -1,0 +1,168 @@
+//! The simulator's commands build a name or a directory, and use a component as it is.
+
+use glomers_test_support::process::output;
+
+use super::{Repository, source};
+
+const TEST: &str = "test -w echo --time-limit 1 --rate 10 --seed 1 --no-report";
+const OLD_BUILD: &str = "this used an old build: plugins/echo.wasm is older than src/lib.rs";
+
+/// A plugin that fails the workload `echo`.
+const WRONG: &str = "unique-ids";
+
+#[test]
+fn a_name_or_a_directory_is_built_after_each_edit_and_only_then() {
+    for (directory, plugin) in [
+        ("echo", "echo"),
+        ("echo", "."),
+        ("echo/src", ".."),
+        ("", "echo"),
+        ("", "echo/"),
+        ("echo/src", "echo"),
+    ] {
+        let repository = Repository::new(WRONG);
+        let test = || repository.run(directory, &format!("{TEST} --plugin {plugin}"));
+        let (status, text) = test();
+        assert!(
+            status == 1 && text.contains("warning: odd --> src/lib.rs:2:1"),
+            "{plugin} in {directory}: {text}"
+        );
+        repository.save("echo");
+        for (status, text) in [test(), test()] {
+            assert!(status == 0 && !text.contains("old build"), "{plugin} in {directory}: {text}");
+        }
+        assert_eq!(repository.builds(), 2);
+    }
+}
+
+#[test]
+fn no_command_runs_the_previous_build_after_a_compile_error() {
+    let repository = Repository::built("echo");
+    repository.write("echo/transcript", "");
+    repository.save("");
+    for command in [
+        &format!("{TEST} --plugin echo"),
+        &format!("{TEST} --plugin . --seeds 2"),
+        &format!("{TEST} --plugin . --real-time"),
+        &format!("{TEST} --plugin broadcast --nemesis swap=."),
+        "hunt -w echo --runs 1 --plugin .",
+        "challenges 1 --plugin echo",
+        "challenges 1 --plugin .",
+        "converse transcript --plugin .",
+        "inspect .",
+        "--plugin .",
+    ] {
+        let (status, text) = repository.run("echo", command);
+        let has_error = ["echo does not compile", "src/lib.rs:1:1"].iter().all(|part| text.contains(part));
+        assert!(status != 0 && has_error, "{command}: {text}");
+    }
+}
+
+#[test]
+fn a_malformed_manifest_hides_neither_an_edit_nor_the_project() {
+    for repository in [Repository::built("echo"), Repository::new("echo")] {
+        repository.write("echo/Cargo.toml", "[package");
+        for plugin in ["echo", "."] {
+            let (status, text) = repository.run("echo", &format!("{TEST} --plugin {plugin}"));
+            assert!(status == 254 && text.contains("cannot parse"), "{plugin}: {text}");
+        }
+    }
+}
+
+#[test]
+fn an_edit_counts_even_if_it_is_older_than_the_component() {
+    let repository = Repository::built("echo");
+    repository.save(WRONG);
+    repository.backdate();
+    assert_eq!(repository.run("echo", &format!("{TEST} --plugin echo")).0, 1);
+
+    repository.save("echo");
+    repository.write("saved-meanwhile", &source(WRONG));
+    repository.run("echo", "build");
+    assert_eq!(repository.run("echo", &format!("{TEST} --plugin echo")).0, 1);
+}
+
+#[test]
+fn a_component_is_used_as_it_is_and_the_last_line_says_if_it_is_stale() {
+    let repository = Repository::built("echo");
+    let commands = [
+        TEST,
+        &format!("{TEST} --seeds 2"),
+        &format!("{TEST} --json"),
+        "hunt -w echo --runs 1",
+        "challenges 1",
+    ];
+    let (status, text) = repository.run("echo", &format!("{TEST} --plugin plugins/echo.wasm"));
+    assert!(status == 0 && !text.contains("older"), "{text}");
+    repository.save(WRONG);
+    for command in commands {
+        let script = format!("\"$0\" {command} --plugin plugins/echo.wasm 2>&1");
+        let run = output(repository.command("sh", "echo").args([
+            "-c",
+            &script,
+            glomers_test_support::host_executable(),
+        ]));
+        let text = String::from_utf8(run.stdout).unwrap();
+        assert!(
+            run.status.success() && text.lines().last().unwrap().contains(OLD_BUILD),
+            "{command}: {text}"
+        );
+    }
+    assert_eq!(repository.builds(), 1);
+}
+
+#[test]
+fn without_the_toolchain_the_existing_build_runs_and_the_verdict_says_if_it_is_stale() {
+    let repository = Repository::new("echo");
+    let test = |plugin: &str| {
+        let mut host = repository.host("echo", &format!("{TEST} --plugin {plugin}"));
+        let run = output(host.env("PATH", "/nonexistent").env_remove("CARGO"));
+        (run.status.success(), String::from_utf8(run.stdout).unwrap())
+    };
+    assert!(!test(".").0);
+    repository.run("echo", "build");
+    for is_stale in [false, true] {
+        for (has_passed, verdict) in [test("."), test("echo")] {
+            let last = verdict.lines().last().unwrap_or_default();
+            assert!(
+                has_passed && (last.contains(OLD_BUILD) && last.contains("install Rust")) == is_stale,
+                "{verdict}"
+            );
+        }
+        repository.save(WRONG);
+    }
+}
+
+#[test]
+fn a_stored_run_keeps_its_component_unless_the_command_names_a_plugin() {
+    let repository = Repository::new(WRONG);
+    let (status, text) = repository.run("echo", &format!("{TEST} --plugin . --store runs"));
+    assert_eq!(status, 1, "{text}");
+    repository.save("echo");
+    let replay = "test --no-report --schedule runs/latest/schedule.json";
+    for command in [replay, "shrink runs/latest", "why runs/latest"] {
+        let (_, text) = repository.run("echo", command);
+        assert!(!text.contains("different version") && text.contains(OLD_BUILD), "{command}: {text}");
+    }
+    assert_eq!(repository.builds(), 1);
+    let (status, text) = repository.run("echo", &format!("{replay} --plugin ."));
+    assert!(status == 0 && repository.builds() == 2, "{text}");
+}
+
+#[test]
+fn a_scenario_tests_the_current_sources() {
+    let repository = Repository::built("echo");
+    let scenario = r#"{"test": "-w echo --plugin echo", "expect": "valid", "schedule": [{"at": 0, "worker": 0, "f": "echo", "value": "a"}]}"#;
+    repository.write("echo/scenario.json", scenario);
+    let replay = || repository.run("echo", "test --no-report --schedule scenario.json");
+    assert_eq!(replay().0, 0, "{}", replay().1);
+    repository.save(WRONG);
+    assert_ne!(replay().0, 0);
+}
+
+#[test]
+fn a_directory_that_is_not_a_plugins_is_refused() {
+    let repository = Repository::new("echo");
+    let (status, text) = repository.run("echo", &format!("{TEST} --plugin ./src"));
+    assert!(status == 254 && text.contains("src is not a plugin directory"), "{text}");
+}
