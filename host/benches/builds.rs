@@ -2,21 +2,22 @@
 //!
 //!     cargo bench --bench builds [-- [--host EXECUTABLE]... [LANGUAGE]...]
 //!
-//! An edit lasts from the save to the first reply of the new version under `--watch`, and includes the node's time. Each `--host`
+//! An edit lasts from the save to the first reply of the new version under `--watch`, and includes the node's time. It is measured
+//! in two ways: `host build` follows the save, or the node watches the project and builds it. Each `--host`
 //! replaces this checkout's executable, and several take turns. Each has an empty cache, but the compilers keep their own caches.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
 use glomers_test_support::host_executable;
 use glomers_test_support::process::Process;
 use tempfile::TempDir;
 
-const ROUNDS: usize = 3;
+const ROUNDS: usize = 5;
 
-/// Each edit adds a larger multiple of this to the count in a reply.
+/// Each edit adds at least this much to the count in a reply.
 const STEP: u64 = 1_000_000;
 
 /// Each language's source file, and the text before the count in its template.
@@ -53,28 +54,54 @@ fn main() {
 fn measure(hosts: &[PathBuf], language: &str, file: &str, anchor: &str) {
     let projects: Vec<_> = hosts.iter().map(|host| Project::new(host, language)).collect();
     let first: Vec<_> = projects.iter().map(|project| cpu_seconds(|| project.build())).collect();
-    let unchanged = medians(&projects, |project, _| project.build());
-    let edit = medians(&projects, |project, round| project.edit(file, anchor, round));
-    for (index, host) in hosts.iter().enumerate() {
+    let unchanged = |project: &Project| Times { cpu: cpu_seconds(|| project.build()), wall: 0.0 };
+    let edit = |project: &Project| project.edit(file, anchor, Watched::Component);
+    let save = |project: &Project| project.edit(file, anchor, Watched::Project);
+    let mut rounds = vec![Vec::new(); projects.len()];
+    for _ in 0..ROUNDS {
+        for (project, rounds) in projects.iter().zip(&mut rounds) {
+            rounds.push((
+                unchanged(project),
+                edit(project),
+                project.can_watch_sources().then(|| save(project)),
+            ));
+        }
+    }
+    for ((host, first), rounds) in hosts.iter().zip(first).zip(rounds) {
+        let (unchanged, edit) = (median(rounds.iter().map(|it| it.0)), median(rounds.iter().map(|it| it.1)));
+        let save = rounds[0].2.map_or_else(String::new, |_| {
+            let save = median(rounds.iter().filter_map(|it| it.2));
+            let (cpu, wall) = (save.cpu / edit.cpu, save.wall / edit.wall);
+            format!(", save {:.2} s (wall {:.2} s), ratio {cpu:.2} (wall {wall:.2})", save.cpu, save.wall)
+        });
         println!(
-            "{language}: first build {:.1} s, unchanged {:.2} s, edit {:.2} s ({})",
-            first[index],
-            unchanged[index],
-            edit[index],
+            "{language}: first build {first:.1} s, unchanged {:.2} s, edit {:.2} s (wall {:.2} s){save} ({})",
+            unchanged.cpu,
+            edit.cpu,
+            edit.wall,
             host.display()
         );
     }
 }
 
-/// The median CPU time of `work` for each project.
-fn medians(projects: &[Project], work: impl Fn(&Project, usize)) -> Vec<f64> {
-    let mut seconds = vec![[0.0; ROUNDS]; projects.len()];
-    for round in 0..ROUNDS {
-        for (project, seconds) in projects.iter().zip(&mut seconds) {
-            seconds[round] = cpu_seconds(|| work(project, round));
-        }
-    }
-    seconds.iter_mut().map(|all| *all.select_nth_unstable_by(ROUNDS / 2, f64::total_cmp).1).collect()
+/// In seconds.
+#[derive(Clone, Copy)]
+struct Times {
+    cpu: f64,
+    wall: f64,
+}
+
+/// What a node with `--watch` is given.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Watched {
+    Component,
+    Project,
+}
+
+fn median(all: impl Iterator<Item = Times>) -> Times {
+    let middle = |mut all: Vec<f64>| *all.select_nth_unstable_by(ROUNDS / 2, f64::total_cmp).1;
+    let (cpu, wall) = all.map(|times| (times.cpu, times.wall)).unzip();
+    Times { cpu: middle(cpu), wall: middle(wall) }
 }
 
 /// The CPU time of the processes that `work` starts and waits for.
@@ -114,24 +141,41 @@ impl Project {
         succeed(self.command().arg("build"));
     }
 
+    /// Earlier releases cannot.
+    fn can_watch_sources(&self) -> bool {
+        self.command().args(["inspect", "."]).output().is_ok_and(|output| output.status.success())
+    }
+
     /// Edits the plugin of a running node, and waits for a reply that shows the edit.
-    fn edit(&self, file: &str, anchor: &str, round: usize) {
-        let mut node = Process::start(self.command().args(["--plugin", "mine", "--watch"]));
+    fn edit(&self, file: &str, anchor: &str, watched: Watched) -> Times {
+        let mut wall = 0.0;
+        let cpu = cpu_seconds(|| wall = self.time_to_reply(file, anchor, watched).as_secs_f64());
+        Times { cpu, wall }
+    }
+
+    fn time_to_reply(&self, file: &str, anchor: &str, watched: Watched) -> Duration {
+        let plugin = if watched == Watched::Project { "." } else { "mine" };
+        let mut node = Process::start(self.command().args(["--plugin", plugin, "--watch"]));
         ask(&mut node, r#""type":"init","node_id":"n1","node_ids":["n1"]"#);
         let mut count = || ask(&mut node, r#""type":"count""#)["count"].as_u64().expect("a count");
         // A compiler's cache must not know the edit from an earlier run.
-        let increase = STEP * (round as u64 + 1) + rand::random_range(0..STEP);
+        let increase = STEP + rand::random_range(0..STEP);
         let goal = count() + increase;
 
         let path = self.place.path().join("mine").join(file);
         let source = fs::read_to_string(&path).unwrap();
         assert!(source.contains(anchor), "{file} of the template lacks {anchor}");
         fs::write(path, source.replacen(anchor, &format!("{anchor}{increase} + "), 1)).unwrap();
-        self.build();
+        let saved = Instant::now();
+        if watched == Watched::Component {
+            self.build();
+        }
         while count() < goal {
             thread::sleep(Duration::from_millis(20));
         }
+        let elapsed = saved.elapsed();
         node.finish();
+        elapsed
     }
 }
 

@@ -38,7 +38,9 @@ fn main() {
         host(&project, &["build", "--release"]);
 
         let mut node = Process::start(
-            Command::new(host_executable()).arg("--plugin").arg(project.join("plugins/records.wasm")),
+            Command::new(host_executable())
+                .args(["--request-timeout=0s", "--plugin"])
+                .arg(project.join("plugins/records.wasm")),
         );
         ask(&mut node, r#""type":"init","node_id":"n1","node_ids":["n1"]"#);
         ask(&mut node, r#""type":"grow","count":135000"#);
