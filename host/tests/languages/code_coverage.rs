@@ -140,11 +140,19 @@ fn a_rust_plugin_is_measured_without_its_sdk_and_a_stale_build_is_noticed() {
 
     let replies = place.path().join("src/replies.rs");
     fs::write(&replies, fs::read_to_string(&replies).unwrap().replace("echo_ok", "other")).unwrap();
-    let output = host(place.path(), &words("test -w echo --plugin covered --time-limit 2 --coverage"));
+    let test = |plugin: &str| {
+        host(place.path(), &words(&format!("test -w echo --plugin {plugin} --time-limit 2 --coverage")))
+    };
+    let output = test("plugins/covered.wasm");
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "the verdict is that of the ordinary build: {stderr}");
     assert!(stderr.contains("1 of 1 runs went differently"), "{stderr}");
     assert!(stderr.contains("1 of 1 runs were invalid only on the build with probes"), "{stderr}");
+
+    let output = test("covered");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(1), "a name is built, so the mistake is found: {stderr}");
+    assert!(!stderr.contains("went differently"), "{stderr}");
 }
 
 #[test]

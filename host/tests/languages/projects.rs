@@ -56,11 +56,13 @@ fn a_second_one_shares_the_build(dir: &Path) {
     assert!(made.starts_with("plugins/memchr: "), "{made}");
     let missing = call(host_executable(), dir, &["--plugin", "memchr"]);
     let stderr = String::from_utf8_lossy(&missing.stderr);
-    assert_eq!(stderr, "host: the plugin memchr is not built yet; run: host build plugins/memchr\n");
+    // A program has started this node, so its advice must work in any directory.
+    let second = fs::canonicalize(dir.join("plugins/memchr")).unwrap();
+    let advice = format!("run: host build {}", second.display());
+    assert_eq!(stderr, format!("host: the plugin memchr is not built yet; {advice}\n"));
 
     let built = host_ok(dir, &["build"]);
     assert!(built.contains("plugins/parrot.wasm (") && built.contains("plugins/memchr.wasm ("), "{built}");
-    let second = dir.join("plugins/memchr");
     assert!(!second.join("target").exists() && !second.join("guest-sdk").exists());
     host_ok(&second, &["test", "-w", "echo", "--plugin", "memchr", "--time-limit", "2"]);
 }
