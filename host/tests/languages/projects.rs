@@ -79,7 +79,9 @@ fn its_folder_may_have_another_name(dir: &Path) {
 fn a_change_that_was_not_built_is_told(dir: &Path, language: &Language) {
     let stderr = |plugin: &str| {
         let test = host(dir, &["test", "-w", "echo", "--plugin", plugin, "--time-limit", "1"]);
-        String::from_utf8(test.stderr).unwrap()
+        // Other tests use the same target directory, so a build may have to wait for theirs.
+        let text = String::from_utf8(test.stderr).unwrap();
+        text.lines().filter(|line| !line.contains("waiting for another process")).collect::<String>()
     };
     assert_eq!(stderr("plugins/parrot.wasm"), "");
     let marker = fs::File::options().append(true).open(dir.join(language.markers[0])).unwrap();
