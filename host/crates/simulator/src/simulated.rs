@@ -9,7 +9,7 @@ use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, Tra
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
     DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, SwapModel, Timeouts,
-    is_changed_by_inspection, isolate_inspection, new_node,
+    check_swap_invariants, is_changed_by_inspection, isolate_inspection, new_node,
 };
 use glomers_runtime::sandbox::shortage::Watch;
 use rand::Rng;
@@ -170,9 +170,14 @@ impl Slot {
     /// Ends the node and its run without a verdict if the host was refused memory, also for the successor of a swap.
     fn note_shortage(&mut self, shortage: Watch) {
         if let Some(reason) = shortage.refusal() {
-            self.death = Some(Death { reason: format!("could not be run: {reason}"), details: Vec::new() });
-            self.trap_cause = Some(TrapCause::Unsupported);
+            self.end_without_verdict(&reason);
         }
+    }
+
+    /// Ends the node for a reason that is not the plugin's fault.
+    fn end_without_verdict(&mut self, reason: &str) {
+        self.death = Some(Death { reason: format!("could not be run: {reason}"), details: Vec::new() });
+        self.trap_cause = Some(TrapCause::Unsupported);
     }
 
     /// Keeps what outlives the node.
@@ -279,6 +284,9 @@ impl<'p> SimulatedCluster<'p> {
             slot.death = Some(death(trap));
             slot.trap_cause = running.trap_cause();
         }
+        let is_checked =
+            self.successor.is_some() && self.swap_model == SwapModel::CURRENT && slot.death.is_none();
+        let violated = is_checked.then(|| check_swap_invariants(running)).and_then(Result::err);
         running.environment().update(&mut self.wall_clock);
         while let Some(event) = running.take_swap_event() {
             let direction = if slot.is_returning { "on the way back to the first plugin, " } else { "" };
@@ -306,6 +314,11 @@ impl<'p> SimulatedCluster<'p> {
         let keeps_crashing = running.degradation().is_some()
             && running.crash_count() >= slot.crashes_at_degradation + MAX_FURTHER_CRASHES;
         let is_quiet = running.outbox().is_empty() && running.environment().has_nothing_to_say();
+        if let Some(invariant) = violated {
+            slot.end_without_verdict(&format!(
+                "the host violated its invariant \"{invariant}\"; please report this bug with the run's schedule"
+            ));
+        }
         slot.note_shortage(shortage);
         if slot.death.is_some() || slot.swap.is_some() || !is_quiet {
             self.busy.push(node);

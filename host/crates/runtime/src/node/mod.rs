@@ -37,7 +37,7 @@ pub use self::outbox::{Outbox, drop_late_replies};
 use self::recorder::Recorder;
 pub use self::swap::{
     Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped,
-    is_changed_by_inspection, isolate_inspection, require_restartable,
+    check_swap_invariants, is_changed_by_inspection, isolate_inspection, require_restartable,
 };
 use self::swap::{Runner, Swapper};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
@@ -249,7 +249,7 @@ impl<E: Environment> Node<E> {
     #[inline]
     fn check_invariants(&mut self) {
         #[cfg(test)]
-        swap::invariants::check(self);
+        assert_eq!(check_swap_invariants(self), Ok(()));
     }
 
     /// Delivers the timers, syncs, timeouts and expiries that are due. With `ends_window`, that includes the

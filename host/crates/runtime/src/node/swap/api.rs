@@ -1,12 +1,12 @@
 //! The methods with which a driver, or a program that embeds a node, requests swaps and observes them.
 
-use super::super::Node;
-use super::super::environment::Environment;
 use super::dispatch;
 use super::handover::OnLoss;
 use super::outcome::{Otherwise, SwapEvent, SwapOptions, Swapped};
 use super::state::Request;
 use crate::guest::{Level, Plugin, Trap, TrapCause};
+use crate::node::Node;
+use crate::node::environment::Environment;
 
 impl<E: Environment> Node<E> {
     /// Replaces the plugin, now or as soon as that loses no work. [`Node::take_swap_event`] returns the

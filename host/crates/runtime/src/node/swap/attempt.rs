@@ -1,14 +1,14 @@
 //! The main loop of a pending swap, rollback or reload. It makes each attempt that is due, and passes any
 //! obstacle to `hold`.
 
-use super::super::Node;
-use super::super::environment::Environment;
-use super::super::outbox::Outbox;
-use super::drain::Occasion;
-use super::obstacle::Obstacle;
-use super::state::{Goal, RequestState, Wait};
-use super::{degraded, hold, recovery, request, rollback};
+use super::recovery::{degraded, rollback};
+use super::state::{Goal, RequestState};
+use super::wait::hold;
+use super::wait::obstacle::Obstacle;
+use super::{recovery, request};
 use crate::guest::Trap;
+use crate::node::Node;
+use crate::node::environment::Environment;
 
 /// The result of an attempt.
 pub(super) enum Attempt {
@@ -52,10 +52,9 @@ fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Nex
     // work can finish.
     node.core().gate.is_draining =
         matches!((goal, node.swapper.request_state()), (Goal::Swap, RequestState::Waiting(_)));
-    let Some(occasion) = take_occasion(node.swapper.wait_mut(), &node.runner.core().outbox, now_ns) else {
+    let Some(occasion) = node.swapper.begin_attempt(&node.runner.core().outbox, now_ns) else {
         return Ok(Next::Later);
     };
-    node.swapper.wait_mut().caveats.clear();
     let attempt = match goal {
         Goal::Swap => request::attempt(node, now_ns, occasion)?,
         Goal::Rollback => rollback::attempt(node, now_ns, occasion)?,
@@ -65,11 +64,4 @@ fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Nex
         Attempt::Ended => Ok(Next::Now),
         Attempt::Obstructed(obstacle) => hold::wait_for(node, now_ns, &obstacle, occasion),
     }
-}
-
-/// Returns why an attempt is due, if one is. Besides the scheduled attempts, one is due as soon as the guest
-/// sends the message that a swap would have lost.
-fn take_occasion(wait: &mut Wait, outbox: &Outbox, now_ns: u64) -> Option<Occasion> {
-    let has_sent = wait.comparison.finding.as_mut().is_some_and(|finding| finding.note_output(outbox));
-    wait.drain.take_occasion(now_ns).or(has_sent.then_some(Occasion::Event))
 }

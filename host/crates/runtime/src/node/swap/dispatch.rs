@@ -4,22 +4,24 @@
 //! The node calls the inlined functions for every event, so they must cost almost nothing while no swap or
 //! rollback is pending.
 
-use super::super::Node;
-use super::super::calls::Identity;
-use super::super::environment::Environment;
-use super::super::event::Event;
-use super::attribution::Attribution;
 use super::handover::{Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
+use super::instances::saving;
+use super::instances::saving::Transfer;
 use super::model::{Procedure, Withholding};
-use super::saving::Readiness;
+use super::recovery::attribution::Attribution;
 use super::state::Request;
-use super::{attempt, compat, polls, recovery, request, saving};
+use super::wait::polls;
+use super::{attempt, compat, recovery};
 use crate::guest::{Failure, Guest, Plugin, Trap};
+use crate::node::Node;
+use crate::node::calls::Identity;
+use crate::node::environment::Environment;
+use crate::node::event::Event;
 
 /// Registers a swap request, and starts to wait for the guest to become idle.
 pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, request: Request) {
     match node.runner.rules.procedure {
-        Procedure::Current => request::begin(node, now_ns, request),
+        Procedure::Current => node.swapper.begin_request(now_ns, node.runner.node_index(), request),
         _ => compat::begin_swap(node, now_ns, request),
     }
 }
@@ -74,7 +76,7 @@ pub(in crate::node) fn run_outcome<E: Environment>(
     let is_kept = node.runner.init_calls.keep(call, identity, &outcome);
     let may_poll = node.swapper.is_holding()
         && node.runner.rules.withholding == Withholding::Polls
-        && node.swapper.wait_mut().polls.keep_reply(identity.digest, &outcome);
+        && node.swapper.keep_reply(identity.digest, &outcome);
     let (newest, mark) = (node.core().calls.newest_call(), node.core().outbox.mark());
     node.run(Event::Reply { call, outcome: outcome.map(Into::into) })?;
     if may_poll {
@@ -101,7 +103,7 @@ pub(super) fn contain_crash<E: Environment>(
 }
 
 /// Asks the running guest for its state.
-pub(super) fn save<E: Environment>(node: &mut Node<E>) -> Result<Readiness, Trap> {
+pub(super) fn save<E: Environment>(node: &mut Node<E>) -> Result<Transfer, Trap> {
     match node.runner.rules.procedure {
         Procedure::Current => saving::save_with(node, Event::Snapshot, Guest::snapshot),
         _ => compat::save(node),

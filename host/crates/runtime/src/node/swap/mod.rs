@@ -68,75 +68,46 @@
 //! collect facts, leave the choice to a pure function, and apply its result. Read `state` and `attempt`
 //! first.
 //!
-//! | part | job | files |
-//! |---|---|---|
-//! | entry | for a driver; for the rest of the node | `api`, `outcome`, `reports`; `dispatch` |
-//! | state | states and transitions; the rules of each model | `state`, `invariants`; `model` |
-//! | | the progress of a wait | `drain`, `finding`, `obstacle` |
-//! | steps | wait for the guest | `attempt`, `readiness`, `saving`, `hold`, `polls` |
-//! | | swap or refuse | `request`, `overdue`, `upgrade` |
-//! | | handle a crash | `probation`, `attribution`, `recovery`, `rollback`, `degraded` |
-//! | `runner` | find lost work | `copies`, `forecast`, `lost_work`, `traffic` |
-//! | | start and verify a successor | `handover`, `startup`, `verification`, `comparison` |
-//! | | check its start, and that it could restart | `start_checks`, `first_tick`, `restart` |
-//! | | answer a new instance's calls | `recorded_outcomes` |
-//! | | rebuild an instance | `recording`, `standby`, `omission`, `crashed` |
+//! | job | modules |
+//! |---|---|
+//! | the entry for a driver; for the rest of the node | `api`, `outcome`, `reports`; `dispatch` |
+//! | states and transitions; the rules of each model | `state`, `invariants`; `model`, `compat` |
+//! | wait for the guest | `attempt`, `wait` |
+//! | find work that the state lacks | `lost_work` |
+//! | swap or refuse | `request` |
+//! | start and verify a successor | `handover` |
+//! | handle a crash | `recovery` |
+//! | read, copy and rebuild an instance | `runner`, `instances` |
 //!
 //! A step that returns a `Trap` has ended the node. Steps are re-entrant: an event that one of them delivers
 //! can crash, and a whole rollback can run before the delivery returns. Read the states again after it.
 
 mod api;
 mod attempt;
-mod attribution;
-mod comparison;
 mod compat;
-mod copies;
-mod crashed;
-mod degraded;
 mod dispatch;
-mod drain;
-mod finding;
-mod first_tick;
-mod forecast;
 mod handover;
-mod hold;
-#[cfg(test)]
-pub(super) mod invariants;
+mod instances;
+mod invariants;
 mod lost_work;
 mod model;
-mod observer;
-mod obstacle;
-mod omission;
 mod outcome;
-mod overdue;
-mod polls;
-mod probation;
-mod readiness;
-mod recorded_outcomes;
-mod recording;
 mod recovery;
 mod reports;
 mod request;
-mod restart;
-mod rollback;
 mod runner;
-mod saving;
-mod standby;
-mod start_checks;
-mod startup;
 mod state;
-mod traffic;
-mod upgrade;
-mod verification;
+mod wait;
 
 pub(super) use self::dispatch::{advance, defers_timers, next_alarm_ns, run_outcome};
-pub(super) use self::hold::intercept;
+pub use self::handover::restart::require_restartable;
+pub use self::instances::observer::{is_changed_by_inspection, isolate_inspection};
+pub use self::instances::saving::{Protection, Subprocess};
+pub use self::invariants::check_swap_invariants;
 pub use self::model::SwapModel;
-pub use self::observer::{is_changed_by_inspection, isolate_inspection};
 pub use self::outcome::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
-pub(super) use self::probation::{record, run_recorded};
+pub(super) use self::recovery::probation::{record, run_recorded};
 pub(super) use self::recovery::recover;
-pub use self::restart::require_restartable;
 pub(super) use self::runner::Runner;
-pub use self::saving::{Protection, Subprocess};
 pub(super) use self::state::Swapper;
+pub(super) use self::wait::hold::intercept;

@@ -4,7 +4,7 @@
 //! it a row in [`SwapModel::rules`], and each difference a field of [`Rules`]. Other code reads those fields,
 //! and never tests for a model.
 
-use super::saving::Protection;
+use super::instances::saving::Protection;
 
 /// A version of the swap rules. A schedule records the model's number, so that it replays with the same
 /// rules.

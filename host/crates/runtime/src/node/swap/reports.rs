@@ -2,14 +2,14 @@
 
 use std::collections::VecDeque;
 
-use super::super::Node;
-use super::super::environment::Environment;
 use super::handover::{Harm, Installation, OnLoss, Refusal};
-use super::obstacle::summarize;
+use super::instances::saving::Protection;
 use super::outcome::{SwapEvent, SwapOptions, Swapped};
-use super::saving::Protection;
 use super::state::Request;
+use super::wait::obstacle::summarize;
 use crate::guest::{Level, Trap, TrapCause, Work};
+use crate::node::Node;
+use crate::node::environment::Environment;
 
 /// The limit on queued swap events. If the driver does not take them, the oldest are dropped.
 const MAX_EVENTS: usize = 64;
@@ -54,7 +54,7 @@ pub(super) fn passed_check<E: Environment>(node: &mut Node<E>, now_ns: u64, inst
 /// Removes the caveats and formats them, each after a semicolon. They are not warnings, because correct
 /// plugins get them too.
 fn take_caveats<E: Environment>(node: &mut Node<E>) -> String {
-    node.swapper.wait_mut().caveats.drain(..).flat_map(|caveat| ["; ".to_owned(), caveat]).collect()
+    node.swapper.take_caveats().into_iter().flat_map(|caveat| ["; ".to_owned(), caveat]).collect()
 }
 
 /// Reports a refused swap or check. If the refusal names a loss of state, records that, so that a forced swap
@@ -100,7 +100,7 @@ pub(super) fn rollback<E: Environment>(
     if let Some(warning) = warning {
         node.log(Level::Warn, &format!("in the rollback, {warning}"));
     }
-    for caveat in std::mem::take(&mut node.swapper.wait_mut().caveats) {
+    for caveat in node.swapper.take_caveats() {
         node.log(Level::Info, &format!("in the rollback, {caveat}"));
     }
     node.swapper.reports.push(SwapEvent::RolledBack { trap, cause });

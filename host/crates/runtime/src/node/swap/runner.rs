@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use super::super::core::Core;
-use super::super::environment::Environment;
-use super::super::recorder::Recorder;
 use super::handover::Baseline;
+use super::handover::startup::{InitCalls, Step};
+use super::instances::observer::Observer;
+use super::instances::recording::Recording;
+use super::instances::saving::Protection;
+use super::instances::standby::Standby;
 use super::model::{Rules, SwapModel};
-use super::observer::Observer;
-use super::recording::Recording;
-use super::saving::Protection;
-use super::standby::Standby;
-use super::startup::{InitCalls, Step};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap};
+use crate::node::core::Core;
+use crate::node::environment::Environment;
+use crate::node::recorder::Recorder;
 
 /// Owns a node's instances. It knows nothing of the swap's state, and cannot end the node.
 pub(in crate::node) struct Runner<E: Environment> {

@@ -2,24 +2,23 @@
 //!
 //! Nothing here calls a guest, reads a clock or logs. `invariants` lists what holds between two events.
 
+mod progress;
 #[cfg(test)]
 mod tests;
 
 use std::mem::take;
 
-use super::super::event::Event;
-use super::super::inbox::Inbox;
+pub(super) use self::progress::Wait;
 use super::compat::OldState;
-use super::crashed::CrashedTask;
-use super::drain::Drain;
-use super::finding::Finding;
 use super::handover::OnLoss;
-use super::lost_work::Comparison;
+use super::lost_work::finding::Finding;
 use super::model::{Procedure, SwapModel};
 use super::outcome::{Otherwise, SwapOptions};
-use super::polls::Polls;
+use super::recovery::crashed::CrashedTask;
 use super::reports::Reports;
 use crate::guest::{Plugin, Trap, TrapCause};
+use crate::node::event::Event;
+use crate::node::inbox::Inbox;
 
 /// The limit on the versions that a node can roll back to. It has several if a version is replaced during its
 /// probation.
@@ -146,26 +145,6 @@ pub(super) enum Contact {
     Silent,
 }
 
-/// The progress of a pending swap, rollback or reload. They share one wait, so that queued requests keep
-/// their order.
-pub(super) struct Wait {
-    /// The start of the waiting time that the log reports.
-    pub began_ns: u64,
-    /// The requests that have arrived during the current hold.
-    pub held: Inbox,
-    pub drain: Drain,
-    pub polls: Polls,
-    /// Whether the swap must wait for open handlers, because their requests were found not to be in the saved
-    /// state.
-    pub awaits_handlers: bool,
-    /// The result of the last search for work that a swap would lose.
-    pub comparison: Comparison,
-    /// Notes for the log about the calls that the swap gave up, and the work that it could not check.
-    pub caveats: Vec<String>,
-    /// The crashed tasks of a replaced version, from [`Swapper::swap_in`] to [`Swapper::end_request`].
-    pub inherited: Vec<CrashedTask>,
-}
-
 impl Health {
     fn without_crash(probation: Option<Probation>) -> Health {
         probation.filter(|it| !it.fallbacks.is_empty()).map_or(Health::Stable, Health::Probation)
@@ -218,6 +197,25 @@ impl Swapper {
         std::mem::replace(&mut self.request, RequestState::Waiting(Box::new(request)))
     }
 
+    /// Like [`Swapper::set_request`], but also gives the request a deadline if the wait has none.
+    pub(super) fn begin_request(&mut self, now_ns: u64, node_index: u64, request: Request) {
+        // If the same file is requested again without force, keep a finding about retries, because another
+        // comparison would only repeat it.
+        let is_same = !request.options.is_forced
+            && self.request().is_some_and(|earlier| earlier.plugin.digest == request.plugin.digest);
+        let earlier = self.set_request(now_ns, node_index, request);
+        let finding = self.progress().comparison.finding.take().filter(|it| is_same && it.is_retried());
+        match (earlier, &self.health) {
+            // Keep the current deadline. Otherwise frequent requests would postpone the outcome forever.
+            (RequestState::Waiting(_), _) | (_, Health::RollingBack(_)) => {}
+            (RequestState::None | RequestState::Blocked(_), _) => {
+                self.reset_waiting_time(now_ns);
+                self.restart_wait(now_ns);
+            }
+        }
+        self.progress().comparison.finding = finding;
+    }
+
     /// Keeps a request that has been refused at its deadline.
     pub(super) fn block_request(&mut self) {
         let RequestState::Waiting(request) = take(&mut self.request) else {
@@ -230,7 +228,7 @@ impl Swapper {
     pub(super) fn end_request(&mut self) -> Vec<CrashedTask> {
         debug_assert!(self.request().is_some(), "a request ends only once");
         self.request = RequestState::None;
-        let wait = self.wait_mut();
+        let wait = self.progress();
         wait.comparison.finding = None;
         take(&mut wait.inherited)
     }
@@ -248,7 +246,7 @@ impl Swapper {
         let mut fallbacks = probation.map(|earlier| earlier.fallbacks).unwrap_or_default();
         match recovery {
             // The node must not return to a version that has crashed.
-            Some(recovery) => self.wait_mut().inherited = recovery.tasks,
+            Some(recovery) => self.progress().inherited = recovery.tasks,
             None => fallbacks.push(previous),
         }
         fallbacks.retain(|fallback| fallback.digest != running);
@@ -282,7 +280,7 @@ impl Swapper {
         self.health = match take(&mut self.health) {
             Health::Probation(probation) => {
                 self.begin_wait(now_ns, node_index);
-                self.wait_mut().began_ns = now_ns;
+                self.reset_waiting_time(now_ns);
                 Health::RollingBack(Box::new(Recovery {
                     probation: Some(probation),
                     trap,
@@ -332,16 +330,7 @@ impl Swapper {
         if self.wait.is_some() {
             return;
         }
-        self.wait = Some(Box::new(Wait {
-            began_ns: now_ns,
-            held: Inbox::default(),
-            drain: Drain::new(now_ns, node_index),
-            polls: Polls::default(),
-            awaits_handlers: false,
-            comparison: Comparison::default(),
-            caveats: Vec::new(),
-            inherited: Vec::new(),
-        }));
+        self.wait = Some(Box::new(Wait::new(now_ns, node_index)));
         if let Some(old) = &mut self.old {
             old.restart(now_ns);
         }
@@ -355,19 +344,19 @@ impl Swapper {
         if let Some(old) = &mut self.old {
             return old.restart(now_ns);
         }
-        let wait = self.wait_mut();
+        let wait = self.progress();
         wait.drain.restart(now_ns);
         wait.comparison.finding = None;
     }
 
     /// Queues a message. Returns false if the node is not holding requests, or if the queue is full.
     pub fn hold(&mut self, src: &str, body: &str, arrived_ns: u64) -> bool {
-        self.is_holding() && self.wait_mut().held.keep(src, body, arrived_ns)
+        self.is_holding() && self.progress().held.keep(src, body, arrived_ns)
     }
 
     /// Returns the held requests, and ends the wait if it has no goal left.
     pub(super) fn release_held(&mut self) -> Inbox {
-        let held = take(&mut self.wait_mut().held);
+        let held = take(&mut self.progress().held);
         if self.goal().is_none() {
             self.wait = None;
         }
@@ -480,7 +469,8 @@ impl Swapper {
         self.wait.as_ref().expect("a swap or a rollback waits")
     }
 
-    pub(super) fn wait_mut(&mut self) -> &mut Wait {
+    /// Only transitions may change the wait.
+    fn progress(&mut self) -> &mut Wait {
         self.wait.as_mut().expect("a swap or a rollback waits")
     }
 

@@ -7,7 +7,7 @@ use crate::guest::Trap;
 use crate::node::environment::Environment;
 use crate::node::swap::attempt::Next;
 use crate::node::swap::handover::{Harm, Refusal};
-use crate::node::swap::saving::Readiness;
+use crate::node::swap::saving::Transfer;
 use crate::node::swap::state::{Goal, Request, Retry};
 use crate::node::swap::{dispatch, hold, readiness, reports, upgrade};
 use crate::node::{Node, Phase};
@@ -56,17 +56,17 @@ fn attempt_swap<E: Environment>(
     if must_drain && let Some(obstacle) = unfinished::obstacle_before_save(node, occasion)? {
         return Ok(Some(obstacle));
     }
-    let readiness = readiness::ignoring_work(node, plugin)?;
-    match &readiness {
-        Readiness::Busy => return Ok(Some(unfinished::calls_obstacle(node).unwrap_or(Obstacle::Busy))),
-        Readiness::Saved(saved) if must_drain => {
+    let transfer = readiness::ignoring_work(node, plugin)?;
+    match &transfer {
+        Transfer::Busy => return Ok(Some(unfinished::calls_obstacle(node).unwrap_or(Obstacle::Busy))),
+        Transfer::Saved(saved) if must_drain => {
             if let Some(obstacle) = unfinished::obstacle_after_save(node, plugin, saved)? {
                 return Ok(Some(obstacle));
             }
         }
         _ => {}
     }
-    match upgrade::install(node, request, readiness) {
+    match upgrade::install(node, request, transfer) {
         Ok(installation) => reports::swap(node, now_ns, installation),
         Err(Refusal { harm: Some(Harm::AbandonedWork), .. }) => {
             node.swapper.old_mut().findings.drops_timers = true;

@@ -19,12 +19,12 @@ use self::backoffs::Backoffs;
 use self::drain::Drain;
 use self::unfinished::Findings;
 use super::attempt::Next;
-use super::forecast::Changes;
 use super::handover::{Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
+use super::instances::saving;
+use super::instances::saving::Transfer;
+use super::lost_work::forecast::Changes;
 use super::model::Procedure;
 use super::outcome::Handover;
-use super::saving;
-use super::saving::Readiness;
 use super::state::{Request, Swapper};
 use crate::guest::{Failure, Guest, Plugin, Trap};
 use crate::node::Node;
@@ -75,13 +75,13 @@ fn is_draining<E: Environment>(node: &Node<E>) -> bool {
 pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, request: Request) {
     node.swapper.set_request(now_ns, node.runner.node_index(), request);
     if !node.swapper.is_holding() {
-        node.swapper.wait_mut().began_ns = now_ns;
+        node.swapper.reset_waiting_time(now_ns);
         return node.swapper.restart_wait(now_ns);
     }
     // Do not restart the hold, so that the requests that are already queued wait no longer.
     node.swapper.old_mut().findings = Findings::default();
     if !is_draining(node) && node.swapper.recovery().is_none() {
-        node.swapper.wait_mut().began_ns = now_ns;
+        node.swapper.reset_waiting_time(now_ns);
     }
 }
 
@@ -141,7 +141,7 @@ pub(super) fn contain_crash<E: Environment>(
     }
 }
 
-pub(super) fn save<E: Environment>(node: &mut Node<E>) -> Result<Readiness, Trap> {
+pub(super) fn save<E: Environment>(node: &mut Node<E>) -> Result<Transfer, Trap> {
     if node.runner.rules.is_verified {
         return saving::save_with(node, Event::Save, Guest::save_with_headroom);
     }

@@ -19,7 +19,7 @@ use crate::node::environment::Environment;
 use crate::node::event::Event;
 use crate::node::swap::handover::{Direction, InitialState, OnLoss};
 use crate::node::swap::rollback::CurrentState;
-use crate::node::swap::saving::Readiness;
+use crate::node::swap::saving::Transfer;
 use crate::node::swap::state::Retry;
 use crate::node::swap::{degraded, dispatch, rollback};
 
@@ -37,7 +37,7 @@ pub(super) fn restart_recording<E: Environment>(node: &mut Node<E>) -> Result<()
         return Ok(());
     }
     node.swapper.degradation_mut().size_at_reload = size;
-    let Readiness::Saved(saved) = dispatch::save(node)? else { return Ok(()) };
+    let Transfer::Saved(saved) = dispatch::save(node)? else { return Ok(()) };
     let running = node.runner.plugin.clone();
     if unfinished::obstacle_after_save(node, &running, &saved)?.is_none()
         && dispatch::hand_over(
@@ -112,7 +112,7 @@ fn redeliver_later<E: Environment>(node: &mut Node<E>, now_ns: u64, event: Event
 
 /// Recovers the state for the previous version. An error ends the node.
 pub(super) fn current_state<E: Environment>(node: &mut Node<E>) -> Result<CurrentState, Trap> {
-    let known = rollback::state_for_previous(node, Readiness::Busy);
+    let known = rollback::state_for_previous(node, Transfer::Busy);
     if !matches!(known, CurrentState::Unsaved) {
         return Ok(known);
     }
@@ -121,7 +121,7 @@ pub(super) fn current_state<E: Environment>(node: &mut Node<E>) -> Result<Curren
     {
         return Ok(CurrentState::Lost(reason));
     }
-    dispatch::save(node).map(|readiness| rollback::state_for_previous(node, readiness))
+    dispatch::save(node).map(|transfer| rollback::state_for_previous(node, transfer))
 }
 
 fn after_backoff_ns<E: Environment>(node: &mut Node<E>, now_ns: u64) -> u64 {

@@ -11,7 +11,7 @@ use crate::node::environment::Environment;
 use crate::node::event::Event;
 use crate::node::swap::attempt::Next;
 use crate::node::swap::rollback::CurrentState;
-use crate::node::swap::saving::Readiness;
+use crate::node::swap::saving::Transfer;
 use crate::node::swap::{readiness, reports, rollback, upgrade};
 use crate::node::{Node, calls};
 
@@ -36,9 +36,9 @@ pub(super) fn advance_swap<E: Environment>(node: &mut Node<E>, now_ns: u64) -> R
     }
     if let Some(request) = node.swapper.request().cloned() {
         let installed = match readiness::ignoring_work(node, &request.plugin)? {
-            Readiness::Busy if waited_ns < MAX_WAIT_NS => return Ok(Next::Later),
-            Readiness::Busy => Err(still_busy("the running plugin")),
-            readiness => upgrade::install(node, &request, readiness).map_err(|refusal| refusal.reason),
+            Transfer::Busy if waited_ns < MAX_WAIT_NS => return Ok(Next::Later),
+            Transfer::Busy => Err(still_busy("the running plugin")),
+            transfer => upgrade::install(node, &request, transfer).map_err(|refusal| refusal.reason),
         };
         node.swapper.end_request();
         match installed {

@@ -1,0 +1,295 @@
+//! Replaces the guest with a new instance. If the new instance cannot take over, all of its effects are
+//! undone.
+
+pub(super) mod comparison;
+mod first_tick;
+pub(super) mod recorded_outcomes;
+pub(super) mod restart;
+mod start_checks;
+pub(super) mod startup;
+pub(super) mod verification;
+
+use std::sync::Arc;
+
+use self::startup::{Startup, Step};
+use super::instances::recording::Recording;
+use super::instances::saving::{Query, SaveResult};
+use super::instances::standby::Standby;
+use super::lost_work::forecast::Changes;
+use super::outcome::Handover;
+use super::runner::Runner;
+use crate::guest::{Guest, Level, Plugin, Saved};
+use crate::node::core::{Gate, Outstanding};
+use crate::node::environment::Environment;
+use crate::node::event::Event;
+use crate::node::outbox::Mark;
+use crate::node::recorder::{Recorder, Tape};
+
+pub(super) const REPEATED_WRITE: &str = "the new plugin repeats a write of its `init` to a key-value service, which would overwrite later \
+    values. Write the key only if it is missing";
+
+/// Whose state the new instance loads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Direction {
+    /// A new version loads the state of the old one.
+    Forward,
+    /// Like `Forward`, but as a dry run: the new instance is discarded afterwards.
+    Check,
+    /// The old version loads the state of a new one that has crashed.
+    Back,
+    /// The old version loads the state that it saved itself, because the new one has not changed it.
+    Resume,
+}
+
+/// What a new instance starts with.
+pub(super) enum InitialState {
+    /// The instance gets no state, because the node has not received `init`.
+    BeforeInit,
+    /// The instance runs `init`. The old state and the open requests, calls and timers are discarded.
+    Fresh,
+    Saved(Arc<Saved>),
+}
+
+/// What a handover does if the verification finds a loss of state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OnLoss {
+    Refuse,
+    /// Swap with a warning, because the operator has accepted the loss.
+    Warn,
+}
+
+/// The settings for verifying the state of a new instance.
+#[derive(Clone, Copy)]
+pub(super) struct Criteria<'a> {
+    pub direction: Direction,
+    pub on_loss: OnLoss,
+    /// The versions that the node can roll back to. A swap to one of them may drop newer fields that still
+    /// have their default values.
+    pub fallbacks: &'a [Plugin],
+    /// The changes that the running instance would soon make to its state even without a swap.
+    pub due_changes: &'a Changes,
+}
+
+/// The damage that a swap would do. A forced swap accepts it, but accepts a loss of state only after a
+/// refusal has reported that loss.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Harm {
+    AbandonedWork,
+    LostState,
+}
+
+/// Why a new instance did not take over.
+pub(super) struct Refusal {
+    pub reason: String,
+    /// The damage that forcing the swap would do, or `None` if the instance cannot take over even with force.
+    pub harm: Option<Harm>,
+}
+
+impl Refusal {
+    pub fn failure(reason: impl Into<String>) -> Refusal {
+        Refusal { reason: reason.into(), harm: None }
+    }
+}
+
+/// A completed handover.
+pub(super) struct Installation {
+    pub state: Handover,
+    /// Describes damage that the operator has accepted, or a reason to doubt that the state is complete.
+    pub warning: Option<String>,
+    /// Explains why `init` was skipped, if it was.
+    pub remark: Option<String>,
+}
+
+/// Lets a rollback detect that the state has not changed since the swap. It exists only if the running
+/// instance sent nothing while it loaded its state.
+pub(super) struct Baseline {
+    /// The hash of what the instance saved directly after `load`.
+    pub hash: Option<blake3::Hash>,
+}
+
+/// What to restore if a new instance is discarded.
+pub(super) struct Checkpoint {
+    mark: Mark,
+    pub outstanding: Outstanding,
+    gate: Gate,
+    tape: Option<Box<Tape>>,
+}
+
+impl<E: Environment> Runner<E> {
+    /// Replaces the guest with a verified instance of `plugin`, or leaves it as it is.
+    pub(super) fn replace_guest(
+        &mut self,
+        plugin: &Plugin,
+        initial: InitialState,
+        criteria: Criteria<'_>,
+    ) -> Result<Installation, Refusal> {
+        let InitialState::Saved(saved) = &initial else { return self.replace_without_state(plugin, initial) };
+        let mut remark = None;
+        loop {
+            let (mut successor, checkpoint) = self.begin_instance(plugin, false).map_err(Refusal::failure)?;
+            let mut startup = Startup::new(remark.is_none() && plugin.has_handover());
+            startup.is_on_probation =
+                matches!(criteria.direction, Direction::Forward | Direction::Check) && !self.runs(plugin);
+            let resaved = self
+                .restore(&mut successor, saved, &mut startup)
+                .and_then(|()| self.start(&mut successor, saved, &mut startup))
+                .and_then(|()| save_again(&mut successor, Guest::snapshot));
+            // Return the host to the old guest, because the checks below borrow it from there for their
+            // temporary instances.
+            let successor = successor.lend_host(&mut self.guest);
+            if let (true, Ok(Some(resaved))) = (startup.with_init, &resaved) {
+                startup.init_problem = self.revived_by_init(plugin, saved, resaved);
+            }
+            if let Some(problem) = startup.init_problem.take() {
+                self.discard_instance(checkpoint).map_err(Refusal::failure)?;
+                remark = Some(format!(
+                    "`init` was skipped, so new fields and variables outside the state lack its values: {problem}"
+                ));
+                continue;
+            }
+            let checked = resaved.map_err(Refusal::failure).and_then(|resaved| {
+                if matches!(criteria.direction, Direction::Forward | Direction::Check) {
+                    self.check_restart(plugin)?;
+                }
+                Ok((self.check_start(plugin, saved, resaved.as_ref(), &startup, criteria)?, resaved))
+            });
+            let (warning, resaved) = match checked {
+                Ok(checked) => checked,
+                Err(refusal) => return Err(self.discard_for(refusal, checkpoint)),
+            };
+            if criteria.direction == Direction::Check {
+                self.discard_instance(checkpoint).map_err(Refusal::failure)?;
+                return Ok(Installation { state: migrated(saved), warning, remark });
+            }
+            if startup.has_skipped_write {
+                self.log(
+                    Level::Info,
+                    "a key-value write that the node made when it started was not repeated",
+                );
+            }
+            startup.steps.push(Step::Event(Event::Snapshot));
+            let state =
+                self.install(plugin, successor, &checkpoint, initial, startup.steps, resaved.as_ref());
+            return Ok(Installation { state, warning, remark });
+        }
+    }
+
+    fn replace_without_state(
+        &mut self,
+        plugin: &Plugin,
+        initial: InitialState,
+    ) -> Result<Installation, Refusal> {
+        let is_running = matches!(initial, InitialState::Fresh);
+        let (mut successor, checkpoint) =
+            self.begin_instance(plugin, is_running).map_err(Refusal::failure)?;
+        let started = if is_running { self.run_step(&mut successor, &Step::Init, None) } else { Ok(()) };
+        let successor = successor.lend_host(&mut self.guest);
+        if let Err(reason) = started {
+            return Err(self.discard_for(Refusal::failure(reason), checkpoint));
+        }
+        self.note_init();
+        let state = self.install(plugin, successor, &checkpoint, initial, vec![Step::Init], None);
+        Ok(Installation { state, warning: None, remark: None })
+    }
+
+    /// Replaces the node's guest with `successor`, which has already started, and begins a new recording.
+    pub(super) fn install(
+        &mut self,
+        plugin: &Plugin,
+        successor: Guest<Recorder<E>>,
+        checkpoint: &Checkpoint,
+        initial: InitialState,
+        steps: Vec<Step>,
+        resaved: Option<&Saved>,
+    ) -> Handover {
+        self.guest.replace_instance(successor);
+        self.plugin = plugin.clone();
+        let host = self.guest.host();
+        let (state, start) = match initial {
+            InitialState::Saved(saved) => (migrated(&saved), Some(saved)),
+            InitialState::Fresh => {
+                let reason = "the plugin was swapped without its state";
+                (Handover::Lost { requests: host.core.abandon(&checkpoint.outstanding, reason) }, None)
+            }
+            InitialState::BeforeInit => (Handover::Nothing, None),
+        };
+        let is_quiet = host.core.outbox.bytes_since(checkpoint.mark) == 0;
+        self.baseline = (start.is_some() && is_quiet).then(|| Baseline { hash: resaved.map(hash) });
+        if let Some(tape) = &mut host.tape {
+            tape.commit();
+        }
+        self.standby = Standby::default();
+        self.recording = self.rules.is_verified.then(|| Box::new(Recording::new(start, steps)));
+        state
+    }
+
+    /// Makes a replica of `plugin` the guest, and keeps the recording. Returns the version that it replaces.
+    pub(super) fn continue_with(&mut self, plugin: &Plugin, replica: Guest<Recorder<E>>) -> Plugin {
+        self.guest.replace_instance(replica);
+        self.core().send_withheld();
+        (self.core().gate, self.baseline) = (Gate::default(), None);
+        std::mem::replace(&mut self.plugin, plugin.clone())
+    }
+
+    /// Creates an instance with a new tape, and moves the guest's host to it. With `is_cold`, it inherits no
+    /// requests, calls or timers.
+    pub(super) fn begin_instance(
+        &mut self,
+        plugin: &Plugin,
+        is_cold: bool,
+    ) -> Result<(Guest<Recorder<E>>, Checkpoint), String> {
+        let host = self.guest.host();
+        let tape = self.rules.is_verified.then(Box::default);
+        let checkpoint = Checkpoint {
+            mark: host.core.begin_event(),
+            outstanding: if is_cold { host.core.take_outstanding() } else { host.core.outstanding() },
+            tape: std::mem::replace(&mut host.tape, tape),
+            gate: std::mem::take(&mut host.core.gate),
+        };
+        host.core.withdraw_unsent(&checkpoint.gate);
+        match self.guest.successor(plugin) {
+            Ok(instance) => Ok((instance, checkpoint)),
+            Err(trap) => {
+                // The undo cannot fail, because the instance has not written to the disk.
+                let _ = self.discard_instance(checkpoint);
+                Err(format!("the new plugin cannot start: {trap}"))
+            }
+        }
+    }
+
+    /// Undoes the effects since the checkpoint. Fails if the disk cannot be restored.
+    pub(super) fn discard_instance(&mut self, checkpoint: Checkpoint) -> Result<(), String> {
+        let host = self.guest.host();
+        let effects = std::mem::replace(&mut host.tape, checkpoint.tape).map(|tape| tape.undo);
+        let undone = host.core.undo(effects.unwrap_or_default());
+        host.core.restore(checkpoint.mark, checkpoint.outstanding);
+        host.core.gate = checkpoint.gate;
+        undone
+    }
+
+    pub(super) fn discard_for(&mut self, refusal: Refusal, checkpoint: Checkpoint) -> Refusal {
+        match self.discard_instance(checkpoint) {
+            Ok(()) => refusal,
+            Err(failure) => {
+                Refusal::failure(format!("{}; its disk writes remain, because {failure}", refusal.reason))
+            }
+        }
+    }
+}
+
+pub(super) fn migrated(saved: &Saved) -> Handover {
+    Handover::Migrated { version: saved.version, bytes: saved.bytes.len() }
+}
+
+/// The state of an instance that has just loaded one, or `None` if it is busy.
+pub(super) fn save_again<E: Environment>(
+    instance: &mut Guest<Recorder<E>>,
+    save: Query<E, SaveResult>,
+) -> SaveResult {
+    let saved = save(instance).unwrap_or_else(|trap| Err(format!("`save` crashed: {trap}")));
+    saved.map_err(|reason| format!("the new plugin cannot save the state that it loaded: {reason}"))
+}
+
+pub(super) fn hash(saved: &Saved) -> blake3::Hash {
+    blake3::Hasher::new().update(&saved.version.to_le_bytes()).update(&saved.bytes).finalize()
+}

@@ -1,0 +1,191 @@
+//! Runs temporary instances: a copy of the running one, or a new one with a given state. All of their effects
+//! on the node are discarded.
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::saving::Protection;
+use crate::guest::{Guest, Plugin, Saved};
+use crate::node::calls::CallKind;
+use crate::node::core::{Gate, ScratchDisk, VirtualWorld};
+use crate::node::environment::Environment;
+use crate::node::event::Event;
+use crate::node::recorder::{Recorder, Tape};
+use crate::node::swap::handover::startup::{Startup, Step};
+use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
+use crate::node::swap::recovery::crashed::CrashedTask;
+use crate::node::swap::runner::Runner;
+
+/// The clock offset of a temporary instance that runs `init`. It makes the values that come from a clock
+/// differ from those of other instances.
+pub(in crate::node::swap) const INIT_AHEAD_NS: u64 = 3_723_456_789_012;
+
+pub(in crate::node::swap) type Instance<E> = Guest<Recorder<E>>;
+
+/// The state of an instance, if it returns one.
+pub(in crate::node::swap) fn snapshot<E: Environment>(instance: &mut Instance<E>) -> Option<Saved> {
+    instance.snapshot().ok()?.ok()?
+}
+
+impl<E: Environment> Runner<E> {
+    /// Runs `body` with an empty outbox, and then restores everything that a guest can change.
+    fn isolated<T>(&mut self, world: VirtualWorld, body: impl FnOnce(&mut Self) -> T) -> T {
+        let Recorder { core, tape } = self.guest.host();
+        let open = Gate { withheld: core.gate.withheld.clone(), ..Gate::default() };
+        let (outbox, gate) = (std::mem::take(&mut core.outbox), std::mem::replace(&mut core.gate, open));
+        let before = (outbox, gate, core.calls.clone(), core.requests.clone(), core.now_ns, tape.take());
+        tape.insert(Box::<Tape>::default()).is_muted = true;
+        (core.world, core.scratch_disk) = (Some(world), Some(ScratchDisk::default()));
+        core.begin_event();
+        let result = body(self);
+        let Recorder { core, tape } = self.guest.host();
+        (core.outbox, core.gate, core.calls, core.requests, core.now_ns, *tape) = before;
+        (core.world, core.scratch_disk) = (None, None);
+        core.begin_event();
+        result
+    }
+
+    pub(in crate::node::swap) fn with_instance<T>(
+        &mut self,
+        plugin: &Plugin,
+        world: VirtualWorld,
+        body: impl FnOnce(&Self, &mut Instance<E>) -> Option<T>,
+    ) -> Option<T> {
+        self.isolated(world, |runner| {
+            let gate = std::mem::take(&mut runner.core().gate);
+            runner.core().withdraw_unsent(&gate);
+            let mut instance = runner.guest.successor(plugin).ok()?;
+            let result = body(runner, &mut instance);
+            instance.give_back(&mut runner.guest);
+            result
+        })
+    }
+
+    /// Passes `inspect` an instance of `plugin` that has started with `saved`, as a successor would.
+    pub(in crate::node::swap) fn with_reloaded<T>(
+        &mut self,
+        plugin: &Plugin,
+        saved: &Saved,
+        world: VirtualWorld,
+        mut inspect: impl FnMut(&mut Instance<E>) -> T,
+    ) -> Option<T> {
+        let mut reload = |with_init| {
+            self.with_instance(plugin, world, |runner, instance| {
+                let mut startup = Startup::new(with_init);
+                runner.restore(instance, saved, &mut startup).ok()?;
+                runner.start(instance, saved, &mut startup).ok()?;
+                startup.loss.is_none().then(|| inspect(instance))
+            })
+        };
+        plugin.has_handover().then(|| reload(true)).flatten().or_else(|| reload(false))
+    }
+
+    /// Passes `inspect` an instance of `plugin` that has run `init` on a new node.
+    pub(in crate::node::swap) fn with_fresh<T>(
+        &mut self,
+        plugin: &Plugin,
+        inspect: impl FnOnce(&mut Instance<E>) -> Option<T>,
+    ) -> Option<T> {
+        let world = self.core().present().after(INIT_AHEAD_NS);
+        self.with_instance(plugin, world, |runner, instance| {
+            instance.host().tape.as_mut()?.hides_disk = true;
+            runner.run_step(instance, &Step::Init, None).ok().and_then(|()| inspect(instance))
+        })
+    }
+
+    /// Starts a temporary instance of `plugin` from `saved`, or else with `init`, and returns the first state
+    /// that it saves.
+    pub(in crate::node::swap) fn started_state(
+        &mut self,
+        plugin: &Plugin,
+        saved: Option<&Saved>,
+    ) -> Option<Saved> {
+        let Some(saved) = saved else { return self.with_fresh(plugin, snapshot) };
+        let world = self.core().present();
+        self.with_reloaded(plugin, saved, world, |instance| {
+            let mut forecast = Forecast::new(plugin);
+            (1..=STEPS).find_map(|step| {
+                snapshot(instance).or_else(|| {
+                    forecast.run_until(instance, step);
+                    None
+                })
+            })
+        })?
+    }
+
+    /// Loads `saved` into a temporary instance of `plugin`, and returns its state before the start hook runs.
+    pub(in crate::node::swap) fn restored_state(
+        &mut self,
+        plugin: &Plugin,
+        saved: &Saved,
+        with_init: bool,
+    ) -> Option<Saved> {
+        let world = self.core().present();
+        self.with_instance(plugin, world, |runner, instance| {
+            runner
+                .restore(instance, saved, &mut Startup::new(with_init))
+                .ok()
+                .and_then(|()| snapshot(instance))
+        })
+    }
+
+    /// Runs `inspect` on a replica in isolation, lending it the node's host meanwhile. Returns the result and
+    /// the replica.
+    pub(in crate::node::swap) fn with_replica<T>(
+        &mut self,
+        replica: Instance<E>,
+        world: VirtualWorld,
+        inspect: impl FnOnce(&mut Instance<E>) -> T,
+    ) -> (T, Instance<E>) {
+        self.isolated(world, |runner| {
+            let mut replica = replica.borrow_host(&mut runner.guest);
+            (inspect(&mut replica), replica.lend_host(&mut runner.guest))
+        })
+    }
+
+    pub(in crate::node::swap) fn state_of(&mut self, replica: Instance<E>) -> (Option<Saved>, Instance<E>) {
+        let world = self.core().present();
+        self.with_replica(replica, world, snapshot)
+    }
+
+    /// Times out all calls in a copy of the guest, and returns the copy's state. This is the last resort of a
+    /// forced swap, for a guest that declines to save while a crashed task waits.
+    pub(in crate::node::swap) fn state_without_calls(&mut self, crashed: &[CrashedTask]) -> Option<Saved> {
+        let mut calls: Vec<_> = crashed.iter().flat_map(CrashedTask::undelivered_calls).collect();
+        calls.first()?;
+        let open = self.core().calls.open_calls().into_iter().filter(|(_, kind)| *kind != CallKind::Sync);
+        calls.extend(open.map(|(call, _)| call));
+        let (replica, world) = (self.replica().ok()?, self.core().present());
+        let (saved, _) = self.with_replica(replica, world, |copy| {
+            calls.into_iter().try_for_each(|call| Event::timeout(call).deliver(copy)).ok()?;
+            snapshot(copy)
+        });
+        saved
+    }
+
+    pub(in crate::node::swap) fn forecast_running(
+        &mut self,
+        saved: &Saved,
+        world: VirtualWorld,
+    ) -> Option<Forecast> {
+        let plugin = self.plugin.clone();
+        self.with_running_copy(world, |copy| Forecast::of_running(&plugin, copy, saved))
+    }
+
+    /// Calls `run` with a copy of the running instance. Returns `None` if the node can neither fork nor
+    /// replay.
+    pub(in crate::node::swap) fn with_running_copy<T: Serialize + DeserializeOwned>(
+        &mut self,
+        world: VirtualWorld,
+        run: impl Fn(&mut Instance<E>) -> T,
+    ) -> Option<T> {
+        let Protection::Subprocess(subprocess) = self.protection else {
+            return self.replica().ok().map(|replica| self.with_replica(replica, world, run).0);
+        };
+        // Allow one event timeout for the copy's events, and one for `save`.
+        let timeout = self.guest.limits().event_timeout.saturating_mul(2);
+        let mut task =
+            || serde_json::to_vec(&self.isolated(world, |runner| run(&mut runner.guest))).unwrap_or_default();
+        serde_json::from_slice(&subprocess(&mut task, timeout).ok()?).ok()
+    }
+}

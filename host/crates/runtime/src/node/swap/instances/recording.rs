@@ -1,0 +1,212 @@
+//! Records the events of an instance, and replays them to rebuild it after a trap.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use super::saving::Protection;
+use super::standby::{Replica, Standby};
+use crate::guest::{Guest, Plugin, Saved};
+use crate::node::environment::Environment;
+use crate::node::event::Event;
+use crate::node::outbox::Mark;
+use crate::node::recorder::{MAX_BYTES, Recorder, Tape};
+use crate::node::swap::handover::startup::Step;
+use crate::node::swap::runner::Runner;
+
+/// Inspections do not count towards [`MAX_BYTES`], because a run must not depend on them. This limit includes
+/// them.
+const MAX_BYTES_WITH_INSPECTIONS: usize = 4 * MAX_BYTES;
+
+/// How an instance started, and its events since. The recorder's tape has the results of its imports.
+#[derive(Default)]
+pub(in crate::node::swap) struct Recording {
+    /// The state that the instance loaded, or `None` if it started with `init`.
+    pub(in crate::node::swap) start: Option<Arc<Saved>>,
+    /// The calls into the instance with which it was started.
+    pub(in crate::node::swap) steps: Vec<Step>,
+    pub(in crate::node::swap) events: Vec<Event<'static>>,
+    /// The position of each event's imports on the tape.
+    pub(in crate::node::swap) imports: Vec<Range<usize>>,
+    /// The number of events that can have changed the state.
+    pub(in crate::node::swap) inputs: usize,
+    /// The memory of the events and the tape, without inspections.
+    pub(in crate::node::swap) input_bytes: usize,
+    /// The time that the guest has spent on the events during its probation, which estimates the time of a
+    /// replay. It is zero in a simulation.
+    pub(in crate::node::swap) work_ns: u64,
+    /// The size of the tape after the last event.
+    tape_bytes: usize,
+    /// The number of the observer that replays this recording, or zero.
+    pub(in crate::node::swap) observer_number: u64,
+}
+
+/// Whether a recording can take more events.
+pub(in crate::node::swap) enum Capacity {
+    Available,
+    Exhausted,
+}
+
+impl Recording {
+    pub(in crate::node::swap) fn new(start: Option<Arc<Saved>>, steps: Vec<Step>) -> Recording {
+        Recording { start, steps, ..Recording::default() }
+    }
+
+    /// The cost of a replay, in units of 1 s of guest time or 2 MiB of events. A degraded node tries to
+    /// restart its recording whenever this number grows.
+    pub(in crate::node::swap) fn size(&self) -> u64 {
+        (self.work_ns / 1_000_000_000).max(self.input_bytes as u64 / (2 << 20))
+    }
+
+    /// A copy of this recording and its tape, with only the events for which `is_kept` is true.
+    pub(in crate::node::swap) fn without(&self, tape: &Tape, is_kept: &[bool]) -> (Recording, Tape) {
+        let mut copy = Recording {
+            start: self.start.clone(),
+            steps: self.steps.clone(),
+            events: Vec::new(),
+            imports: Vec::new(),
+            observer_number: 0,
+            ..*self
+        };
+        let (mut omitted, mut shift) = (Vec::new(), 0);
+        for ((event, imports), is_kept) in self.events.iter().zip(&self.imports).zip(is_kept) {
+            if *is_kept {
+                copy.events.push(event.clone());
+                copy.imports.push(imports.start - shift..imports.end - shift);
+            } else {
+                copy.inputs -= 1;
+                shift += imports.len();
+                omitted.push(imports.clone());
+            }
+        }
+        (copy, tape.without(&omitted))
+    }
+}
+
+impl<E: Environment> Runner<E> {
+    /// Records an event that the guest has handled, if there is a recording.
+    pub(in crate::node::swap) fn append(&mut self, event: Event<'_>) -> Capacity {
+        let (Some(recording), Some(tape)) = (&mut self.recording, &mut self.guest.host().tape) else {
+            return Capacity::Available;
+        };
+        recording.imports.push(tape.commit());
+        let is_input = event.is_input();
+        if !matches!(event, Event::Inspect) {
+            recording.input_bytes += event.bytes() + tape.bytes - recording.tape_bytes;
+        }
+        recording.tape_bytes = tape.bytes;
+        recording.inputs += usize::from(is_input);
+        recording.events.push(event.into_owned());
+        let all_bytes = tape.bytes + size_of_val(&recording.events[..]);
+        let is_full = recording.input_bytes > MAX_BYTES || all_bytes > MAX_BYTES_WITH_INSPECTIONS;
+        if is_full { Capacity::Exhausted } else { Capacity::Available }
+    }
+
+    /// Stops recording, unless the node needs the recording to survive a failed `save`.
+    pub(in crate::node::swap) fn release_recording(&mut self) {
+        match self.protection {
+            Protection::Replay => self.standby = Standby::default(),
+            Protection::InProcess | Protection::Subprocess(_) => self.stop_recording(),
+        }
+    }
+
+    pub(in crate::node::swap) fn stop_recording(&mut self) {
+        self.standby = Standby::default();
+        (self.recording, self.guest.host().tape) = (None, None);
+    }
+
+    /// See [`Recording::size`].
+    pub(in crate::node::swap) fn recording_size(&self) -> Option<u64> {
+        self.recording.as_deref().map(Recording::size)
+    }
+
+    /// Undoes the effects of the event that began at `mark` and trapped.
+    pub(in crate::node::swap) fn undo_event(&mut self, mark: Mark) -> Result<(), String> {
+        let host = self.guest.host();
+        host.core.undo_messages(mark);
+        let tape = host.tape.as_mut().ok_or("its events were not recorded")?;
+        host.core.undo(std::mem::take(&mut tape.undo))
+    }
+
+    /// Replaces the instance that has trapped with one in the state before the event that began at `mark`.
+    pub(in crate::node::swap) fn restore_instance(&mut self, mark: Mark) -> Result<(), String> {
+        self.undo_event(mark)?;
+        self.replay()
+    }
+
+    /// Replaces the instance with a new one that has repeated all recorded events.
+    pub(in crate::node::swap) fn replay(&mut self) -> Result<(), String> {
+        self.replica().map(|replica| self.guest.replace_instance(replica))
+    }
+
+    /// Returns a new instance that has replayed all recorded events. The host stays with the running guest.
+    pub(in crate::node::swap) fn replica(&mut self) -> Result<Guest<Recorder<E>>, String> {
+        let recorded = self.recording.as_ref().map_or(0, |recording| recording.events.len());
+        let Replica { mut guest, position, .. } = self.replay_until(recorded)?;
+        let is_complete = guest.host().tape.as_ref().is_some_and(|tape| tape.ends_at(position));
+        let replica = guest.lend_host(&mut self.guest);
+        if is_complete { Ok(replica) } else { Err(replay_failure(DIVERGED)) }
+    }
+
+    /// Like [`Runner::replica`], but replays in another version. Fails unless that version calls the same
+    /// imports.
+    pub(in crate::node::swap) fn replica_in(
+        &mut self,
+        plugin: &Plugin,
+    ) -> Result<Guest<Recorder<E>>, String> {
+        let running = std::mem::replace(&mut self.plugin, plugin.clone());
+        let replica = self.replica();
+        self.plugin = running;
+        replica
+    }
+
+    /// Replays the events before the index `end`, in the standby or else in a new instance. The guest's host
+    /// moves to the returned replica.
+    pub(in crate::node::swap) fn replay_until(&mut self, end: usize) -> Result<Replica<E>, String> {
+        let standby = self.standby.replica.take();
+        self.replay_in(standby.map(|replica| *replica), end)
+    }
+
+    /// Like [`Runner::replay_until`], in the given replica or else in a new instance.
+    pub(in crate::node::swap) fn replay_in(
+        &mut self,
+        replica: Option<Replica<E>>,
+        end: usize,
+    ) -> Result<Replica<E>, String> {
+        let (Some(recording), Some(tape)) = (&self.recording, &mut self.guest.host().tape) else {
+            return Err("its events were not recorded".to_owned());
+        };
+        tape.begin_replay(replica.as_ref().map_or(0, |replica| replica.position));
+        let (mut guest, first, started) = match replica {
+            Some(replica) => (replica.guest.borrow_host(&mut self.guest), replica.events, Ok(())),
+            None => match self.guest.successor(&self.plugin) {
+                Ok(mut guest) => {
+                    let saved = recording.start.as_deref();
+                    let started =
+                        recording.steps.iter().try_for_each(|step| self.run_step(&mut guest, step, saved));
+                    (guest, 0, started)
+                }
+                Err(trap) => {
+                    self.guest.host().tape.as_mut().and_then(|tape| tape.end_replay());
+                    return Err(replay_failure(&trap.reason));
+                }
+            },
+        };
+        let replayed = started.and_then(|()| {
+            let mut events = recording.events[first..end].iter();
+            events.try_for_each(|event| event.deliver(&mut guest)).map_err(|trap| trap.reason)
+        });
+        match (replayed, guest.host().tape.as_mut().and_then(|tape| tape.end_replay())) {
+            (Ok(()), Some(position)) => Ok(Replica { guest, events: end, position }),
+            (replayed, _) => {
+                guest.give_back(&mut self.guest);
+                Err(replay_failure(replayed.as_ref().err().map_or(DIVERGED, String::as_str)))
+            }
+        }
+    }
+}
+
+const DIVERGED: &str = "it behaved differently";
+
+fn replay_failure(reason: &str) -> String {
+    format!("the replay of its events failed: {reason}")
+}

@@ -1,0 +1,141 @@
+//! Asks the running guest for its state or its work, so that a failure does not end the node.
+//!
+//! An instance cannot be used after a trap. A real node therefore saves in a copy of its process, and a
+//! simulated one rebuilds the instance from its recorded events.
+
+use std::time::Duration;
+
+use crate::guest::{Guest, Saved, Trap, Work};
+use crate::node::Node;
+use crate::node::environment::Environment;
+use crate::node::event::Event;
+use crate::node::recorder::Recorder;
+use crate::node::swap::recovery::probation;
+
+/// Runs a task in a copy of the process, for at most the given CPU time. Returns the task's output, or why
+/// there is none.
+pub type Subprocess = fn(&mut dyn FnMut() -> Vec<u8>, Duration) -> Result<Vec<u8>, String>;
+
+/// How a node survives a failure of `save`.
+#[derive(Clone, Copy, Debug)]
+pub enum Protection {
+    /// A trap in `save` ends the node, unless it is on probation.
+    InProcess,
+    /// The node records all events of a plugin that can save, and replays them if `save` traps.
+    Replay,
+    /// `save` runs in a copy of the process.
+    Subprocess(Subprocess),
+}
+
+/// The state that can pass to a successor, or why none can.
+pub(in crate::node::swap) enum Transfer {
+    /// The guest declines to save its state for now.
+    Busy,
+    /// The guest has saved this state, and can be replaced now.
+    Saved(Saved),
+    /// The guest can be replaced now, because it has no state before `init`.
+    BeforeInit,
+    /// The state cannot be migrated, for this reason. A swap would have to discard it.
+    CannotMigrate(String),
+    /// The requested version is refused, because it has crashed before.
+    Rejected,
+}
+
+/// The result of `migrate.save`.
+pub(in crate::node::swap) type SaveResult = Result<Option<Saved>, String>;
+
+/// A call of a guest export that does not change the guest's state.
+pub(in crate::node::swap) type Query<E, T> = fn(&mut Guest<Recorder<E>>) -> Result<T, Trap>;
+
+impl From<SaveResult> for Transfer {
+    fn from(result: SaveResult) -> Transfer {
+        match result {
+            Ok(None) => Transfer::Busy,
+            Ok(Some(saved)) => Transfer::Saved(saved),
+            Err(reason) => {
+                Transfer::CannotMigrate(format!("the running plugin cannot save its state: {reason}"))
+            }
+        }
+    }
+}
+
+/// Asks the guest for its state by calling `save`. `event` stands for that call in the recording. An error
+/// means that the node has ended.
+pub(in crate::node::swap) fn save_with<E: Environment>(
+    node: &mut Node<E>,
+    event: Event<'_>,
+    save: Query<E, SaveResult>,
+) -> Result<Transfer, Trap> {
+    let Protection::Subprocess(subprocess) = node.runner.protection else {
+        return Ok(query(node, event, save)?.unwrap_or_else(|trap| Err(crashed(&trap))).into());
+    };
+    let timeout = node.runner.guest.limits().event_timeout;
+    let mut task = || {
+        node.core().begin_event();
+        encode(save(&mut node.runner.guest).unwrap_or_else(|trap| Err(crashed(&trap))))
+    };
+    Ok(subprocess(&mut task, timeout).and_then(decode).into())
+}
+
+/// Lists the running guest's unfinished handlers and background tasks.
+pub(in crate::node::swap) fn list_work<E: Environment>(node: &mut Node<E>) -> Result<Vec<Work>, Trap> {
+    list(node, Event::ListWork, Guest::work)
+}
+
+/// Calls an export that lists tasks. Returns an empty list if the guest lacks the export, or crashes in it
+/// and is rebuilt.
+pub(in crate::node::swap) fn list<E: Environment, T>(
+    node: &mut Node<E>,
+    event: Event<'_>,
+    list: Query<E, Vec<T>>,
+) -> Result<Vec<T>, Trap> {
+    if !node.runner.guest.lists_tasks() {
+        return Ok(Vec::new());
+    }
+    Ok(query(node, event, list)?.unwrap_or_default())
+}
+
+/// Calls a read-only export, and records it as `event`. The inner error is a trap after which the instance
+/// was rebuilt. The outer error means that the node has ended.
+fn query<E: Environment, T>(
+    node: &mut Node<E>,
+    event: Event<'_>,
+    query: Query<E, T>,
+) -> Result<Result<T, Trap>, Trap> {
+    let mark = node.core().begin_event();
+    match query(&mut node.runner.guest) {
+        Err(trap) if node.runner.restore_instance(mark).is_err() => Err(node.die(mark, trap)),
+        result => Ok(result.inspect(|_| probation::record(node, event))),
+    }
+}
+
+fn crashed(trap: &Trap) -> String {
+    format!("`save` crashed: {}", trap.reason)
+}
+
+const BUSY: u8 = 0;
+const SAVED: u8 = 1;
+const FAILED: u8 = 2;
+
+/// Serializes the result of `save` in the subprocess. The version and the tag follow the payload, so that a
+/// large state need not be moved.
+fn encode(result: SaveResult) -> Vec<u8> {
+    let (mut bytes, version, tag) = match result {
+        Ok(None) => (Vec::new(), 0, BUSY),
+        Ok(Some(Saved { version, bytes })) => (bytes, version, SAVED),
+        Err(reason) => (reason.into_bytes(), 0, FAILED),
+    };
+    bytes.reserve_exact(size_of::<u32>() + 1);
+    bytes.extend(u32::to_le_bytes(version).into_iter().chain([tag]));
+    bytes
+}
+
+fn decode(mut bytes: Vec<u8>) -> SaveResult {
+    let (payload, &[version @ .., tag]) = bytes.split_last_chunk::<5>().ok_or("`save` returned nothing")?;
+    bytes.truncate(payload.len());
+    match tag {
+        BUSY => Ok(None),
+        SAVED => Ok(Some(Saved { version: u32::from_le_bytes(version), bytes })),
+        _ => Err(String::from_utf8_lossy(&bytes).into_owned()),
+    }
+}

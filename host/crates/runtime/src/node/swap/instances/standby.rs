@@ -1,0 +1,161 @@
+//! Keeps the cost of a rollback independent of the time on probation.
+//!
+//! A replay repeats all work since the swap. Once that is much, a second instance replays the recording while
+//! the node runs, and a crash leaves it only the last events. It has no effects, so no guest and no
+//! simulation can tell whether it exists. It runs on the serving thread, so it replays in short steps, even
+//! when it is far behind.
+
+use std::collections::VecDeque;
+
+use crate::guest::Guest;
+use crate::node::environment::Environment;
+use crate::node::recorder::Recorder;
+use crate::node::swap::runner::Runner;
+
+/// The time in the guest after which a standby is worth its memory and its `load`.
+const FIRST_STEP_NS: u64 = 100_000_000;
+
+/// The time in the guest between two steps. A request can wait this long for the replay of earlier requests.
+const STEP_NS: u64 = 50_000;
+
+/// The speed of a standby that is behind, relative to the running instance.
+const CATCH_UP_PERCENT: u64 = 125;
+
+/// The time in the guest between two searches for omissible handlers, for each event and wakeup that a search
+/// visits. It limits the searches to a small share of the node's time.
+const SEARCH_INTERVAL_NS: u64 = 500;
+
+/// It stays behind a handler that a crash could omit, but only for this much time in the guest.
+const MAX_LAG_NS: u64 = 2_000_000_000;
+
+/// An instance that has repeated the beginning of the recording.
+pub(in crate::node::swap) struct Replica<E> {
+    pub guest: Guest<Recorder<E>>,
+    /// The number of those events, and the position on the tape after them.
+    pub events: usize,
+    pub position: usize,
+}
+
+pub(in crate::node::swap) struct Standby<E> {
+    /// Its guest has no host.
+    pub(in crate::node::swap) replica: Option<Box<Replica<E>>>,
+    backlog: Backlog,
+    /// The number of events that it may replay, according to the last search for omissible handlers.
+    limit: usize,
+    /// The work of the recording at which the next search is due.
+    next_search_ns: u64,
+    has_failed: bool,
+}
+
+impl<E> Default for Standby<E> {
+    fn default() -> Self {
+        Standby {
+            replica: None,
+            backlog: Backlog::default(),
+            limit: 0,
+            next_search_ns: FIRST_STEP_NS,
+            has_failed: false,
+        }
+    }
+}
+
+/// The length of the recording at one step.
+#[derive(Clone, Copy)]
+struct Mark {
+    work_ns: u64,
+    events: usize,
+}
+
+/// The work that the standby has yet to replay.
+#[derive(Default)]
+struct Backlog {
+    marks: VecDeque<Mark>,
+    /// The work of the recording at the last step.
+    stepped_ns: u64,
+    /// The work that the steps so far were allowed to replay.
+    allowed_ns: u64,
+}
+
+impl Backlog {
+    fn lag_ns(&self) -> u64 {
+        self.marks.front().map_or(0, |oldest| self.stepped_ns - oldest.work_ns)
+    }
+
+    /// Adds the work up to `now`. Returns the index at which this step's replay ends, which is at most
+    /// `limit`.
+    fn step(&mut self, now: Mark, limit: usize) -> Option<usize> {
+        let share_ns = (now.work_ns - self.stepped_ns) * CATCH_UP_PERCENT / 100;
+        self.allowed_ns = now.work_ns.min(self.allowed_ns + share_ns);
+        self.stepped_ns = now.work_ns;
+        self.marks.push_back(now);
+        let mut end = None;
+        while let Some(&mark) = self.marks.front().filter(|mark| mark.work_ns <= self.allowed_ns) {
+            if mark.events > limit {
+                // An allowance that grew during the wait would end in one long step.
+                self.allowed_ns = mark.work_ns;
+                return Some(limit);
+            }
+            end = Some(mark.events);
+            self.marks.pop_front();
+        }
+        end
+    }
+}
+
+impl<E: Environment> Runner<E> {
+    /// Lets the standby take a step, if one is due.
+    pub(in crate::node::swap) fn advance_standby(&mut self) {
+        let Some(recording) = self.recording.as_ref() else { return };
+        let now = Mark { work_ns: recording.work_ns, events: recording.events.len() };
+        if now.work_ns < self.standby.backlog.stepped_ns + STEP_NS || self.standby.has_failed {
+            return;
+        }
+        let reached = self.standby.replica.as_ref().map_or(0, |replica| replica.events);
+        if reached >= self.standby.limit && now.work_ns >= self.standby.next_search_ns {
+            let may_wait = self.standby.backlog.lag_ns() < MAX_LAG_NS;
+            self.standby.limit = self.first_omissible(reached).filter(|_| may_wait).unwrap_or(now.events);
+            let visited = now.events - reached + self.core().calls.wakeups().len();
+            self.standby.next_search_ns = now.work_ns + visited as u64 * SEARCH_INTERVAL_NS;
+        }
+        // An omission shortens the recording.
+        let end = self.standby.backlog.step(now, self.standby.limit.min(now.events));
+        let Some(end) = end.filter(|end| *end > reached) else { return };
+        match self.replay_until(end) {
+            Ok(mut replica) => {
+                replica.guest = replica.guest.lend_host(&mut self.guest);
+                self.standby.replica = Some(Box::new(replica));
+            }
+            Err(_) => self.standby.has_failed = true,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The standby's position after each of these events. It may not start before the event `start`.
+    fn positions(costs_ns: &[u64], start: usize) -> Vec<usize> {
+        let (mut backlog, mut work_ns, mut reached) = (Backlog::default(), 0, 0);
+        let step = |(events, cost_ns)| {
+            work_ns += cost_ns;
+            let limit = if events > start { events } else { 0 };
+            reached = backlog.step(Mark { work_ns, events }, limit).unwrap_or(reached);
+            reached
+        };
+        (1..).zip(costs_ns.iter().copied()).map(step).collect()
+    }
+
+    #[test]
+    fn a_standby_that_has_waited_catches_up_in_short_steps() {
+        let positions = positions(&[STEP_NS; 500], 100);
+        assert_eq!((positions[99], positions[499]), (0, 500));
+        assert!(positions.windows(2).all(|pair| pair[1] - pair[0] <= 2), "{positions:?}");
+    }
+
+    #[test]
+    fn cheap_events_do_not_delay_the_replay_of_expensive_ones() {
+        let costs_ns = [&[STEP_NS; 100][..], &[100 * STEP_NS; 4]].concat();
+        assert_eq!(positions(&costs_ns, 100).last(), Some(&104));
+    }
+}

@@ -1,0 +1,224 @@
+//! Runs a temporary instance ahead, and notes what it does. Its timers fire, its syncs complete, and its
+//! calls time out.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::traffic::Traffic;
+use crate::guest::{Plugin, Saved, Trap, Work};
+use crate::node::calls::Due;
+use crate::node::environment::Environment;
+use crate::node::event::Event;
+use crate::node::swap::handover::comparison::losses;
+use crate::node::swap::handover::verification::is_permutation;
+use crate::node::swap::instances::copies::{Instance, snapshot};
+use crate::node::swap::wait::obstacle::summarize;
+
+/// The number of time steps for which the running copy is simulated. Each is four times as long as the last,
+/// up to an hour, so that both short deadlines and long leases expire.
+pub(in crate::node::swap) const STEPS: u32 = 12;
+const FIRST_STEP_NS: u64 = 250_000_000;
+const MAX_STEP_NS: u64 = 3_600_000_000_000;
+
+/// The number of steps that take about as long as the node queues client requests in one hold.
+const SHORT_STEPS: u32 = 2;
+
+/// The budget of the running copy, which stops after the step that exceeds either limit. Other copies get
+/// four times as much.
+const MAX_EVENTS: usize = 2048;
+const MAX_BYTES: usize = 2 << 20;
+
+/// A timer ID that is never assigned. It is small enough for JavaScript's numbers.
+const UNKNOWN_TIMER: u64 = 1 << 52;
+
+/// How a state has changed, by path.
+pub(in crate::node::swap) type Changes = BTreeMap<String, Change>;
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(in crate::node::swap) struct Change {
+    pub is_erasure: bool,
+    /// Describes the old and the new value. It is empty if values were only added, or if the state is not
+    /// JSON.
+    pub description: String,
+}
+
+/// The number of tasks with each name.
+pub(in crate::node::swap) type Counts = BTreeMap<String, usize>;
+
+#[derive(Default, Serialize, Deserialize)]
+pub(in crate::node::swap) struct Forecast {
+    pub traffic: Traffic,
+    pub changes: Changes,
+    /// The copy's tasks at the start, after [`SHORT_STEPS`], and after [`STEPS`].
+    pub tasks: [Counts; 3],
+    /// The names of the tasks that have waited for a call.
+    pub callers: BTreeSet<String>,
+    /// The destinations of the calls that have timed out.
+    unanswered: BTreeSet<String>,
+    pub keeps_timers: bool,
+    pub has_trapped: bool,
+    pub step: u32,
+    events: usize,
+    budget: usize,
+    polls_timers: bool,
+}
+
+impl Forecast {
+    pub fn new(plugin: &Plugin) -> Forecast {
+        Forecast { polls_timers: plugin.polls_timers(), budget: 4, ..Forecast::default() }
+    }
+
+    pub fn of_running<E: Environment>(
+        plugin: &Plugin,
+        instance: &mut Instance<E>,
+        saved: &Saved,
+    ) -> Forecast {
+        let mut forecast = Forecast { budget: 1, ..Forecast::new(plugin) };
+        forecast.has_trapped = instance.set_probation(false).is_err();
+        instance.host().core.send_withheld();
+        forecast.run_until(instance, STEPS);
+        forecast.changes = forecast.changes_now(instance, saved).unwrap_or_default();
+        forecast
+    }
+
+    /// Builds a forecast from the task list alone, for when no copy is run. It assumes that the tasks never
+    /// end.
+    pub fn of_work(work: &[Work], has_timers: bool) -> Forecast {
+        let mut forecast = Forecast { keeps_timers: has_timers, has_trapped: true, ..Forecast::default() };
+        forecast.note_work(0, work);
+        forecast
+    }
+
+    /// The tasks with which the copy started.
+    pub fn first_tasks(&self) -> &Counts {
+        &self.tasks[0]
+    }
+
+    pub fn is_complete(&self) -> bool {
+        !self.has_trapped && self.step >= STEPS
+    }
+
+    /// Describes, for the log, the work that this forecast could not observe.
+    pub fn unchecked(&self) -> Option<String> {
+        let replies = summarize(self.unanswered.iter().map(String::as_str));
+        let replies = replies.map(|names| format!("the work that follows a reply from {names}"));
+        let cause = if self.has_trapped { "crashed" } else { "reached its limit of events or output" };
+        let rest =
+            (!self.is_complete()).then(|| format!("later work, because its copy of the plugin {cause}"));
+        replies.into_iter().chain(rest).reduce(|one, other| format!("{one}, or {other}"))
+    }
+
+    pub fn changes_now<E: Environment>(&self, instance: &mut Instance<E>, saved: &Saved) -> Option<Changes> {
+        if self.has_trapped { None } else { Some(changes(saved, &snapshot(instance)?)) }
+    }
+
+    pub fn run_until<E: Environment>(&mut self, instance: &mut Instance<E>, last_step: u32) {
+        if self.step == 0 {
+            self.observe(instance);
+        }
+        while self.step < last_step
+            && !self.has_trapped
+            && self.events < self.budget * MAX_EVENTS
+            && self.traffic.bytes < self.budget * MAX_BYTES
+        {
+            self.has_trapped = self.advance(instance).is_err();
+            self.observe(instance);
+        }
+    }
+
+    /// Runs the events of the next step.
+    pub fn advance<E: Environment>(&mut self, instance: &mut Instance<E>) -> Result<(), Trap> {
+        let step_ns = FIRST_STEP_NS.saturating_mul(4u64.saturating_pow(self.step)).min(MAX_STEP_NS);
+        self.step += 1;
+        let core = &mut instance.host().core;
+        (core.now_ns, core.world) =
+            (core.now_ns.saturating_add(step_ns), core.world.map(|it| it.after(step_ns)));
+        let mut poll = self.polls_timers.then_some(Event::Timer(UNKNOWN_TIMER));
+        // Limit the number of events. Syncs complete at once, so a loop of them would never let the step end.
+        for _ in 0..core.calls.wakeups().len() + MAX_EVENTS {
+            let core = &mut instance.host().core;
+            let due = core.calls.pop_due(core.now_ns, true).map(|due| match due {
+                Due::Timer(timer) => Event::Timer(timer),
+                Due::Synced(call) => Event::Synced(call),
+                Due::TimedOut(call, identity) => {
+                    self.unanswered.insert(core.calls.destination(identity).to_owned());
+                    Event::timeout(call)
+                }
+            });
+            let Some(event) = due.or(poll.take()) else { break };
+            self.events += 1;
+            event.deliver(instance)?;
+        }
+        Ok(())
+    }
+
+    fn observe<E: Environment>(&mut self, instance: &mut Instance<E>) {
+        let core = &mut instance.host().core;
+        core.outbox.messages().for_each(|(dest, body)| self.traffic.add(self.step, dest, body));
+        core.outbox.clear();
+        for change in core.scratch_disk.iter_mut().flat_map(|disk| disk.log.drain(..)) {
+            self.traffic.add_write(self.step, &change);
+        }
+        if self.has_trapped || self.step > STEPS {
+            return;
+        }
+        self.keeps_timers = core.calls.next_alarm_ns(true).is_some();
+        if let Some(sample) = [0, SHORT_STEPS, STEPS].iter().position(|step| *step == self.step) {
+            match instance.work() {
+                Ok(work) => self.note_work(sample, &work),
+                Err(_) => self.has_trapped = true,
+            }
+        }
+    }
+
+    /// Stores a sample of the task list. It also fills the later samples, in case the copy stops before they
+    /// are taken.
+    fn note_work(&mut self, sample: usize, work: &[Work]) {
+        self.tasks[sample..].fill(count_tasks(work));
+        self.callers.extend(work.iter().filter(|work| work.is_calling).map(|work| work.name.clone()));
+    }
+}
+
+pub(in crate::node::swap) fn count<'a>(names: impl Iterator<Item = &'a str>) -> Counts {
+    let mut counts = Counts::new();
+    names.for_each(|name| *counts.entry(name.to_owned()).or_default() += 1);
+    counts
+}
+
+pub(in crate::node::swap) fn count_tasks(work: &[Work]) -> Counts {
+    count(work.iter().map(|work| &*work.name))
+}
+
+pub(in crate::node::swap) fn count_of(counts: &Counts, name: &str) -> usize {
+    counts.get(name).copied().unwrap_or(0)
+}
+
+/// Returns the differences between two states, by path. A change inside an array counts as a change of the
+/// array, and a new entry as a change of its map.
+pub(in crate::node::swap) fn changes(before: &Saved, after: &Saved) -> Changes {
+    let (before, after, mut changes) = (&before.bytes, &after.bytes, Changes::new());
+    if before == after {
+        return changes;
+    }
+    let Some((lost, gained)) = losses(before, after, true).zip(losses(after, before, true)) else {
+        return (!is_permutation(before, after)).then(Default::default).into_iter().collect();
+    };
+    for loss in lost {
+        let change = changes.entry(container(&loss.path).to_owned()).or_default();
+        change.is_erasure |= loss.is_erasure && !loss.clears_mark;
+        change.description = loss.to_string();
+    }
+    for gain in gained {
+        let path = container(&gain.path);
+        let map =
+            path.rsplit_once('.').filter(|(map, _)| !map.is_empty() && gain.is_dropped && path == gain.path);
+        changes.entry(map.map_or(path, |(map, _)| map).to_owned()).or_default();
+    }
+    changes
+}
+
+/// Cuts a path off before its first array index: `.log[3].id` becomes `.log`.
+pub(in crate::node::swap) fn container(path: &str) -> &str {
+    path.split_once('[').map_or(path, |(array, _)| array)
+}

@@ -1,0 +1,247 @@
+//! Decides what happens when a swap can wait no longer for an obstacle. A forced swap overrules the obstacle,
+//! and so may a swap that repairs a degraded node (a cure). Any other swap is refused, permanently or until
+//! the obstacle ends.
+
+use std::sync::Arc;
+
+use crate::guest::Trap;
+use crate::node::Node;
+use crate::node::environment::Environment;
+use crate::node::swap::handover::{Direction, Harm, InitialState, OnLoss, Refusal};
+use crate::node::swap::instances::saving;
+use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::outcome::{Otherwise, SwapOptions};
+use crate::node::swap::state::{Contact, Request};
+use crate::node::swap::wait::obstacle::{LostWork, Obstacle};
+use crate::node::swap::wait::readiness;
+use crate::node::swap::{dispatch, recovery};
+
+pub(in crate::node::swap) enum Resolution {
+    Install(Transfer, Abandoned),
+    Refuse(Refusal),
+    /// Refuse for now, and keep the request.
+    Block(Refusal),
+}
+
+/// The work that a swap gives up.
+#[derive(Default)]
+pub(in crate::node::swap) struct Abandoned {
+    /// Describes the obstacle that is overruled.
+    pub cause: Option<String>,
+    /// The requests whose handlers were left out of the state.
+    pub requests: Vec<u64>,
+}
+
+/// Whether a refused swap can still succeed later.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Outlook {
+    Final,
+    /// The node keeps trying, but the obstacle is not expected to end.
+    Doubtful,
+    /// The node keeps trying, and logs that it will swap when the obstacle ends.
+    SwapsLater,
+}
+
+impl Outlook {
+    fn refuse(self, refusal: Refusal) -> Resolution {
+        if self == Outlook::Final { Resolution::Refuse(refusal) } else { Resolution::Block(refusal) }
+    }
+}
+
+fn outlook(obstacle: &Obstacle, options: SwapOptions, crashed_tasks: usize) -> Outlook {
+    if options.is_single_attempt || matches!(obstacle, Obstacle::HalfUpdate) {
+        Outlook::Final
+    } else if crashed_tasks > 0 || obstacle.is_endless() {
+        Outlook::Doubtful
+    } else {
+        Outlook::SwapsLater
+    }
+}
+
+/// Whether a degraded node prefers to install a corrected version, or to preserve its unfinished work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Priority {
+    Cure,
+    Work,
+}
+
+fn priority(obstacle: &Obstacle, contact: Contact, crashed_tasks: usize) -> Priority {
+    match obstacle {
+        Obstacle::HalfUpdate | Obstacle::Busy => Priority::Work,
+        // Calls and unsent messages finish by themselves, unless they depend on a crashed task or a silenced
+        // peer.
+        Obstacle::Calls(_) | Obstacle::Lost(LostWork::Message { .. }, _) => match (contact, crashed_tasks) {
+            (Contact::Talking, 0) => Priority::Work,
+            _ => Priority::Cure,
+        },
+        Obstacle::Handlers(_) | Obstacle::Lost(..) => Priority::Cure,
+    }
+}
+
+/// Whether the swap overrules its obstacle. Only force overrules a guest that declines to save.
+fn may_abandon(transfer: &Transfer, options: SwapOptions, is_cure: bool) -> bool {
+    options.is_forced || is_cure && !matches!(transfer, Transfer::Busy)
+}
+
+/// Resolves a swap that may not abandon the work that `reason` describes. `failure` is that of its dry run.
+fn choose_resolution(
+    failure: Option<Refusal>,
+    otherwise: Otherwise,
+    outlook: Outlook,
+    reason: String,
+    requests: Vec<u64>,
+) -> Resolution {
+    match failure {
+        None => outlook.refuse(Refusal { reason, harm: Some(Harm::AbandonedWork) }),
+        Some(failure) if otherwise == Otherwise::StartCold => {
+            Resolution::Install(Transfer::CannotMigrate(failure.reason), Abandoned { cause: None, requests })
+        }
+        Some(failure @ Refusal { harm: None, .. }) => Resolution::Refuse(failure),
+        Some(loss) => outlook.refuse(Refusal { reason: format!("{reason}. Also, {}", loss.reason), ..loss }),
+    }
+}
+
+pub(in crate::node::swap) fn resolve<E: Environment>(
+    node: &mut Node<E>,
+    request: &Request,
+    obstacle: &Obstacle,
+) -> Result<Resolution, Trap> {
+    node.core().send_withheld();
+    let is_compared = matches!(obstacle, Obstacle::Lost(..));
+    let obstacle = match (obstacle, node.swapper.finding()) {
+        // An open call is transient, so the lost work that was last found explains the refusal better.
+        (Obstacle::Calls(_), Some(finding)) => &finding.obstacle(),
+        _ => obstacle,
+    };
+    let cause = obstacle.explain(&saving::list_work(node)?);
+    let is_cure = cure_overrules(node, request, obstacle)?;
+    let transfer = readiness::ignoring_work(node, &request.plugin)?;
+    let may_abandon = may_abandon(&transfer, request.options, is_cure);
+    let (transfer, requests) = state_for_force(node, request, transfer);
+    if !is_compared {
+        forecast_changes(node, &transfer);
+    }
+    let outlook = outlook(obstacle, request.options, node.swapper.crashed_tasks().len());
+    let suffix = if outlook == Outlook::SwapsLater { ". The node swaps when that has ended" } else { "" };
+    let reason = format!("the running plugin {cause}{}{suffix}", obstacle.remedy());
+    let initial = match transfer {
+        Transfer::Busy => return Ok(outlook.refuse(Refusal::failure(reason))),
+        Transfer::Saved(saved) if !may_abandon => InitialState::Saved(Arc::new(saved)),
+        transfer => return Ok(Resolution::Install(transfer, Abandoned { cause: Some(cause), requests })),
+    };
+    // Do a dry run, so that one refusal lists everything that force would accept, and suggests force only if
+    // it would work.
+    let failure = dispatch::hand_over(node, &request.plugin, initial, Direction::Check, OnLoss::Refuse).err();
+    Ok(choose_resolution(failure, request.otherwise, outlook, reason, requests))
+}
+
+/// Finds the changes that the guest was about to make, which the verification must know. A comparison would
+/// have found them, but none runs while a call is open, for example.
+fn forecast_changes<E: Environment>(node: &mut Node<E>, transfer: &Transfer) {
+    if node.runner.rules.examines_first_tick
+        && let Transfer::Saved(saved) = transfer
+    {
+        let world = node.core().present();
+        let forecast = node.runner.forecast_running(saved, world).unwrap_or_default();
+        node.swapper.note_due_changes(forecast.changes);
+    }
+}
+
+/// Whether the swap may abandon this work without force, because it gives a degraded node another version.
+fn cure_overrules<E: Environment>(
+    node: &mut Node<E>,
+    request: &Request,
+    obstacle: &Obstacle,
+) -> Result<bool, Trap> {
+    let Some(degradation) = node.swapper.degradation() else { return Ok(false) };
+    let tasks = node.swapper.crashed_tasks();
+    if node.runner.runs(&request.plugin)
+        || priority(obstacle, degradation.contact, tasks.len()) == Priority::Work
+    {
+        return Ok(false);
+    }
+    // If there are crashed tasks, the attempt has already checked for a half-finished update.
+    Ok(!tasks.is_empty() || !recovery::has_half_update(node)?)
+}
+
+/// Rebuilds the state without unfinished work, if the swap is forced or the guest declines to save. Also
+/// returns the requests that were left out.
+fn state_for_force<E: Environment>(
+    node: &mut Node<E>,
+    request: &Request,
+    transfer: Transfer,
+) -> (Transfer, Vec<u64>) {
+    let (is_busy, crashed) = (matches!(transfer, Transfer::Busy), node.swapper.crashed_tasks());
+    // Leaving out the unanswered handlers also removes their locks and their partial updates from the state.
+    if (request.options.is_forced || is_busy)
+        && let Some((saved, requests)) = node.runner.state_without_handlers(crashed)
+    {
+        return (Transfer::Saved(saved), requests);
+    }
+    if is_busy && let Some(saved) = node.runner.state_without_calls(crashed) {
+        return (Transfer::Saved(saved), Vec::new());
+    }
+    (transfer, Vec::new())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::swap::wait::obstacle::examples::{CALLS, ENDLESS, HANDLERS, MESSAGE, TASKS};
+
+    #[test]
+    fn a_refusal_promises_a_later_swap_only_if_the_obstacle_can_end() {
+        let usual = SwapOptions::default();
+        for (obstacle, options, crashed_tasks, expected) in [
+            (CALLS, usual, 0, Outlook::SwapsLater),
+            (TASKS, usual, 0, Outlook::SwapsLater),
+            (CALLS, usual, 1, Outlook::Doubtful),
+            (ENDLESS, usual, 0, Outlook::Doubtful),
+            (CALLS, usual.single_attempt(true), 0, Outlook::Final),
+            (Obstacle::HalfUpdate, usual, 1, Outlook::Final),
+        ] {
+            assert_eq!(outlook(&obstacle, options, crashed_tasks), expected, "{obstacle}, {crashed_tasks}");
+        }
+    }
+
+    #[test]
+    fn a_swap_stays_pending_only_if_the_new_version_can_take_over() {
+        let failure = |harm| Some(Refusal { reason: "dry run".to_owned(), harm });
+        for (failure, otherwise, outlook, expected) in [
+            (None, Otherwise::Refuse, Outlook::SwapsLater, "pending: work"),
+            (None, Otherwise::StartCold, Outlook::Final, "final: work"),
+            (failure(None), Otherwise::Refuse, Outlook::SwapsLater, "final: dry run"),
+            (failure(None), Otherwise::StartCold, Outlook::SwapsLater, "installed"),
+            (
+                failure(Some(Harm::LostState)),
+                Otherwise::Refuse,
+                Outlook::Doubtful,
+                "pending: work. Also, dry run",
+            ),
+        ] {
+            let outcome = match choose_resolution(failure, otherwise, outlook, "work".to_owned(), Vec::new())
+            {
+                Resolution::Install(..) => "installed".to_owned(),
+                Resolution::Refuse(refusal) => format!("final: {}", refusal.reason),
+                Resolution::Block(refusal) => format!("pending: {}", refusal.reason),
+            };
+            assert_eq!(outcome, expected);
+        }
+    }
+
+    #[test]
+    fn a_cure_abandons_work_that_may_never_end_but_not_half_an_update() {
+        for (obstacle, contact, crashed_tasks, expected) in [
+            (CALLS, Contact::Talking, 0, Priority::Work),
+            (MESSAGE, Contact::Talking, 0, Priority::Work),
+            (CALLS, Contact::Talking, 1, Priority::Cure),
+            (MESSAGE, Contact::Silent, 0, Priority::Cure),
+            (HANDLERS, Contact::Talking, 0, Priority::Cure),
+            (TASKS, Contact::Talking, 0, Priority::Cure),
+            (Obstacle::Busy, Contact::Silent, 1, Priority::Work),
+            (Obstacle::HalfUpdate, Contact::Silent, 1, Priority::Work),
+        ] {
+            assert_eq!(priority(&obstacle, contact, crashed_tasks), expected, "{obstacle}, {contact:?}");
+        }
+    }
+}

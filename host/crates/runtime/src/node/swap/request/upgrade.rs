@@ -1,0 +1,97 @@
+//! Installs a requested version when the wait is over: with the state, without it, or by a replay.
+
+use std::sync::Arc;
+
+use crate::guest::{Level, Plugin, Trap};
+use crate::node::environment::Environment;
+use crate::node::swap::handover::{Direction, Harm, InitialState, Installation, OnLoss, Refusal, migrated};
+use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::outcome::{Handover, Otherwise};
+use crate::node::swap::recovery::probation;
+use crate::node::swap::state::Request;
+use crate::node::swap::{dispatch, recovery};
+use crate::node::{Node, Phase};
+
+/// Installs the requested version and starts its probation. If the request is a check, only tests whether
+/// that would succeed.
+pub(in crate::node::swap) fn install<E: Environment>(
+    node: &mut Node<E>,
+    request: &Request,
+    transfer: Transfer,
+) -> Result<Installation, Refusal> {
+    let (previous, before) = (node.runner.plugin.clone(), node.core().outbox.mark());
+    let installed = replace_guest(node, request, transfer);
+    if installed.is_ok() && !request.options.is_check {
+        probation::begin(node, previous);
+    }
+    node.hold_since(before);
+    installed
+}
+
+fn replace_guest<E: Environment>(
+    node: &mut Node<E>,
+    request: &Request,
+    transfer: Transfer,
+) -> Result<Installation, Refusal> {
+    let Request { ref plugin, otherwise, options, on_loss, .. } = *request;
+    let direction = if options.is_check { Direction::Check } else { Direction::Forward };
+    let failure = |reason: &str| Err(Refusal::failure(reason));
+    match transfer {
+        Transfer::Busy => failure("the running plugin is busy"),
+        Transfer::Rejected => {
+            failure("this file crashed and was rolled back; fix the plugin and build it again")
+        }
+        Transfer::BeforeInit if options.is_check => {
+            Ok(Installation { state: Handover::Nothing, warning: None, remark: None })
+        }
+        Transfer::BeforeInit => {
+            dispatch::hand_over(node, plugin, InitialState::BeforeInit, direction, on_loss)
+        }
+        Transfer::CannotMigrate(reason) if otherwise == Otherwise::Refuse => failure(&format!(
+            "{reason}; a node with --swap-fresh would swap anyway, but that discards the state"
+        )),
+        Transfer::CannotMigrate(reason) => start_cold(node, plugin, &reason),
+        Transfer::Saved(saved) => {
+            let initial = InitialState::Saved(Arc::new(saved));
+            match dispatch::hand_over(node, plugin, initial, direction, on_loss) {
+                Err(refusal) if refusal.harm == Some(Harm::AbandonedWork) => Err(refusal),
+                Err(refusal) if otherwise == Otherwise::StartCold => {
+                    start_cold(node, plugin, &refusal.reason)
+                }
+                outcome => outcome,
+            }
+        }
+    }
+}
+
+/// Installs a plugin without the state, which cannot be handed over for this reason.
+pub(in crate::node::swap) fn start_cold<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    reason: &str,
+) -> Result<Installation, Refusal> {
+    debug_assert!(!matches!(node.phase, Phase::Waiting(_)), "only an initialised node has a state");
+    node.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
+    dispatch::hand_over(node, plugin, InitialState::Fresh, Direction::Forward, OnLoss::Refuse)
+}
+
+/// Tries to install the requested version by replaying the recording in it, so that it can finish the crashed
+/// tasks. Each request gets one try.
+pub(in crate::node::swap) fn install_by_replay<E: Environment>(
+    node: &mut Node<E>,
+    request: &Request,
+) -> Result<Option<Installation>, Trap> {
+    if request.was_replayed || node.swapper.crashed_tasks().is_empty() || node.runner.runs(&request.plugin) {
+        return Ok(None);
+    }
+    node.swapper.request_mut().was_replayed = true;
+    let Some(replayed) = recovery::replay_in(node, &request.plugin)? else { return Ok(None) };
+    if node.runner.check_restart(&request.plugin).is_err() {
+        return Ok(None);
+    }
+    if !request.options.is_check {
+        let failed = node.runner.continue_with(&request.plugin, replayed.replica);
+        probation::begin(node, failed);
+    }
+    Ok(Some(Installation { state: migrated(&replayed.saved), warning: None, remark: None }))
+}

@@ -1,0 +1,7 @@
+//! Waits until the guest can be replaced. `readiness` finds an obstacle, and `hold` helps it to end.
+
+pub(super) mod drain;
+pub(super) mod hold;
+pub(super) mod obstacle;
+pub(super) mod polls;
+pub(super) mod readiness;

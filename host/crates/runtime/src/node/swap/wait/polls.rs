@@ -1,0 +1,160 @@
+//! Stops the loops that poll, so that a swap can end them although they never sleep.
+//!
+//! A task **polls** if the same replies make it repeat the same calls, and do nothing else. Any other call
+//! may be in the middle of a job, which the next version would repeat or lose. The node withholds a call that
+//! looks like a poll, and confirms that in a copy before it drops the call.
+
+use glomers_protocol::ErrorCode;
+use rustc_hash::FxHashMap;
+
+use super::obstacle::Obstacle;
+use crate::guest::Failure;
+use crate::node::Node;
+use crate::node::environment::Environment;
+use crate::node::event::Event;
+use crate::node::outbox::Mark;
+use crate::node::swap::instances::copies::{Instance, snapshot};
+use crate::node::swap::model::Withholding;
+
+/// How many times a copy must repeat the same calls before they count as polling.
+const ROUNDS: usize = 32;
+
+/// The memory limit of the stored replies. When they exceed it, all are discarded.
+const MAX_BYTES: usize = 4 << 20;
+
+type Reply = Result<String, Failure>;
+
+/// The replies that the guest has received while a swap is pending, from which the node recognizes polling.
+#[derive(Default)]
+pub(in crate::node::swap) struct Polls {
+    /// The last reply to each call, by the hash of its arguments.
+    replies: FxHashMap<u64, Reply>,
+    bytes: usize,
+    /// Whether a withheld call has turned out not to be a poll. If so, no further calls are withheld in this
+    /// window.
+    pub is_refuted: bool,
+}
+
+impl Polls {
+    /// Stores the reply to a call, and returns true. For a timeout it returns false, because the next equal
+    /// call is a retry and not a poll.
+    pub fn keep_reply(&mut self, digest: u64, outcome: &Result<&str, Failure>) -> bool {
+        if outcome.as_ref().is_err_and(|failure| failure.code == ErrorCode::TIMEOUT.0) {
+            self.replies.remove(&digest);
+            return false;
+        }
+        if self.bytes > MAX_BYTES {
+            (self.replies, self.bytes) = Default::default();
+        }
+        self.bytes += size_of::<Reply>() + outcome.as_ref().map_or_else(|it| it.text.len(), |it| it.len());
+        self.replies.insert(digest, outcome.clone().map(str::to_owned));
+        true
+    }
+
+    /// Whether an event has only repeated calls, including the one whose reply it handled. There are several
+    /// if a loop polls all of its peers at once.
+    fn may_be_polling(&self, answered: u64, calls: &[u64], messages: usize) -> bool {
+        !self.is_refuted
+            && calls.len() == messages
+            && calls.contains(&answered)
+            && calls.iter().all(|digest| self.replies.contains_key(digest))
+    }
+}
+
+/// Withholds the calls that an event has just made, if they look like polls. `answered` is the hash of the
+/// call whose reply it handled. `newest` and `mark` are the last call ID and the outbox position before the
+/// event.
+pub(in crate::node::swap) fn withhold<E: Environment>(
+    node: &mut Node<E>,
+    answered: u64,
+    newest: u64,
+    mark: Mark,
+) {
+    let core = node.runner.core();
+    if core.gate.withheld.is_none() {
+        return;
+    }
+    let calls = newest + 1..=core.calls.newest_call();
+    let digests: Option<Vec<_>> = calls.clone().map(|call| Some(core.calls.get(call)?.1)).collect();
+    let (polls, messages) = (&node.swapper.wait().polls, core.outbox.count_since(mark));
+    if digests.is_some_and(|digests| polls.may_be_polling(answered, &digests, messages)) {
+        core.withhold_sent(calls, mark);
+    }
+}
+
+/// Checks in a copy that all withheld calls are polls. If they are not, sends them and returns them as an
+/// obstacle.
+pub(in crate::node::swap) fn confirm<E: Environment>(node: &mut Node<E>) -> Option<Obstacle> {
+    let Node { swapper, runner, .. } = node;
+    if runner.rules.withholding != Withholding::Polls {
+        return None;
+    }
+    let (core, polls) = (runner.core(), &swapper.wait().polls);
+    let withheld = core.gate.withheld.as_ref()?;
+    let calls = core.calls.describe(|call| withheld.iter().any(|unsent| unsent.call == call))?;
+    let mut world = core.present();
+    world.now_ns = core.gate.clock.map_or(world.now_ns, |clock| clock.reading_ns);
+    if runner.with_running_copy(world, |copy| keeps_polling(copy, &polls.replies)) == Some(true) {
+        return None;
+    }
+    swapper.refute_polls();
+    runner.core().flush_withheld();
+    Some(Obstacle::Calls(calls))
+}
+
+/// Whether the copy repeats its calls for [`ROUNDS`] rounds without changing its state. Only the first round
+/// may change it, for example to store the time of the reply.
+fn keeps_polling<E: Environment>(copy: &mut Instance<E>, replies: &FxHashMap<u64, Reply>) -> bool {
+    let mut state_after =
+        |rounds: usize| (0..rounds).all(|_| repeats_calls(copy, replies)).then(|| snapshot(copy)).flatten();
+    state_after(1).is_some_and(|first| state_after(ROUNDS - 1) == Some(first))
+}
+
+/// Answers the withheld calls of a copy. Returns whether its only output is the same calls again.
+fn repeats_calls<E: Environment>(copy: &mut Instance<E>, replies: &FxHashMap<u64, Reply>) -> bool {
+    let before = withheld_calls(copy);
+    for &(digest, call) in &before {
+        copy.host().core.calls.withdraw(call);
+        let reply = replies.get(&digest).map(|it| Event::Reply { call, outcome: it.clone().map(Into::into) });
+        if reply.is_none_or(|reply| reply.deliver(copy).is_err()) {
+            return false;
+        }
+    }
+    let (after, core) = (withheld_calls(copy), &copy.host().core);
+    core.outbox.is_empty()
+        && core.scratch_disk.as_ref().is_none_or(|disk| disk.log.is_empty())
+        && before.iter().map(|(digest, _)| digest).eq(after.iter().map(|(digest, _)| digest))
+}
+
+/// Returns the hash and the ID of each withheld call, sorted by hash.
+fn withheld_calls<E: Environment>(copy: &mut Instance<E>) -> Vec<(u64, u64)> {
+    let core = &copy.host().core;
+    let withheld = core.gate.withheld.iter().flatten();
+    let mut calls: Vec<_> = withheld.filter_map(|it| Some((core.calls.get(it.call)?.1, it.call))).collect();
+    calls.sort_unstable();
+    calls
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::calls::failure;
+
+    #[test]
+    fn an_event_may_be_a_poll_only_if_it_repeats_answered_calls_and_sends_nothing_else() {
+        let mut polls = Polls::default();
+        assert!(polls.keep_reply(1, &Ok("{}")));
+        assert!(polls.keep_reply(2, &Err(failure(ErrorCode::KEY_DOES_NOT_EXIST, ""))));
+        assert!(!polls.keep_reply(3, &Err(failure(ErrorCode::TIMEOUT, ""))));
+        for row @ (calls, messages, expected) in [
+            (&[1][..], 1, true),
+            (&[2, 1], 2, true),
+            (&[], 0, false),
+            (&[2], 1, false),
+            (&[1], 2, false),
+            (&[1, 3], 2, false),
+        ] {
+            assert_eq!(polls.may_be_polling(1, calls, messages), expected, "{row:?}");
+        }
+    }
+}

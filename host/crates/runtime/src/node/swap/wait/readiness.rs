@@ -1,0 +1,171 @@
+//! Finds out whether the guest can be replaced now. The checks run from the cheapest to the most expensive.
+
+use super::drain::Occasion;
+use super::obstacle::{Obstacle, summarize};
+use super::polls;
+use crate::guest::{Guest, Plugin, Saved, Trap, Work};
+use crate::node::core::Core;
+use crate::node::environment::Environment;
+use crate::node::event::Event;
+use crate::node::swap::dispatch;
+use crate::node::swap::instances::copies::Instance;
+use crate::node::swap::instances::saving;
+use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::lost_work::finding::{Finding, Validity};
+use crate::node::swap::lost_work::forecast::{Forecast, STEPS, count_tasks};
+use crate::node::{Node, Phase};
+
+/// How long an open request blocks a swap. A limit is needed because a peer's request never expires. After
+/// it, the handler is treated like any other task.
+const MAX_REQUEST_AGE_NS: u64 = 5_000_000_000;
+
+pub(in crate::node::swap) enum Assessment {
+    /// No unfinished work blocks the replacement.
+    Clear(Transfer),
+    Obstructed(Obstacle),
+}
+
+/// Whether `plugin` can take over without losing work.
+pub(in crate::node::swap) fn assess<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    occasion: Occasion,
+) -> Result<Assessment, Trap> {
+    if let Some(transfer) = without_saving(node, plugin) {
+        return Ok(Assessment::Clear(transfer));
+    }
+    let skips_lossy = occasion >= Occasion::EndOfHold && !node.runner.rules.awaits_lossy_calls;
+    if let Some(obstacle) = known_obstacle(node.runner.core(), node.swapper.finding(), skips_lossy) {
+        return Ok(Assessment::Obstructed(obstacle));
+    }
+    let work = saving::list_work(node)?;
+    if let Some(obstacle) = listed_obstacle(node, &work, occasion)? {
+        return Ok(Assessment::Obstructed(obstacle));
+    }
+    Ok(match dispatch::save(node)? {
+        Transfer::Busy => {
+            let core = node.core();
+            core.calls.expire_lost(core.now_ns);
+            Assessment::Obstructed(Obstacle::Busy)
+        }
+        Transfer::Saved(saved) => match polls::confirm(node) {
+            Some(obstacle) => Assessment::Obstructed(obstacle),
+            None => compare_copies(node, plugin, saved, work),
+        },
+        other => Assessment::Clear(other),
+    })
+}
+
+/// Returns the guest's state for `plugin`, or why there is none, without checking for unfinished work.
+pub(in crate::node::swap) fn ignoring_work<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+) -> Result<Transfer, Trap> {
+    without_saving(node, plugin).map_or_else(|| dispatch::save(node), Ok)
+}
+
+/// Handles the cases that need no call of `save`, because no state can pass to `plugin`. Returns `None`
+/// otherwise.
+fn without_saving<E: Environment>(node: &Node<E>, plugin: &Plugin) -> Option<Transfer> {
+    if node.swapper.rejected() == Some(plugin.digest) {
+        return Some(Transfer::Rejected);
+    }
+    if matches!(node.phase, Phase::Waiting(_)) {
+        return Some(Transfer::BeforeInit);
+    }
+    if node.runner.guest.can_migrate() && plugin.can_migrate() {
+        return None;
+    }
+    let which = if node.runner.guest.can_migrate() { "new" } else { "running" };
+    Some(Transfer::CannotMigrate(format!("the {which} plugin does not export `migrate`")))
+}
+
+/// Returns an obstacle that can be found without calling the guest: recently found lost work, or an open
+/// call.
+fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>, skips_lossy: bool) -> Option<Obstacle> {
+    if let Some(finding) = finding.filter(|it| it.is_recent(it.work.peers(core), core.now_ns)) {
+        return Some(finding.obstacle());
+    }
+    let (awaited, _) = core.calls.oldest_awaited(core.now_ns, skips_lossy)?;
+    core.calls.describe(|call| call == awaited).map(Obstacle::Calls)
+}
+
+/// Looks for an obstacle in the guest's task list: lost work that is still pending, or an open handler.
+fn listed_obstacle<E: Environment>(
+    node: &mut Node<E>,
+    work: &[Work],
+    occasion: Occasion,
+) -> Result<Option<Obstacle>, Trap> {
+    let core = node.runner.core();
+    if let Some(peers) = node.swapper.finding().map(|finding| finding.work.peers(core)) {
+        let tasks = count_tasks(work);
+        node.swapper.note_tasks(&tasks, peers, core.now_ns);
+        if let Some(finding) = node.swapper.finding()
+            && finding.validity(&tasks, peers, occasion, core.now_ns) == Validity::Holds
+        {
+            return Ok(Some(finding.obstacle()));
+        }
+    }
+    let Some(names) = open_handlers(core, work) else { return Ok(None) };
+    Ok(if hands_over_requests(node, work)? { None } else { Some(Obstacle::Handlers(names)) })
+}
+
+/// Names the handlers whose replies are awaited.
+pub(in crate::node::swap) fn open_handlers<E>(core: &Core<E>, work: &[Work]) -> Option<String> {
+    let is_open = |request| {
+        core.requests
+            .get(request)
+            .is_some_and(|it| core.now_ns.saturating_sub(it.arrived_ns) < MAX_REQUEST_AGE_NS)
+    };
+    summarize(work.iter().filter(|work| work.request.is_some_and(is_open)).map(|work| &*work.name))
+}
+
+/// Whether the saved state includes the open requests, so that a new instance would reply to them. A negative
+/// result is cached until the wait ends.
+fn hands_over_requests<E: Environment>(node: &mut Node<E>, work: &[Work]) -> Result<bool, Trap> {
+    if node.swapper.wait().awaits_handlers || node.swapper.recovery().is_some() {
+        return Ok(false);
+    }
+    if work.iter().any(|work| work.request.is_some() && work.is_calling) {
+        return Ok(false);
+    }
+    // Use `save` instead of `snapshot`, because it declines immediately if a request exists only on a
+    // handler's stack.
+    let transfer = saving::save_with(node, Event::Save, Guest::save_with_headroom)?;
+    let (plugin, world) = (node.runner.plugin.clone(), node.core().present());
+    let answers_all = |copy: &mut Instance<E>| {
+        Forecast::new(&plugin).run_until(copy, STEPS);
+        work.iter().filter_map(|work| work.request).all(|it| copy.host().core.requests.get(it).is_none())
+    };
+    let hands_over = match transfer {
+        Transfer::Saved(saved) => {
+            node.runner.with_reloaded(&plugin, &saved, world, answers_all) == Some(true)
+        }
+        _ => false,
+    };
+    if !hands_over {
+        node.swapper.await_handlers();
+    }
+    Ok(hands_over)
+}
+
+fn compare_copies<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    saved: Saved,
+    work: Vec<Work>,
+) -> Assessment {
+    let Node { swapper, runner, .. } = node;
+    let comparison = runner.compare_copies(plugin, &saved, work, swapper.crashed_tasks(), swapper.finding());
+    swapper.note_comparison(comparison);
+    if let Some(finding) = swapper.finding() {
+        return Assessment::Obstructed(finding.obstacle());
+    }
+    if let Some(names) = summarize(runner.core().calls.awaited_destinations()) {
+        swapper.add_caveat(format!("the host gave up an overdue call to {names}"));
+    }
+    if let Some(part) = &swapper.wait().comparison.unchecked {
+        swapper.add_caveat(format!("the host could not check {part}"));
+    }
+    Assessment::Clear(Transfer::Saved(saved))
+}
