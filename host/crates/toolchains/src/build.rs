@@ -27,6 +27,11 @@ pub struct Build {
 impl Build {
     /// Builds the plugin in `source`, which is a canonical path. Only waits and progress go to [`diagnostics`].
     pub fn run(source: &Path, profile: Profile) -> Build {
+        let _lock = last_build::lock(source);
+        Build::compile(source, profile)
+    }
+
+    fn compile(source: &Path, profile: Profile) -> Build {
         let began = SystemTime::now();
         let (result, output, mut warnings) = collect(|| one_with(source, None, profile));
         let built = match result {
@@ -53,7 +58,7 @@ impl Build {
             Some(Failure { error, inputs, .. }) => {
                 Build { result: Err(anyhow!(error)), warnings: Vec::new(), inputs }
             }
-            None => Build::run(source, profile),
+            None => Build::compile(source, profile),
         }
     }
 

@@ -7,6 +7,7 @@ mod c;
 mod cargo;
 mod cargo_metadata;
 mod cargo_mirror;
+mod cargo_target;
 mod compat;
 mod compiler;
 mod component;

@@ -47,6 +47,7 @@ const MARK: &str = "glomers-checks";
 /// How Cargo builds a crate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct CargoProfile {
+    pub name: &'static str,
     /// The arguments that select and configure the profile.
     arguments: Vec<String>,
     pub profile: Profile,
@@ -101,6 +102,7 @@ impl Profile {
         }
         let settings = settings.into_iter().map(|setting| format!("--config={setting}"));
         CargoProfile {
+            name,
             arguments: settings.chain([format!("--profile={name}")]).collect(),
             profile: self,
             has_checks,

@@ -20,7 +20,7 @@ use super::project::with_checksums;
 use super::rustflags::Rustflags;
 use super::tool::{Registry, Tool};
 use super::wasm32::{self, FLAGS, TARGET};
-use super::{compiler, inputs, sdk, subprocess};
+use super::{cargo_target, compiler, inputs, sdk, subprocess};
 
 /// Rust, as the rest of the host knows it.
 pub(super) const RUST: Language = Language {
@@ -86,8 +86,7 @@ pub fn build_crates(
         let settings = profile.for_crate(root, first);
         let group: Vec<_> = crates.extract_if(.., |dir| profile.for_crate(root, dir) == settings).collect();
         let began = SystemTime::now();
-        for artefact in cargo_build(root, &group, &settings)? {
-            let wasm = artefact.read(&settings)?;
+        for (artefact, wasm) in cargo_build(root, &group, &settings)? {
             let installed = install::install(&sandbox, &place(&artefact.dir), &artefact.name, &wasm)?;
             Success::record(&dunce::canonicalize(&artefact.dir)?, &installed, began);
             built.push(installed);
@@ -113,17 +112,19 @@ pub(super) fn crates_below(root: &Path) -> Result<Vec<PathBuf>> {
 fn compile(source: &Source) -> Result<Vec<u8>> {
     let root = workspace_root(&source.dir)?;
     let settings = source.profile.for_crate(&root, &source.dir);
-    let artefacts = cargo_build(&root, std::slice::from_ref(&source.dir), &settings)?;
-    artefacts.last().context("cargo built nothing")?.read(&settings)
+    let mut components = cargo_build(&root, std::slice::from_ref(&source.dir), &settings)?;
+    components.pop().map(|(_, wasm)| wasm).context("cargo built nothing")
 }
 
-/// Builds crates of one workspace with one call of cargo.
-fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Vec<Artefact>> {
+/// Builds crates of one workspace with one call of cargo, and reads their components.
+fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Vec<(Artefact, Vec<u8>)>> {
     let what = match crates {
         [only] => package_name(only)?,
         _ => "the workspace".to_owned(),
     };
-    let artefacts = run_cargo(build_command(root, crates, profile)?, &what)?;
+    let command = build_command(root, crates, profile)?;
+    let _lock = cargo_target::claim(root, profile)?;
+    let artefacts = run_cargo(command, &what)?;
     ensure!(
         !artefacts.is_empty(),
         "cargo built no {TARGET} component; add crate-type = [\"cdylib\"] under [lib] in Cargo.toml"
@@ -131,7 +132,7 @@ fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Resul
     for Artefact { dir, wasm, .. } in &artefacts {
         inputs::record(&dunce::canonicalize(dir)?, inputs::cargo::of(wasm, root, Path::to_owned));
     }
-    Ok(artefacts)
+    artefacts.into_iter().map(|artefact| artefact.read(profile).map(|wasm| (artefact, wasm))).collect()
 }
 
 /// The call of cargo that builds these crates.
