@@ -1,11 +1,11 @@
 //! What the builds of plugins and programs report besides their results. `host dev` collects it, because it
 //! clears the screen after the builds, and must watch the files in which an error can be fixed.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use glomers_toolchains::Inputs;
 
-use super::terminal::note_once;
+use super::terminal::{lock, note_once};
 
 static COLLECTED: Mutex<Option<BuildLog>> = Mutex::new(None);
 
@@ -17,20 +17,16 @@ pub(super) struct BuildLog {
     pub failed: Option<Inputs>,
 }
 
-fn collected() -> MutexGuard<'static, Option<BuildLog>> {
-    COLLECTED.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Calls `work`, and returns what the builds on any thread have reported meanwhile.
 pub(super) fn collect<T>(work: impl FnOnce() -> T) -> (T, BuildLog) {
-    *collected() = Some(BuildLog::default());
+    *lock(&COLLECTED) = Some(BuildLog::default());
     let result = work();
-    (result, collected().take().unwrap_or_default())
+    (result, lock(&COLLECTED).take().unwrap_or_default())
 }
 
 /// Prints a warning once, unless it is being collected.
 pub(super) fn warn(text: String) {
-    match &mut *collected() {
+    match &mut *lock(&COLLECTED) {
         Some(log) if log.warnings.contains(&text) => {}
         Some(log) => log.warnings.push(text),
         None => note_once(text),
@@ -38,7 +34,7 @@ pub(super) fn warn(text: String) {
 }
 
 pub(super) fn add_failure(inputs: Inputs) {
-    if let Some(log) = &mut *collected() {
+    if let Some(log) = &mut *lock(&COLLECTED) {
         log.failed.get_or_insert_default().merge(inputs);
     }
 }

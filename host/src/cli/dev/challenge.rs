@@ -71,31 +71,29 @@ impl Task for Grading {
     }
 
     fn print(&self, round: &mut Round<'_>, summary: Summary) -> Result<()> {
-        print_grades(round, &summary)
+        let shown =
+            summary.shown_test().map(|(test, is_invalid)| (host_test::Arguments::from(test), is_invalid));
+        let shown = shown.filter(|(test, is_invalid)| {
+            !test.is_real_time() && (*is_invalid || round.live_report.is_some())
+        });
+        // Omit the original failure's details if a shrunk run follows, since they would repeat it with different
+        // numbers.
+        let is_shrunk = shown.as_ref().is_some_and(|(_, is_invalid)| *is_invalid);
+        let (rows, total) = (summary.rows(), challenges::total(&summary));
+        let remarks = if is_shrunk { summary.remarks_before_shrunk_run() } else { Row::remarks_of(rows) };
+        challenges::print_remarks(remarks, &total)?;
+        summary.notes().iter().for_each(note);
+        let mut recording = None;
+        if let Some((flags, _)) = shown {
+            let entry = [TestEntry { words: flags.replay_flags(), flags }];
+            let tested = with_spinner("replaying the run", || round.rounds.test(&entry, round.interrupt))?;
+            recording = tested.map_or(Ok(None), |(_, shown)| round.explain(shown, &total))?;
+        }
+        if round.interrupt.is_pending() {
+            return Ok(());
+        }
+        challenges::print_grades(rows)?;
+        round.update_report(recording)?;
+        print_line(&format!("{total}\nwaiting for the next save"))
     }
-}
-
-fn print_grades(round: &mut Round<'_>, summary: &Summary) -> Result<()> {
-    let shown = summary.shown_test().map(|(test, is_invalid)| (host_test::Arguments::from(test), is_invalid));
-    let shown = shown
-        .filter(|(test, is_invalid)| !test.is_real_time() && (*is_invalid || round.live_report.is_some()));
-    // Omit the original failure's details if a shrunk run follows, since they would repeat it with different
-    // numbers.
-    let is_shrunk = shown.as_ref().is_some_and(|(_, is_invalid)| *is_invalid);
-    let (rows, total) = (summary.rows(), challenges::total(summary));
-    let remarks = if is_shrunk { summary.remarks_before_shrunk_run() } else { Row::remarks_of(rows) };
-    challenges::print_remarks(remarks, &total)?;
-    summary.notes().iter().for_each(note);
-    let mut recording = None;
-    if let Some((flags, _)) = shown {
-        let entry = [TestEntry { words: flags.replay_flags(), flags }];
-        let tested = with_spinner("replaying the run", || round.rounds.test(&entry, round.interrupt))?;
-        recording = tested.map_or(Ok(None), |(_, shown)| round.explain(shown, &total))?;
-    }
-    if round.interrupt.is_pending() {
-        return Ok(());
-    }
-    challenges::print_grades(rows)?;
-    round.update_report(recording)?;
-    print_line(&format!("{total}\nwaiting for the next save"))
 }

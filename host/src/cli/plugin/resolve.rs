@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::SystemTime;
 
 use anyhow::{Context, Result, anyhow, bail};
@@ -14,7 +14,7 @@ use glomers_toolchains::{
 };
 
 use super::search::{Location, UserDirectories, locate, name_from_here};
-use crate::cli::terminal::{add_caveat, note_once, with_spinner};
+use crate::cli::terminal::{add_caveat, lock, note_once, with_spinner};
 use crate::cli::{build_log, bundled};
 
 /// What precedes the command that builds a stale component.
@@ -43,13 +43,9 @@ pub(in crate::cli) struct Resolved {
 /// round, use one build.
 static PROJECTS: Mutex<BTreeMap<PathBuf, Result<Resolved, String>>> = Mutex::new(BTreeMap::new());
 
-fn projects() -> MutexGuard<'static, BTreeMap<PathBuf, Result<Resolved, String>>> {
-    PROJECTS.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Makes the next resolution read the sources again.
 pub(in crate::cli) fn forget_builds() {
-    projects().clear();
+    lock(&PROJECTS).clear();
 }
 
 /// The component for the value of `--plugin`, in a command that the user has typed.
@@ -107,13 +103,13 @@ fn canonical(directory: &Path) -> Result<PathBuf> {
 /// Calls `resolve` with the canonical path, unless the project has been resolved already.
 fn once(source: &Path, resolve: impl FnOnce(&Path) -> Result<Resolved>) -> Result<Resolved> {
     let source = canonical(source)?;
-    if let Some(known) = projects().get(&source).cloned() {
+    if let Some(known) = lock(&PROJECTS).get(&source).cloned() {
         return known.map_err(|text| anyhow!(text));
     }
     let result = resolve(&source);
     // Grading needs the types of these errors.
     if !result.as_ref().is_err_and(|error| error.is::<Missing>() || error.is::<std::io::Error>()) {
-        projects().insert(source, result.as_ref().cloned().map_err(|error| format!("{error:#}")));
+        lock(&PROJECTS).insert(source, result.as_ref().cloned().map_err(|error| format!("{error:#}")));
     }
     result
 }
