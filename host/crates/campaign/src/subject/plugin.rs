@@ -69,6 +69,7 @@ impl Source for PluginSource {
             Some(2) => SwapModel::Verified,
             Some(3) => SwapModel::Draining,
             Some(4) => SwapModel::Forecasting,
+            Some(5) => SwapModel::Quiescing,
             _ => SwapModel::CURRENT,
         };
         let subject = PluginSubject { name, plugin, successor, setup, swap_model, optimizer: None };

@@ -1,11 +1,15 @@
 //! A node's disk as its guest sees it (`disk` in `wit/node.wit`). The driver decides where the data is
 //! stored, and which unsynced writes survive a crash.
 
+mod overlay;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 #[cfg(feature = "wasm")]
 use wasmtime::component::{ComponentType, Lift, Lower};
+
+pub use self::overlay::Overlay;
 
 /// Why a disk operation failed (`disk.error` in the WIT interface).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,6 +69,39 @@ impl Default for DiskLimits {
     }
 }
 
+impl DiskLimits {
+    /// Checks a batch of changes to a disk that has `used` bytes. `entry_bytes` gives the space that a key
+    /// takes now.
+    fn check(
+        self,
+        changes: &[Change],
+        used: usize,
+        entry_bytes: impl Fn(&[u8]) -> usize,
+    ) -> Result<(), DiskError> {
+        let DiskLimits { bytes: capacity, value_bytes } = self;
+        let length = |value: &Option<Vec<u8>>| value.as_ref().map_or(0, Vec::len);
+        if changes.iter().any(|change| change.key.len().max(length(&change.value)) > value_bytes) {
+            return Err(DiskError::TooLarge);
+        }
+        // An overwritten entry frees its space once, even if the batch repeats its key. Every new value
+        // counts as added space, which can only overestimate the total.
+        let freed = || {
+            let keys: BTreeSet<_> = changes.iter().map(|change| &change.key).collect();
+            keys.into_iter().map(|key| entry_bytes(key)).sum::<usize>()
+        };
+        let added: usize = changes.iter().map(|change| stored_bytes(&change.key, &change.value)).sum();
+        if added > 0 && used + added > capacity && used + added - freed() > capacity {
+            return Err(DiskError::Full);
+        }
+        Ok(())
+    }
+}
+
+/// The space that a key takes once it has been set to `value`, or deleted.
+fn stored_bytes(key: &[u8], value: &Option<Vec<u8>>) -> usize {
+    value.as_ref().map_or(0, |value| key.len() + value.len())
+}
+
 /// The keys and values that a guest can read, including writes that are not yet durable.
 #[derive(Clone, Debug, Default)]
 pub struct Contents {
@@ -120,29 +157,15 @@ impl Contents {
 
     /// Applies all of the changes, or none if they would exceed a limit.
     pub fn write(&mut self, changes: &[Change]) -> Result<(), DiskError> {
-        let DiskLimits { bytes: capacity, value_bytes } = self.limits;
-        let length = |value: &Option<Vec<u8>>| value.as_ref().map_or(0, Vec::len);
-        if changes.iter().any(|change| change.key.len().max(length(&change.value)) > value_bytes) {
-            return Err(DiskError::TooLarge);
-        }
-        // An overwritten entry frees its space once, even if the batch repeats its key. Every new value
-        // counts as added space, which can only overestimate the total.
-        let freed = || {
-            let keys: BTreeSet<_> = changes.iter().map(|change| &change.key).collect();
-            keys.into_iter().filter_map(|key| Some(key.len() + length(self.entries.get(key)?))).sum::<usize>()
-        };
-        let new = |change: &Change| match &change.value {
-            Some(value) => change.key.len() + value.len(),
-            None => 0,
-        };
-        let added: usize = changes.iter().map(new).sum();
-        if added > 0 && self.bytes + added > capacity && self.bytes + added - freed() > capacity {
-            return Err(DiskError::Full);
-        }
+        self.limits.check(changes, self.bytes, |key| self.entry_bytes(key))?;
         for change in changes {
             self.apply(change);
         }
         Ok(())
+    }
+
+    fn entry_bytes(&self, key: &[u8]) -> usize {
+        self.entries.get(key).map_or(0, |value| key.len() + value.as_ref().map_or(0, Vec::len))
     }
 
     /// Applies a change without checking the limits.

@@ -4,6 +4,7 @@
 mod gate;
 mod imports;
 mod isolation;
+mod staging;
 mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +16,7 @@ use smol_str::SmolStr;
 
 pub(super) use self::gate::{Gate, StoppedClock};
 pub(super) use self::isolation::{ScratchDisk, VirtualWorld};
+use self::staging::Staged;
 use super::calls::{self, Calls};
 use super::environment::Environment;
 use super::outbox::{Mark, Outbox};
@@ -65,7 +67,11 @@ pub(super) struct Core<E> {
     pub(super) gate: Gate,
     /// Whether the hash of a key-value call includes its service. The swap model decides that.
     pub(super) hashes_service: bool,
-    /// If set, disk writes go to this overlay instead of the real disk.
+    /// Whether the swap model stages writes instead of undoing them.
+    pub(super) stages_writes: bool,
+    /// If set, the guest's disk writes wait here.
+    pub(super) staged: Option<Staged>,
+    /// If set, disk writes go to this overlay and are never committed. It lies above `staged`.
     pub(super) scratch_disk: Option<ScratchDisk>,
     /// Replaces the real clocks and random numbers while a temporary instance runs.
     pub(super) world: Option<VirtualWorld>,
@@ -105,6 +111,8 @@ impl<E: Environment> Core<E> {
             scratch: String::new(),
             gate: Gate::default(),
             hashes_service: true,
+            stages_writes: true,
+            staged: None,
             scratch_disk: None,
             world: None,
             abandoned: BTreeSet::new(),

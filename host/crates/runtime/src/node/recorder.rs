@@ -123,7 +123,7 @@ pub(super) enum Undo {
         timer: u64,
         deadline_ns: u64,
     },
-    /// A key with its previous value, or an error if that was unreadable.
+    /// Only in swap models 2 to 5: a key with its previous value, or an error if that was unreadable.
     Wrote(Result<Change, DiskError>),
 }
 
@@ -275,6 +275,12 @@ impl Tape {
 }
 
 impl<E: Environment> Recorder<E> {
+    /// Commits the staged writes, and notes on the tape if there were any.
+    pub fn commit_writes(&mut self) {
+        let has_written = self.core.commit_writes();
+        self.tape.iter_mut().for_each(|tape| tape.has_written |= has_written);
+    }
+
     fn is_muted(&self) -> bool {
         self.tape.as_ref().is_some_and(|tape| tape.position.is_some() || tape.is_muted)
     }
@@ -434,17 +440,9 @@ impl<E: Environment> Host for Recorder<E> {
         if self.ahead_ns() > 0 {
             return Ok(Ok(()));
         }
-        self.log_undo(|core| {
-            if core.scratch_disk.is_some() {
-                return Vec::new();
-            }
-            // If the node has no disk, there is nothing to undo, because the write below traps.
-            let previous = |Change { key, .. }: &Change| {
-                let value = core.disk_read(key).ok()?;
-                Some(Undo::Wrote(value.map(|value| Change { key: key.clone(), value })))
-            };
-            changes.iter().filter_map(previous).collect::<Vec<_>>()
-        });
+        if !self.core.stages_writes && self.core.scratch_disk.is_none() {
+            self.log_undo(|core| core.previous_values(&changes));
+        }
         let hash = |Change { key, value }: &Change| FxBuildHasher.hash_one((key, value));
         let contents: Vec<u64> =
             if self.tape.is_some() { changes.iter().map(hash).collect() } else { Vec::new() };

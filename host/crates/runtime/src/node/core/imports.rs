@@ -10,7 +10,7 @@ use wasmtime::{Result, bail, ensure, format_err};
 use super::super::calls::{self, CallKind};
 use super::super::disk::Disk;
 use super::super::{DropCause, DroppedReply, Environment, is_declaration};
-use super::{Core, VirtualWorld};
+use super::{Core, Staged, VirtualWorld};
 use crate::guest::{
     Assertion, Change, DiskError, Entries, Failure, Host, Level, Origin, Store, Surroundings,
 };
@@ -100,7 +100,11 @@ impl<E: Environment> Host for Core<E> {
         if let Some(value) = self.scratch_disk.as_ref().and_then(|disk| disk.values.get(key)) {
             return Ok(Ok(value.clone()));
         }
-        Ok(self.disk()?.contents().read(key))
+        let (disk, staged) = self.disk()?;
+        Ok(match staged {
+            Some(staged) => staged.overlay.read(disk.contents(), key),
+            None => disk.contents().read(key),
+        })
     }
 
     fn disk_scan(
@@ -110,7 +114,11 @@ impl<E: Environment> Host for Core<E> {
         limit: usize,
     ) -> Result<Result<Entries, DiskError>> {
         let written = self.scratch_disk.as_ref().map_or(0, |disk| disk.values.len());
-        let real = self.disk()?.contents().scan(start, end, limit.saturating_add(written));
+        let ((disk, staged), count) = (self.disk()?, limit.saturating_add(written));
+        let real = match staged {
+            Some(staged) => staged.overlay.scan(disk.contents(), start, end, count),
+            None => disk.contents().scan(start, end, count),
+        };
         let Some(scratch) = &self.scratch_disk else { return Ok(real) };
         Ok(real.map(|real| scratch.scan(real, start, end, limit)))
     }
@@ -121,14 +129,16 @@ impl<E: Environment> Host for Core<E> {
             scratch.write(changes);
             return Ok(Ok(()));
         }
-        let disk = self.disk()?;
-        Ok(disk.contents().write(&changes).map(|()| disk.write(changes, is_whole)))
+        Ok(match self.disk()? {
+            (disk, Some(staged)) => staged.overlay.write(disk.contents(), changes),
+            (disk, None) => disk.contents().write(&changes).map(|()| disk.write(changes, is_whole)),
+        })
     }
 
     fn disk_sync(&mut self) -> Result<u64> {
         self.check_effect_allowed("wrote to the disk")?;
         let call = self.calls.open_sync()?;
-        if self.scratch_disk.is_some() || self.disk()?.sync(call) {
+        if self.scratch_disk.is_some() || self.start_sync(call)? {
             self.calls.synced(self.now_ns, call);
         }
         Ok(call)
@@ -196,8 +206,18 @@ impl<E: Environment> Surroundings for Core<E> {
 }
 
 impl<E: Environment> Core<E> {
-    fn disk(&mut self) -> Result<&mut dyn Disk> {
-        self.environment.disk(&self.id).map_err(|error| format_err!("the node has no disk: {error}"))
+    fn disk(&mut self) -> Result<(&mut dyn Disk, Option<&mut Staged>)> {
+        let disk =
+            self.environment.disk(&self.id).map_err(|error| format_err!("the node has no disk: {error}"))?;
+        Ok((disk, self.staged.as_mut()))
+    }
+
+    /// Returns whether the sync is complete already.
+    fn start_sync(&mut self, call: u64) -> Result<bool> {
+        let (disk, staged) = self.disk()?;
+        let Some(staged) = staged else { return Ok(disk.sync(call)) };
+        staged.syncs.push(call);
+        Ok(false)
     }
 
     /// Traps a guest that causes an effect during inspection.

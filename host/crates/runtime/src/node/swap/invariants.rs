@@ -95,7 +95,7 @@ fn check_gate(swapper: &Swapper, gate: &Gate) -> Checked {
 fn check_runner<E: Environment>(runner: &mut Runner<E>) -> Checked {
     let Recorder { core, tape } = runner.guest.host();
     require(core.world.is_none(), "the guest has the real clocks")?;
-    require(core.scratch_disk.is_none(), "the guest has the real disk")?;
+    require(core.scratch_disk.is_none() && core.staged.is_none(), "the guest has the real disk")?;
     require(runner.recording.is_some() == tape.is_some(), "events are recorded with their imports")?;
     let replayed = runner.standby.replica.as_ref().map(|replica| replica.events);
     require(replayed <= runner.recording.as_ref().map(|it| it.events.len()), "the standby is not ahead")?;

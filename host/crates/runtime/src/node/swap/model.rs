@@ -20,6 +20,8 @@ pub enum SwapModel {
     Forecasting,
     /// Model 5: a task ends only where it sleeps, waits for work or polls.
     Quiescing,
+    /// Model 6: only a version that runs changes the disk, and clocks never stop.
+    Staging,
 }
 
 #[derive(Clone, Copy)]
@@ -41,6 +43,9 @@ pub(super) struct Rules {
     /// Whether the risk of a crashed task includes its one-way messages, its disk writes, and the calls that
     /// it made in the start hook.
     pub counts_all_effects: bool,
+    /// Whether disk writes that may have to be taken back wait in an overlay. If not, they reach the disk at
+    /// once, and a second write undoes them.
+    pub stages_writes: bool,
 }
 
 /// The calls that a node withholds while it defers timers.
@@ -58,7 +63,7 @@ pub(super) enum Procedure {
     Current,
 }
 
-const MODEL_5: Rules = Rules {
+const MODEL_6: Rules = Rules {
     procedure: Procedure::Current,
     is_verified: true,
     withholding: Withholding::Polls,
@@ -67,7 +72,9 @@ const MODEL_5: Rules = Rules {
     examines_first_tick: true,
     attributes_crashes: true,
     counts_all_effects: true,
+    stages_writes: true,
 };
+const MODEL_5: Rules = Rules { stages_writes: false, ..MODEL_6 };
 const MODEL_4: Rules = Rules {
     withholding: Withholding::AllCalls,
     awaits_lossy_calls: false,
@@ -83,7 +90,7 @@ const MODEL_1: Rules = Rules { is_verified: false, ..MODEL_2 };
 
 impl SwapModel {
     /// The model of real nodes and of new simulations.
-    pub const CURRENT: SwapModel = SwapModel::Quiescing;
+    pub const CURRENT: SwapModel = SwapModel::Staging;
 
     pub(super) fn rules(self) -> Rules {
         match self {
@@ -92,6 +99,7 @@ impl SwapModel {
             SwapModel::Draining => MODEL_3,
             SwapModel::Forecasting => MODEL_4,
             SwapModel::Quiescing => MODEL_5,
+            SwapModel::Staging => MODEL_6,
         }
     }
 

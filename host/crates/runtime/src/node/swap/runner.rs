@@ -45,6 +45,7 @@ impl<E: Environment> Runner<E> {
         protection: Protection,
     ) -> Result<Runner<E>, Trap> {
         core.hashes_service = model.rules().distinguishes_services;
+        core.stages_writes = model.rules().stages_writes;
         let is_recorded = matches!(protection, Protection::Replay) && plugin.can_migrate();
         Ok(Runner {
             guest: Guest::new(plugin, Recorder { core, tape: is_recorded.then(Box::default) }, limits)?,
@@ -70,6 +71,20 @@ impl<E: Environment> Runner<E> {
     #[inline]
     pub fn is_recording(&self) -> bool {
         self.recording.is_some()
+    }
+
+    /// Calls the guest so that a trap leaves the disk as it was.
+    pub(super) fn call_staged<T>(
+        &mut self,
+        call: impl FnOnce(&mut Guest<Recorder<E>>) -> Result<T, Trap>,
+    ) -> Result<T, Trap> {
+        self.core().stage_writes();
+        let result = call(&mut self.guest);
+        match result {
+            Ok(_) => self.guest.host().commit_writes(),
+            Err(_) => self.core().staged = None,
+        }
+        result
     }
 
     pub(super) fn runs(&self, plugin: &Plugin) -> bool {

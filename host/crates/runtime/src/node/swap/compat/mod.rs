@@ -6,6 +6,7 @@
 
 mod attempt;
 mod backoffs;
+mod disk_undo;
 mod drain;
 mod handover;
 mod probes;

@@ -1,5 +1,5 @@
-//! Replaces the guest with a new instance. If the new instance cannot take over, all of its effects are
-//! undone.
+//! Replaces the guest with a new instance. If the new instance cannot take over, none of its messages
+//! and disk writes leave the node.
 
 pub(super) mod comparison;
 mod first_tick;
@@ -205,6 +205,7 @@ impl<E: Environment> Runner<E> {
         self.guest.replace_instance(successor);
         self.plugin = plugin.clone();
         let host = self.guest.host();
+        host.commit_writes();
         let (state, start) = match initial {
             InitialState::Saved(saved) => (migrated(&saved), Some(saved)),
             InitialState::Fresh => {
@@ -247,6 +248,7 @@ impl<E: Environment> Runner<E> {
             gate: std::mem::take(&mut host.core.gate),
         };
         host.core.withdraw_unsent(&checkpoint.gate);
+        host.core.stage_writes();
         match self.guest.successor(plugin) {
             Ok(instance) => Ok((instance, checkpoint)),
             Err(trap) => {
@@ -257,7 +259,8 @@ impl<E: Environment> Runner<E> {
         }
     }
 
-    /// Undoes the effects since the checkpoint. Fails if the disk cannot be restored.
+    /// Drops the effects since the checkpoint. Only swap models 2 to 5 can fail here, if they cannot restore
+    /// the disk.
     pub(super) fn discard_instance(&mut self, checkpoint: Checkpoint) -> Result<(), String> {
         let host = self.guest.host();
         let effects = std::mem::replace(&mut host.tape, checkpoint.tape).map(|tape| tape.undo);

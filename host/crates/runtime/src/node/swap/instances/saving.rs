@@ -103,7 +103,7 @@ fn query<E: Environment, T>(
     query: Query<E, T>,
 ) -> Result<Result<T, Trap>, Trap> {
     let mark = node.core().begin_event();
-    match query(&mut node.runner.guest) {
+    match node.runner.call_staged(query) {
         Err(trap) if node.runner.restore_instance(mark).is_err() => Err(node.die(mark, trap)),
         result => Ok(result.inspect(|_| probation::record(node, event))),
     }

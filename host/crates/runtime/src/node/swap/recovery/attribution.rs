@@ -73,7 +73,7 @@ pub(in crate::node::swap) fn attribute<E: Environment>(
     }
     probation::set_guest_flag(node, false);
     let mark = node.core().begin_event();
-    let attribution = if event.deliver(&mut node.runner.guest).is_ok() {
+    let attribution = if node.runner.call_staged(|guest| event.deliver(guest)).is_ok() {
         probation::record(node, event.clone());
         let count = node.swapper.count_old_exception();
         reports::old_exception(node, trap, count == MAX_OLD_EXCEPTIONS);

@@ -62,7 +62,11 @@ pub(in crate::node) fn run_recorded<E: Environment>(
     }
     let began_ns = node.swapper.probation().is_some().then(|| node.environment().now_ns());
     let mark = node.core().begin_event();
-    if let Err(trap) = event.deliver(&mut node.runner.guest) {
+    let delivered = match node.swapper.probation() {
+        Some(_) => node.runner.call_staged(|guest| event.deliver(guest)),
+        None => event.deliver(&mut node.runner.guest),
+    };
+    if let Err(trap) = delivered {
         return recovery::recover(node, mark, trap, event);
     }
     record(node, event);

@@ -1,0 +1,44 @@
+//! Keeps a guest's writes off the disk until the node knows that they count: a successor has taken over, or
+//! an event of a version on probation has ended without a crash.
+
+use super::super::Environment;
+use super::super::disk::Overlay;
+use super::Core;
+
+/// The writes and the syncs that the disk has not seen. Dropping them leaves the disk as it was.
+#[derive(Default)]
+pub(in crate::node) struct Staged {
+    pub overlay: Overlay,
+    /// The call IDs of the syncs.
+    pub syncs: Vec<u64>,
+}
+
+impl<E: Environment> Core<E> {
+    /// Stages the guest's writes from now on, if the swap model does that.
+    #[inline]
+    pub(in crate::node) fn stage_writes(&mut self) {
+        self.staged = self.stages_writes.then(Staged::default);
+    }
+
+    /// Writes the staged changes as one atomic batch, and starts their syncs. Returns whether there were any
+    /// changes.
+    pub(in crate::node) fn commit_writes(&mut self) -> bool {
+        let Some(Staged { overlay, syncs }) = self.staged.take() else { return false };
+        let changes = overlay.into_changes();
+        let has_changes = !changes.is_empty();
+        if !has_changes && syncs.is_empty() {
+            return false;
+        }
+        let disk = self.environment.disk(&self.id).expect("the staged imports have opened the disk");
+        if has_changes {
+            changes.iter().for_each(|change| disk.contents().apply(change));
+            disk.write(changes, true);
+        }
+        for call in syncs {
+            if disk.sync(call) {
+                self.calls.synced(self.now_ns, call);
+            }
+        }
+        has_changes
+    }
+}
