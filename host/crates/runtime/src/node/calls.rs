@@ -270,6 +270,21 @@ impl Calls {
         self.alarms = alarms.into_iter().map(|(deadline_ns, alarm)| (later(deadline_ns), alarm)).collect();
     }
 
+    /// Postpones the deadlines of the calls and timers that are newer than those of `earlier`.
+    pub fn postpone_since(&mut self, earlier: &Calls, by_ns: u64) {
+        for call in earlier.last_call_id + 1..=self.last_call_id {
+            if let Some(open) = self.calls.get(&call).filter(|open| open.kind != CallKind::Sync) {
+                self.reschedule(call, open.opened_ns() + by_ns, open.timeout_ms);
+            }
+        }
+        for timer in earlier.last_timer_id + 1..=self.last_timer_id {
+            if let Some(deadline_ns) = self.timer_deadline_ns(timer) {
+                self.cancel_timer(timer);
+                self.put_timer(timer, deadline_ns + by_ns);
+            }
+        }
+    }
+
     /// Reopens a call whose outcome the guest has not handled. At `at_ns`, the call times out or, if it is a
     /// sync, completes.
     pub fn reopen(&mut self, call: u64, kind: CallKind, at_ns: u64) {

@@ -55,6 +55,7 @@ fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Nex
     let Some(occasion) = node.swapper.begin_attempt(&node.runner.core().outbox, now_ns) else {
         return Ok(Next::Later);
     };
+    node.runner.begin_pause();
     let attempt = match goal {
         Goal::Swap => request::attempt(node, now_ns, occasion)?,
         Goal::Rollback => rollback::attempt(node, now_ns, occasion)?,

@@ -46,6 +46,10 @@ pub(super) struct Rules {
     /// Whether disk writes that may have to be taken back wait in an overlay. If not, they reach the disk at
     /// once, and a second write undoes them.
     pub stages_writes: bool,
+    /// Whether a rollback gives up slow calls that the previous version makes again when it starts.
+    pub rollback_ends_long_polls: bool,
+    /// Whether the log warns of each call that the node gives up, and names its task.
+    pub warns_of_repeats: bool,
 }
 
 /// The calls that a node withholds while it defers timers.
@@ -73,8 +77,11 @@ const MODEL_6: Rules = Rules {
     attributes_crashes: true,
     counts_all_effects: true,
     stages_writes: true,
+    rollback_ends_long_polls: true,
+    warns_of_repeats: true,
 };
-const MODEL_5: Rules = Rules { stages_writes: false, ..MODEL_6 };
+const MODEL_5: Rules =
+    Rules { stages_writes: false, rollback_ends_long_polls: false, warns_of_repeats: false, ..MODEL_6 };
 const MODEL_4: Rules = Rules {
     withholding: Withholding::AllCalls,
     awaits_lossy_calls: false,

@@ -33,9 +33,10 @@ impl Reports {
 pub(super) fn swap<E: Environment>(node: &mut Node<E>, now_ns: u64, installation: Installation) {
     let (Installation { state, warning, remark }, wait) = (installation, node.swapper.wait());
     let swapped = Swapped { waited_ns: now_ns.saturating_sub(wait.began_ns), held: wait.held.len(), state };
-    let level = if warning.is_some() || remark.is_some() { Level::Warn } else { Level::Info };
-    let text =
-        format!("{swapped}{}{}", remark.map(|it| format!("; {it}")).unwrap_or_default(), take_caveats(node));
+    let (caveats, has_warning) = take_caveats(node);
+    let level = if has_warning || warning.is_some() || remark.is_some() { Level::Warn } else { Level::Info };
+    let remark = remark.map(|it| format!("; {it}")).unwrap_or_default();
+    let text = format!("{}{remark}{caveats}", with_pause(swapped.clone(), node.runner.pause_ns()));
     let doubt = warning.as_ref().map(|it| format!("; but {it}")).unwrap_or_default();
     node.log(level, &format!("swapped the plugin {text}{doubt}"));
     node.swapper.reports.push(SwapEvent::Swapped { text, warning });
@@ -46,15 +47,29 @@ pub(super) fn passed_check<E: Environment>(node: &mut Node<E>, now_ns: u64, inst
     let Installation { state, warning, remark } = installation;
     let waited_ns = now_ns.saturating_sub(node.swapper.wait().began_ns);
     let doubt = warning.or(remark).map(|warning| format!("; but {warning}")).unwrap_or_default();
-    let caveats = take_caveats(node);
-    let text = format!("it can be swapped {}{caveats}{doubt}", Swapped { waited_ns, held: 0, state });
+    let (caveats, _) = take_caveats(node);
+    let swapped = with_pause(Swapped { waited_ns, held: 0, state }, node.runner.pause_ns());
+    let text = format!("it can be swapped {swapped}{caveats}{doubt}");
     node.swapper.reports.push(SwapEvent::Checked { outcome: Ok(text) });
 }
 
-/// Removes the caveats and formats them, each after a semicolon. They are not warnings, because correct
-/// plugins get them too.
-fn take_caveats<E: Environment>(node: &mut Node<E>) -> String {
-    node.swapper.take_caveats().into_iter().flat_map(|caveat| ["; ".to_owned(), caveat]).collect()
+/// Describes a swap, and includes its last attempt in the time until it was ready.
+fn with_pause(mut swapped: Swapped, pause_ns: u64) -> String {
+    swapped.waited_ns += pause_ns;
+    describe_pause(pause_ns).map_or_else(|| swapped.to_string(), |pause| format!("{swapped}; {pause}"))
+}
+
+fn describe_pause(pause_ns: u64) -> Option<String> {
+    let pause_ms = pause_ns / 1_000_000;
+    (pause_ms > 0).then(|| format!("the node paused for {pause_ms} ms"))
+}
+
+/// Removes the caveats and formats them, each after a semicolon. Also returns whether the log should warn of
+/// one. They never make a swap doubtful for its driver, because correct plugins get them too.
+fn take_caveats<E: Environment>(node: &mut Node<E>) -> (String, bool) {
+    let caveats = node.swapper.take_caveats();
+    let text = caveats.iter().flat_map(|(_, caveat)| ["; ", caveat]).collect();
+    (text, caveats.iter().any(|(level, _)| *level == Level::Warn))
 }
 
 /// Reports a refused swap or check. If the refusal names a loss of state, records that, so that a forced swap
@@ -100,8 +115,9 @@ pub(super) fn rollback<E: Environment>(
     if let Some(warning) = warning {
         node.log(Level::Warn, &format!("in the rollback, {warning}"));
     }
-    for caveat in node.swapper.take_caveats() {
-        node.log(Level::Info, &format!("in the rollback, {caveat}"));
+    let pause = describe_pause(node.runner.pause_ns()).map(|text| (Level::Info, text));
+    for (level, caveat) in node.swapper.take_caveats().into_iter().chain(pause) {
+        node.log(level, &format!("in the rollback, {caveat}"));
     }
     node.swapper.reports.push(SwapEvent::RolledBack { trap, cause });
 }

@@ -33,6 +33,8 @@ pub(in crate::node) struct Runner<E: Environment> {
     pub(super) init_calls: InitCalls,
     /// Whether a new version must be able to start from the disk.
     pub(super) must_be_restartable: bool,
+    /// When the node last stopped serving for an attempt or a crash, on the environment's clock.
+    paused_ns: Option<u64>,
 }
 
 impl<E: Environment> Runner<E> {
@@ -60,6 +62,7 @@ impl<E: Environment> Runner<E> {
             baseline: None,
             init_calls: InitCalls::default(),
             must_be_restartable: false,
+            paused_ns: None,
         })
     }
 
@@ -85,6 +88,15 @@ impl<E: Environment> Runner<E> {
             Err(_) => self.core().staged = None,
         }
         result
+    }
+
+    pub(super) fn begin_pause(&mut self) {
+        self.paused_ns = Some(self.core().environment.now_ns());
+    }
+
+    /// The time that the current attempt has taken. It is zero in a simulation.
+    pub(super) fn pause_ns(&mut self) -> u64 {
+        self.paused_ns.map_or(0, |since_ns| self.core().environment.now_ns().saturating_sub(since_ns))
     }
 
     pub(super) fn runs(&self, plugin: &Plugin) -> bool {

@@ -204,7 +204,10 @@ impl<E: Environment> Runner<E> {
     ) -> Handover {
         self.guest.replace_instance(successor);
         self.plugin = plugin.clone();
-        let host = self.guest.host();
+        let (pause_ns, host) = (self.pause_ns(), self.guest.host());
+        // The successor's deadlines count from the start of the attempt. After a long pause, its timers would
+        // be early, and its calls would time out before they are sent.
+        host.core.calls.postpone_since(&checkpoint.outstanding.calls, pause_ns);
         host.commit_writes();
         let (state, start) = match initial {
             InitialState::Saved(saved) => (migrated(&saved), Some(saved)),

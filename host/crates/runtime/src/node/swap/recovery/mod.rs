@@ -110,6 +110,7 @@ pub(super) fn contain<E: Environment>(
     event: Event<'static>,
     attribution: Attribution,
 ) -> Result<(), Trap> {
+    node.runner.begin_pause();
     let omitted = event.wakeup().and_then(|wakeup| node.runner.omit_handler(wakeup));
     if omitted.is_none()
         && attribution == Attribution::Unknown

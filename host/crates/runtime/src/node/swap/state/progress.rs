@@ -5,7 +5,7 @@ use std::mem::take;
 use glomers_protocol::is_client;
 
 use super::Swapper;
-use crate::guest::Failure;
+use crate::guest::{Failure, Level};
 use crate::node::inbox::Inbox;
 use crate::node::outbox::Outbox;
 use crate::node::swap::lost_work::Comparison;
@@ -30,7 +30,7 @@ pub(in crate::node::swap) struct Wait {
     pub comparison: Comparison,
     /// Notes for the log about the calls that the current attempt gives up, and the work that it could not
     /// check.
-    caveats: Vec<String>,
+    caveats: Vec<(Level, String)>,
     /// The crashed tasks of a replaced version, from [`Swapper::swap_in`] to [`Swapper::end_request`].
     pub inherited: Vec<CrashedTask>,
 }
@@ -135,11 +135,11 @@ impl Swapper {
         self.progress().comparison.changes = changes;
     }
 
-    pub(in crate::node::swap) fn add_caveat(&mut self, caveat: String) {
-        self.progress().caveats.push(caveat);
+    pub(in crate::node::swap) fn add_caveat(&mut self, level: Level, caveat: String) {
+        self.progress().caveats.push((level, caveat));
     }
 
-    pub(in crate::node::swap) fn take_caveats(&mut self) -> Vec<String> {
+    pub(in crate::node::swap) fn take_caveats(&mut self) -> Vec<(Level, String)> {
         take(&mut self.progress().caveats)
     }
 }

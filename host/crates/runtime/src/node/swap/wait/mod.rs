@@ -2,6 +2,7 @@
 
 pub(super) mod drain;
 pub(super) mod hold;
+mod long_polls;
 pub(super) mod obstacle;
 pub(super) mod polls;
 pub(super) mod readiness;

@@ -2,8 +2,8 @@
 
 use super::drain::Occasion;
 use super::obstacle::{Obstacle, summarize};
-use super::polls;
-use crate::guest::{Guest, Plugin, Saved, Trap, Work};
+use super::{long_polls, polls};
+use crate::guest::{Guest, Level, Plugin, Saved, Trap, Work};
 use crate::node::core::Core;
 use crate::node::environment::Environment;
 use crate::node::event::Event;
@@ -18,6 +18,8 @@ use crate::node::{Node, Phase};
 /// How long an open request blocks a swap. A limit is needed because a peer's request never expires. After
 /// it, the handler is treated like any other task.
 const MAX_REQUEST_AGE_NS: u64 = 5_000_000_000;
+
+const MAY_REPEAT: &str = "so that job may be repeated; to prevent this, run the job inside `uninterrupted`";
 
 pub(in crate::node::swap) enum Assessment {
     /// No unfinished work blocks the replacement.
@@ -34,10 +36,13 @@ pub(in crate::node::swap) fn assess<E: Environment>(
     if let Some(transfer) = without_saving(node, plugin) {
         return Ok(Assessment::Clear(transfer));
     }
-    let skips_lossy = occasion >= Occasion::EndOfHold && !node.runner.rules.awaits_lossy_calls;
-    if let Some(obstacle) = known_obstacle(node.runner.core(), node.swapper.finding(), skips_lossy) {
+    if let Some(obstacle) = known_obstacle(node.runner.core(), node.swapper.finding()) {
         return Ok(Assessment::Obstructed(obstacle));
     }
+    let slow_calls = match (awaited_call(node, occasion), long_polls::candidates(node, occasion)) {
+        (Some(obstacle), None) => return Ok(Assessment::Obstructed(obstacle)),
+        (obstacle, digests) => obstacle.zip(digests),
+    };
     let work = saving::list_work(node)?;
     if let Some(obstacle) = listed_obstacle(node, &work, occasion)? {
         return Ok(Assessment::Obstructed(obstacle));
@@ -48,10 +53,14 @@ pub(in crate::node::swap) fn assess<E: Environment>(
             core.calls.expire_lost(core.now_ns);
             Assessment::Obstructed(Obstacle::Busy)
         }
-        Transfer::Saved(saved) => match polls::confirm(node) {
-            Some(obstacle) => Assessment::Obstructed(obstacle),
-            None => compare_copies(node, plugin, saved, work),
-        },
+        Transfer::Saved(saved) => {
+            let awaited =
+                slow_calls.filter(|(_, digests)| !long_polls::are_restarted(node, plugin, &saved, digests));
+            match awaited.map(|(obstacle, _)| obstacle).or_else(|| polls::confirm(node)) {
+                Some(obstacle) => Assessment::Obstructed(obstacle),
+                None => compare_copies(node, plugin, saved, work),
+            }
+        }
         other => Assessment::Clear(other),
     })
 }
@@ -80,12 +89,14 @@ fn without_saving<E: Environment>(node: &Node<E>, plugin: &Plugin) -> Option<Tra
     Some(Transfer::CannotMigrate(format!("the {which} plugin does not export `migrate`")))
 }
 
-/// Returns an obstacle that can be found without calling the guest: recently found lost work, or an open
-/// call.
-fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>, skips_lossy: bool) -> Option<Obstacle> {
-    if let Some(finding) = finding.filter(|it| it.is_recent(it.work.peers(core), core.now_ns)) {
-        return Some(finding.obstacle());
-    }
+/// Returns an obstacle that can be found without calling the guest: recently found lost work.
+fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>) -> Option<Obstacle> {
+    finding.filter(|it| it.is_recent(it.work.peers(core), core.now_ns)).map(Finding::obstacle)
+}
+
+fn awaited_call<E: Environment>(node: &mut Node<E>, occasion: Occasion) -> Option<Obstacle> {
+    let skips_lossy = occasion >= Occasion::EndOfHold && !node.runner.rules.awaits_lossy_calls;
+    let core = node.core();
     let (awaited, _) = core.calls.oldest_awaited(core.now_ns, skips_lossy)?;
     core.calls.describe(|call| call == awaited).map(Obstacle::Calls)
 }
@@ -156,16 +167,23 @@ fn compare_copies<E: Environment>(
     work: Vec<Work>,
 ) -> Assessment {
     let Node { swapper, runner, .. } = node;
+    let callers = summarize(work.iter().filter(|work| work.is_calling).map(|work| &*work.name));
     let comparison = runner.compare_copies(plugin, &saved, work, swapper.crashed_tasks(), swapper.finding());
     swapper.note_comparison(comparison);
     if let Some(finding) = swapper.finding() {
         return Assessment::Obstructed(finding.obstacle());
     }
     if let Some(names) = summarize(runner.core().calls.awaited_destinations()) {
-        swapper.add_caveat(format!("the host gave up an overdue call to {names}"));
+        let text = format!("the host gave up an overdue call to {names}");
+        if runner.rules.warns_of_repeats {
+            let callers = callers.map(|names| format!(" in {names}")).unwrap_or_default();
+            swapper.add_caveat(Level::Warn, format!("{text}{callers}, {MAY_REPEAT}"));
+        } else {
+            swapper.add_caveat(Level::Info, text);
+        }
     }
     if let Some(part) = &swapper.wait().comparison.unchecked {
-        swapper.add_caveat(format!("the host could not check {part}"));
+        swapper.add_caveat(Level::Info, format!("the host could not check {part}"));
     }
     Assessment::Clear(Transfer::Saved(saved))
 }
