@@ -14,8 +14,15 @@ pub(super) const WORKLOAD_CONTRACT: &str = include_str!("../../../../wit/workloa
 /// The contract's package, as names of its interfaces begin.
 const PACKAGE: &str = "glomers:node/";
 
-/// What adds an optional interface to a module's world: an export of it.
-const OPTIONAL: [(&str, &str); 6] = [
+/// The optional import. Only a plugin that uses it may have it, so that all others run on older hosts too.
+pub(super) const JOBS: &str = "jobs";
+
+/// The name by which a JavaScript or Python plugin uses [`JOBS`].
+pub(super) const UNINTERRUPTED: &str = "uninterrupted";
+
+/// The optional interfaces, each with the world that adds it.
+const OPTIONAL: [(&str, &str); 7] = [
+    (JOBS, "job-protection"),
     ("batch", "batching"),
     ("expiry", "expirable"),
     ("inspect", "inspectable"),
@@ -27,10 +34,10 @@ const OPTIONAL: [(&str, &str); 6] = [
 /// The world that [`with_whole_world`] adds.
 pub(super) const WHOLE_WORLD: &str = "whole";
 
-/// The contract's text with one more world, for toolchains that take one: `plugin` and what the SDK exports besides. A
+/// The contract's text with one more world, for toolchains that take one: `plugin` and the optional interfaces in use. A
 /// project's own copy may be older than some of it.
-pub(super) fn with_whole_world(contract: &str, is_exported: impl Fn(&str) -> bool) -> String {
-    let added = OPTIONAL.iter().filter(|(interface, _)| is_exported(interface)).map(|(_, world)| *world);
+pub(super) fn with_whole_world(contract: &str, is_used: impl Fn(&str) -> bool) -> String {
+    let added = OPTIONAL.iter().filter(|(interface, _)| is_used(interface)).map(|(_, world)| *world);
     let worlds: String =
         ["plugin"].into_iter().chain(added).map(|world| format!("include {world}; ")).collect();
     format!("{contract}\nworld {WHOLE_WORLD} {{ {worlds}}}\n")
@@ -48,7 +55,8 @@ pub fn componentize(module: &[u8], world: &str) -> Result<Vec<u8>> {
         exports.iter().find_map(|(_, version)| Some(version.as_str()).filter(|text| is_version(text)));
     let contract = version.map_or_else(|| CONTRACT.to_owned(), contract_at);
     let package = resolve.push_str("node.wit", &contract).context("cannot parse node.wit")?;
-    let has = |interface: &str| exports.iter().any(|(exported, _)| exported == interface);
+    let has =
+        |interface: &str| interface == JOBS || exports.iter().any(|(exported, _)| exported == interface);
     let added = OPTIONAL.into_iter().filter(|(interface, _)| has(interface)).map(|(_, world)| world);
     for world in [world].into_iter().chain(added) {
         let world = resolve.select_world(&[package], Some(world)).context("node.wit has no such world")?;

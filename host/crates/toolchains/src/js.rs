@@ -15,7 +15,7 @@ use glomers_runtime::guest::Cache;
 use glomers_runtime::sandbox::snapshot::Outcome;
 
 use super::compiler::{TOP_LEVEL_LIMIT, failure, run_top_level, show_failure, timeout_message};
-use super::component::{WHOLE_WORLD, contract_at, with_whole_world};
+use super::component::{JOBS, UNINTERRUPTED, WHOLE_WORLD, contract_at, with_whole_world};
 use super::files::{self, File};
 use super::language::{Language, Packaging, Place, Source};
 use super::source_map::Places;
@@ -126,6 +126,19 @@ fn exports(bundle: &str, interface: &str) -> bool {
     })
 }
 
+/// Whether a bundle may call `node.uninterrupted`. The SDK has that word once, where it defines the method.
+fn uses_jobs(bundle: &str) -> bool {
+    bundle.matches(UNINTERRUPTED).count() > 1
+}
+
+/// Gives the SDK's `jobs.js` its import, if the plugin needs that. The plugin's lines keep their numbers.
+fn with_jobs(bundle: &str) -> Option<String> {
+    let ((body, exports, rest), version) =
+        split_exports(bundle).zip(version(bundle)).filter(|_| uses_jobs(bundle))?;
+    let import = format!("import __jobs from \"glomers:node/{JOBS}@{version}\";");
+    Some(format!("{body}\n{import}\nglobalThis.glomersJobs = __jobs;\nexport {{{exports}}}{rest}"))
+}
+
 fn compile(source: &Source) -> Result<Vec<u8>> {
     let esbuild = JS.require(&ESBUILD)?;
     let componentize = JS.require(&COMPONENTIZE)?;
@@ -174,7 +187,7 @@ fn add_places(source: &Source, sdk: &Path, bundle: &Path) -> Result<Places> {
     let is_own = |path: &Path| !path.starts_with(sdk) && !path.starts_with(&scratch);
     let text = read(bundle)?;
     let places = Places::read(&text, &map, &scratch, &source.dir, is_own)?;
-    let text = text.replace(RETURN_AGAIN, RETURN_ONCE);
+    let text = with_jobs(&text).unwrap_or(text).replace(RETURN_AGAIN, RETURN_ONCE);
     let text = text.replacen(ASYNC_HELPER, &format!("{ASYNC_HELPER}{TRY_SDK_ASYNC}"), 1);
     let text = format!("{text}\nglobalThis.glomersPlaces = {};\n", serde_json::to_string(&places)?);
     write(bundle.to_owned(), &text)?;
@@ -186,7 +199,9 @@ fn add_places(source: &Source, sdk: &Path, bundle: &Path) -> Result<Places> {
 fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Places) -> Result<Vec<u8>> {
     let text = fs::read_to_string(bundle).with_context(|| format!("cannot read {}", bundle.display()))?;
     let version = version(&text).context("the SDK in glomers/ does not import the plugin interface; delete that directory to use the host's SDK")?;
-    let contract = with_whole_world(&contract_at(version), |interface| exports(&text, interface));
+    let is_used =
+        |interface: &str| if interface == JOBS { uses_jobs(&text) } else { exports(&text, interface) };
+    let contract = with_whole_world(&contract_at(version), is_used);
     let parts = [&componentize.version, engine::REVISION, &contract, &text].map(str::as_bytes);
     let key = JS.cache_key(parts);
     Cache::for_user().component_once(&key, || match interpreter::load(componentize, &contract, &text)? {

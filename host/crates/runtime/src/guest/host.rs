@@ -56,4 +56,16 @@ pub trait Host: Surroundings + Any {
     fn disk_sync(&mut self) -> Result<u64>;
     /// `assert.declare` and `assert.check`
     fn assert(&mut self, assertion: &Assertion<'_>) -> Result<()>;
+    /// `jobs.wait`. The defaults of this method and the next two suit a host that never swaps its guest.
+    fn wait_for_job(&mut self, _within: u64, _request: u64) -> Result<u64> {
+        Ok(0)
+    }
+    /// `jobs.begin`
+    fn begin_job(&mut self, _name: &str) -> Result<u64> {
+        Ok(1)
+    }
+    /// `jobs.end`
+    fn end_job(&mut self, _job: u64) -> Result<()> {
+        Ok(())
+    }
 }

@@ -25,6 +25,7 @@ pub(super) fn link(
             Some((_, "oracle", _)) => link_oracle(linker, name)?,
             Some((_, "disk", _)) => link_disk(linker, name)?,
             Some((_, "assert", _)) => link_assert(linker, name)?,
+            Some((_, "jobs", _)) => link_jobs(linker, name)?,
             _ => {}
         }
     }
@@ -109,6 +110,18 @@ fn link_oracle(linker: &mut Linker<State<dyn Host>>, name: &str) -> Result<()> {
     oracle.func_wrap("timestamp", |mut cx: Cx<'_>, (timeout_ms,): (u32,)| {
         Ok((cx.data_mut().host().timestamp(timeout_ms)?,))
     })?;
+    Ok(())
+}
+
+fn link_jobs(linker: &mut Linker<State<dyn Host>>, name: &str) -> Result<()> {
+    let mut jobs = linker.instance(name)?;
+    jobs.func_wrap("wait", |mut cx: Cx<'_>, (within, request): (u64, u64)| {
+        Ok((cx.data_mut().host().wait_for_job(within, request)?,))
+    })?;
+    jobs.func_wrap("begin", |mut cx: Cx<'_>, (name,): (WasmStr,)| {
+        Ok((with_host(&mut cx, |host, cx| host.begin_job(&name.to_str(cx)?))?,))
+    })?;
+    jobs.func_wrap("end", |mut cx: Cx<'_>, (job,): (u64,)| cx.data_mut().host().end_job(job))?;
     Ok(())
 }
 

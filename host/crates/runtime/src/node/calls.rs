@@ -1,5 +1,6 @@
 //! Outstanding calls and timers, and the conversion of a reply into the outcome of its call.
 
+mod jobs;
 mod links;
 
 use std::collections::{BTreeSet, HashMap};
@@ -7,6 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 use glomers_protocol::{Body, ErrorCode, Names, json, quote, write_error_body};
 use rustc_hash::FxBuildHasher;
 
+pub(super) use self::jobs::{JobName, Jobs};
 use self::links::Link;
 use crate::guest::Failure;
 
@@ -106,6 +108,7 @@ pub(super) struct Calls {
     links: Vec<Link>,
     timers: HashMap<u64, u64, FxBuildHasher>,
     alarms: BTreeSet<(u64, Alarm)>,
+    pub jobs: Jobs,
     last_call_id: u64,
     last_timer_id: u64,
 }
@@ -178,7 +181,7 @@ impl Calls {
         self.last_call_id
     }
 
-    /// The ID of the newest timer.
+    /// The ID of the newest timer or job.
     pub fn newest_timer(&self) -> u64 {
         self.last_timer_id
     }
@@ -294,10 +297,14 @@ impl Calls {
             .insert((at_ns, if kind == CallKind::Sync { Alarm::Sync(call) } else { Alarm::Call(call) }));
     }
 
+    /// Removes a call, a timer or a job that an omitted event has started.
     pub fn forget(&mut self, wakeup: Wakeup) {
         match wakeup {
             Wakeup::Call(call) => self.withdraw(call),
-            Wakeup::Timer(timer) => self.cancel_timer(timer),
+            Wakeup::Timer(id) => {
+                self.cancel_timer(id);
+                self.jobs.open.remove(&id);
+            }
         }
     }
 

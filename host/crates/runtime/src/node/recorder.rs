@@ -10,7 +10,7 @@ use std::ops::Range;
 use rustc_hash::{FxBuildHasher, FxHashSet};
 use wasmtime::{Result, format_err};
 
-use super::calls::Wakeup;
+use super::calls::{JobName, Wakeup};
 use super::core::Core;
 use super::environment::Environment;
 use crate::guest::{
@@ -71,7 +71,9 @@ pub(super) enum Kind {
     ReadClock,
     /// Reads the disk, or draws a random number.
     Read,
+    /// Sets a timer, or begins a job.
     SetTimer,
+    /// Cancels a timer, or ends a job.
     CancelTimer(u64),
     /// Opens a call that changes nothing: a read of a service, or a sync.
     Query,
@@ -123,6 +125,8 @@ pub(super) enum Undo {
         timer: u64,
         deadline_ns: u64,
     },
+    BeganJob(u64),
+    EndedJob(u64, JobName),
     /// Only in swap models 2 to 5: a key with its previous value, or an error if that was unreadable.
     Wrote(Result<Change, DiskError>),
 }
@@ -382,6 +386,24 @@ impl<E: Environment> Host for Recorder<E> {
             core.calls.timer_deadline_ns(timer).map(|deadline_ns| Undo::CancelledTimer { timer, deadline_ns })
         });
         self.import(Kind::CancelTimer(timer), ("cancel-timer", timer), |core| core.cancel_timer(timer))
+    }
+
+    fn wait_for_job(&mut self, within: u64, request: u64) -> Result<u64> {
+        let timer = self.import(Kind::SetTimer, "wait-for-job", |core| core.wait_for_job(within, request))?;
+        self.log_undo(|_| [Undo::SetTimer(timer)]);
+        Ok(timer)
+    }
+
+    fn begin_job(&mut self, name: &str) -> Result<u64> {
+        // The name has a line number, which differs if another version replays the events.
+        let job = self.import(Kind::SetTimer, "begin-job", |core| core.begin_job(name))?;
+        self.log_undo(|_| [Undo::BeganJob(job)]);
+        Ok(job)
+    }
+
+    fn end_job(&mut self, job: u64) -> Result<()> {
+        self.log_undo(|core| core.calls.jobs.open.get(&job).map(|name| Undo::EndedJob(job, *name)));
+        self.import(Kind::CancelTimer(job), ("end-job", job), |core| core.end_job(job))
     }
 
     fn kv_read(&mut self, store: Store, key: &str, timeout_ms: u32) -> Result<u64> {

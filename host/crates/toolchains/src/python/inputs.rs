@@ -52,6 +52,17 @@ impl Inputs {
         Ok(Inputs { project, packages })
     }
 
+    /// Whether a Python file outside the SDK has this word.
+    pub fn mention(&self, word: &str) -> bool {
+        let is_source =
+            |path: &Path| !path.starts_with(SDK_DIR) && path.extension().is_some_and(|it| it == "py");
+        let has_word = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains(word);
+        let mut packages = self.packages.iter().flatten();
+        self.project.iter().any(|(path, bytes)| is_source(path) && has_word(bytes))
+            || packages
+                .any(|(path, file)| is_source(path) && fs::read(file).is_ok_and(|bytes| has_word(&bytes)))
+    }
+
     /// A cache key that changes with `settings` and with any input. Packages count by size and time, because they can be large.
     pub fn key(&self, settings: &[&str]) -> String {
         let version = |(path, file): (&PathBuf, &PathBuf)| {

@@ -21,7 +21,7 @@ use glomers_runtime::sandbox::snapshot::Outcome;
 
 use self::inputs::Inputs;
 use super::compiler::{TOP_LEVEL_LIMIT, run_top_level, show_failure, timeout_message};
-use super::component::{CONTRACT, WHOLE_WORLD, WORKLOAD_CONTRACT, with_whole_world};
+use super::component::{CONTRACT, JOBS, UNINTERRUPTED, WHOLE_WORLD, WORKLOAD_CONTRACT, with_whole_world};
 use super::files::{self, File};
 use super::language::{Language, Packaging, Place, Source};
 use super::tool::{Found, Registry, Tool};
@@ -89,7 +89,10 @@ const ENTRY_FILE: &str = "component.py";
 fn contract(inputs: &Inputs) -> String {
     let entry = inputs.project.get(&Path::new(SDK_DIR).join(ENTRY_FILE));
     let entry = entry.map(|entry| String::from_utf8_lossy(entry).to_lowercase()).unwrap_or_default();
-    with_whole_world(CONTRACT, |interface| entry.contains(&format!("(exports.{interface})")))
+    with_whole_world(CONTRACT, |interface| match interface {
+        JOBS => inputs.mention(UNINTERRUPTED),
+        _ => entry.contains(&format!("(exports.{interface})")),
+    })
 }
 
 fn compile(source: &Source) -> Result<Vec<u8>> {

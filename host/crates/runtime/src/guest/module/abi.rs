@@ -107,7 +107,8 @@ impl Abi {
     pub fn at(version: &str) -> Abi {
         let mut resolve = Resolve::default();
         let text = format!(
-            "{WIT}\nworld everything {{ include full-plugin; include batching; include task-listing; include swappable; }}\n"
+            "{WIT}\nworld everything {{ include full-plugin; include batching; include task-listing; include swappable; \
+             include job-protection; }}\n"
         );
         let package = resolve.push_str("node.wit", &text).expect("the contract parses");
         let world = &resolve.worlds[resolve.packages[package].worlds["everything"]];

@@ -1,4 +1,4 @@
-//! Delays the guest's calls while a swap is pending, and drops some of its messages after a crash.
+//! Delays the guest's calls and jobs while a swap is pending, and drops some of its messages after a crash.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use glomers_protocol::json;
 use rustc_hash::FxHashSet;
 
 use super::super::Environment;
-use super::super::calls::{CallKind, UNSENT_NS, is_service};
+use super::super::calls::{CallKind, Jobs, UNSENT_NS, is_service};
 use super::super::outbox::{Mark, Outbox};
 use super::Core;
 
@@ -22,6 +22,8 @@ pub(in crate::node) struct Gate {
     /// Set while the timers of a Go guest are deferred. It stays set between two windows of a hold, when
     /// `withheld` is briefly `None`.
     pub clock: Option<StoppedClock>,
+    /// Set while tasks must wait before they begin a job.
+    pub barrier: Option<Barrier>,
     /// The peers whose messages a degraded node drops, in both directions.
     pub silenced: FxHashSet<String>,
     /// Whether the node sends to silenced peers anyway, so that its work can finish before a swap.
@@ -32,6 +34,19 @@ pub(in crate::node) struct Gate {
     /// Whether writes to services are dropped, because a task crashed before it could record a successful
     /// write in the state.
     pub drops_writes: bool,
+}
+
+/// Stops new jobs, so that the open ones can end.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(in crate::node) struct Barrier {
+    /// The jobs up to this ID have taken too long. The barrier has no effect until they have ended.
+    pub last_overdue: u64,
+}
+
+impl Barrier {
+    pub fn is_suspended(self, oldest_job: Option<u64>) -> bool {
+        oldest_job.is_some_and(|job| job <= self.last_overdue)
+    }
 }
 
 /// The monotonic clock of a guest that runs its due timers in every event, as Go does. The node can defer
@@ -115,8 +130,24 @@ impl<E: Environment> Core<E> {
         }
     }
 
-    /// Closes the calls that a predecessor's gate has withheld.
-    pub(in crate::node) fn withdraw_unsent(&mut self, gate: &Gate) {
+    /// Whether a task must wait before it begins a job. It must not if it belongs to an open job or request,
+    /// because the swap is waiting for that.
+    pub(in crate::node) fn delays_job(&self, within: u64, request: u64) -> bool {
+        self.gate.barrier.is_some_and(|barrier| !barrier.is_suspended(self.calls.jobs.oldest()))
+            && !self.calls.jobs.open.contains_key(&within)
+            && self.requests.get(request).is_none()
+    }
+
+    /// Lets all jobs begin, including those that wait.
+    pub(in crate::node) fn remove_barrier(&mut self) {
+        self.gate.barrier = None;
+        self.calls.admit_jobs(self.now_ns);
+    }
+
+    /// Closes a predecessor's jobs, and the calls that its gate has withheld.
+    pub(in crate::node) fn forget_predecessor(&mut self, gate: &Gate) {
+        self.calls.jobs = Jobs::default();
+        self.remove_barrier();
         gate.withheld.iter().flatten().for_each(|unsent| self.calls.withdraw(unsent.call));
     }
 }

@@ -60,6 +60,22 @@ impl<E: Environment> Host for Core<E> {
         Ok(())
     }
 
+    fn wait_for_job(&mut self, within: u64, request: u64) -> Result<u64> {
+        self.check_effect_allowed("began a job")?;
+        if self.delays_job(within, request) { self.calls.wait_for_admission() } else { Ok(0) }
+    }
+
+    fn begin_job(&mut self, name: &str) -> Result<u64> {
+        self.check_effect_allowed("began a job")?;
+        self.calls.begin_job(name)
+    }
+
+    fn end_job(&mut self, job: u64) -> Result<()> {
+        self.check_effect_allowed("ended a job")?;
+        self.calls.jobs.open.remove(&job);
+        Ok(())
+    }
+
     fn kv_read(&mut self, store: Store, key: &str, timeout_ms: u32) -> Result<u64> {
         self.service_request(store.service(), timeout_ms, CallKind::KvRead, |body| {
             Ok(write!(body, r#"{{"type":"read","key":{}}}"#, checked("key", key)?)?)

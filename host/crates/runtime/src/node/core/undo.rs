@@ -15,7 +15,7 @@ impl<E: Environment> Core<E> {
         }
     }
 
-    /// Undoes calls and timers, and drops the staged writes. Only swap models 2 to 5 can fail here.
+    /// Undoes calls, timers and jobs, and drops the staged writes. Only swap models 2 to 5 can fail here.
     pub(in crate::node) fn undo(&mut self, effects: Vec<Undo>) -> Result<(), String> {
         self.staged = None;
         let mut previous = Vec::new();
@@ -24,6 +24,8 @@ impl<E: Environment> Core<E> {
                 Undo::OpenedCall(call) => self.calls.withdraw(call),
                 Undo::SetTimer(timer) => self.calls.cancel_timer(timer),
                 Undo::CancelledTimer { timer, deadline_ns } => self.calls.put_timer(timer, deadline_ns),
+                Undo::BeganJob(job) => _ = self.calls.jobs.open.remove(&job),
+                Undo::EndedJob(job, name) => _ = self.calls.jobs.open.insert(job, name),
                 Undo::Wrote(change) => previous.push(change),
             }
         }

@@ -45,6 +45,7 @@ fn active_goal<E: Environment>(node: &Node<E>) -> Option<Goal> {
 fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Next, Trap> {
     recovery::abandon_blocked_handlers(node, now_ns)?;
     let Some(goal) = active_goal(node) else {
+        node.core().remove_barrier();
         hold::end(node, now_ns)?;
         return Ok(Next::Later);
     };

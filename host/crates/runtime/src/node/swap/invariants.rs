@@ -82,6 +82,7 @@ fn check_health<E: Environment>(Node { swapper, runner, phase, .. }: &Node<E>) -
 fn check_gate(swapper: &Swapper, gate: &Gate) -> Checked {
     require(swapper.is_holding() || gate.withheld.is_none(), "only a hold withholds calls")?;
     require(gate.withheld.is_some() || gate.clock.is_none(), "the clock stops only to defer timers")?;
+    require(swapper.has_wait() || gate.barrier.is_none(), "only a wait delays jobs")?;
     let is_silent = swapper.degradation().is_some_and(|it| it.contact == Contact::Silent);
     let has_silenced = !gate.silenced.is_empty();
     require(is_silent == has_silenced, "a node ignores its peers exactly if it is silent")?;
@@ -97,6 +98,11 @@ fn check_runner<E: Environment>(runner: &mut Runner<E>) -> Checked {
     require(core.world.is_none(), "the guest has the real clocks")?;
     require(core.scratch_disk.is_none() && core.staged.is_none(), "the guest has the real disk")?;
     require(runner.recording.is_some() == tape.is_some(), "events are recorded with their imports")?;
+    require(core.gate.barrier.is_some() || !core.calls.has_waiting_jobs(), "a job waits only at a barrier")?;
+    require(
+        core.gate.withheld.is_none() || core.calls.jobs.oldest().is_none(),
+        "an open job gets its timers",
+    )?;
     let replayed = runner.standby.replica.as_ref().map(|replica| replica.events);
     require(replayed <= runner.recording.as_ref().map(|it| it.events.len()), "the standby is not ahead")?;
     if let Some(recording) = &runner.recording {

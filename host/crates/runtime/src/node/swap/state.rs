@@ -346,6 +346,7 @@ impl Swapper {
         }
         let wait = self.progress();
         wait.drain.restart(now_ns);
+        wait.admission.restart();
         wait.comparison.finding = None;
     }
 

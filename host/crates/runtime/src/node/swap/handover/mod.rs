@@ -231,6 +231,7 @@ impl<E: Environment> Runner<E> {
     pub(super) fn continue_with(&mut self, plugin: &Plugin, replica: Guest<Recorder<E>>) -> Plugin {
         self.guest.replace_instance(replica);
         self.core().send_withheld();
+        self.core().remove_barrier();
         (self.core().gate, self.baseline) = (Gate::default(), None);
         std::mem::replace(&mut self.plugin, plugin.clone())
     }
@@ -250,7 +251,7 @@ impl<E: Environment> Runner<E> {
             tape: std::mem::replace(&mut host.tape, tape),
             gate: std::mem::take(&mut host.core.gate),
         };
-        host.core.withdraw_unsent(&checkpoint.gate);
+        host.core.forget_predecessor(&checkpoint.gate);
         host.core.stage_writes();
         match self.guest.successor(plugin) {
             Ok(instance) => Ok((instance, checkpoint)),

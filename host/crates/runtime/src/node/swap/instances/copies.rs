@@ -53,7 +53,7 @@ impl<E: Environment> Runner<E> {
     ) -> Option<T> {
         self.isolated(world, |runner| {
             let gate = std::mem::take(&mut runner.core().gate);
-            runner.core().withdraw_unsent(&gate);
+            runner.core().forget_predecessor(&gate);
             let mut instance = runner.guest.successor(plugin).ok()?;
             let result = body(runner, &mut instance);
             instance.give_back(&mut runner.guest);

@@ -77,6 +77,7 @@ impl Forecast {
         let mut forecast = Forecast { budget: 1, ..Forecast::new(plugin) };
         forecast.has_trapped = instance.set_probation(false).is_err();
         instance.host().core.send_withheld();
+        instance.host().core.remove_barrier();
         forecast.run_until(instance, STEPS);
         forecast.changes = forecast.changes_now(instance, saved).unwrap_or_default();
         forecast

@@ -308,6 +308,8 @@ impl<E: Environment> Runner<E> {
         for (timer, deadline_ns) in tasks.iter().flat_map(|task| &task.timers) {
             self.core().calls.put_timer(*timer, *deadline_ns);
         }
+        // One of those timers may have waited for a job's admission.
+        self.core().remove_barrier();
         tasks.into_iter().flat_map(|task| [task.event].into_iter().chain(task.outcomes)).collect()
     }
 }

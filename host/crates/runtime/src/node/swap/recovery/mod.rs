@@ -122,7 +122,10 @@ pub(super) fn contain<E: Environment>(
     let event = omitted.unwrap_or(event);
     let task = stop_task(node, &event)?;
     // A crashed task may leave work unfinished, unless it is a request handler that is safe to drop.
-    let may_leave_work = task.as_ref().is_some_and(|task| task.request.is_none() || task.risk > Risk::None);
+    // Any open job may be its own.
+    let has_jobs = node.core().calls.jobs.oldest().is_some();
+    let may_leave_work =
+        task.as_ref().is_some_and(|task| has_jobs || task.request.is_none() || task.risk > Risk::None);
     let recovery = node.swapper.recovery_mut();
     keep_interrupted_work(recovery, now_ns, event, task);
     if recovery.crashes == 1 {

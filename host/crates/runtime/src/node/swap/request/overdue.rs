@@ -68,12 +68,14 @@ enum Priority {
 fn priority(obstacle: &Obstacle, contact: Contact, crashed_tasks: usize) -> Priority {
     match obstacle {
         Obstacle::HalfUpdate | Obstacle::Busy => Priority::Work,
-        // Calls and unsent messages finish by themselves, unless they depend on a crashed task or a silenced
-        // peer.
-        Obstacle::Calls(_) | Obstacle::Lost(LostWork::Message { .. }, _) => match (contact, crashed_tasks) {
-            (Contact::Talking, 0) => Priority::Work,
-            _ => Priority::Cure,
-        },
+        // Calls, jobs and unsent messages finish by themselves, unless they depend on a crashed task or a
+        // silenced peer.
+        Obstacle::Calls(_) | Obstacle::Jobs(_) | Obstacle::Lost(LostWork::Message { .. }, _) => {
+            match (contact, crashed_tasks) {
+                (Contact::Talking, 0) => Priority::Work,
+                _ => Priority::Cure,
+            }
+        }
         Obstacle::Handlers(_) | Obstacle::Lost(..) => Priority::Cure,
     }
 }

@@ -11,6 +11,7 @@ use crate::node::outbox::Outbox;
 use crate::node::swap::lost_work::Comparison;
 use crate::node::swap::lost_work::forecast::{Changes, Counts};
 use crate::node::swap::recovery::crashed::CrashedTask;
+use crate::node::swap::wait::admission::{Admission, Decision, Facts};
 use crate::node::swap::wait::drain::{Drain, HoldKind, Occasion, Peers, Polling};
 use crate::node::swap::wait::polls::Polls;
 
@@ -22,6 +23,7 @@ pub(in crate::node::swap) struct Wait {
     /// The requests that have arrived during the current hold.
     pub held: Inbox,
     pub drain: Drain,
+    pub admission: Admission,
     pub polls: Polls,
     /// Whether the swap must wait for open handlers, because their requests were found not to be in the saved
     /// state.
@@ -41,6 +43,7 @@ impl Wait {
             began_ns: now_ns,
             held: Inbox::default(),
             drain: Drain::new(now_ns, node_index),
+            admission: Admission::new(),
             polls: Polls::default(),
             awaits_handlers: false,
             comparison: Comparison::default(),
@@ -89,6 +92,18 @@ impl Swapper {
 
     pub(in crate::node::swap) fn note_held_peer(&mut self) {
         self.progress().drain.note_held_peer();
+    }
+
+    /// Decides whether jobs may begin. When the earlier jobs have ended, the next hold is due at once, because
+    /// the waiting ones cannot begin meanwhile.
+    pub(in crate::node::swap) fn decide_admission(&mut self, now_ns: u64, facts: Facts) -> Decision {
+        let Wait { admission, drain, .. } = self.progress();
+        let was_draining = admission.is_draining();
+        let decision = admission.decide(facts);
+        if was_draining && admission.is_drained() {
+            drain.end_pause(now_ns);
+        }
+        decision
     }
 
     /// Returns the held requests of peers, and keeps holding those of clients.

@@ -19,7 +19,7 @@ const MS: u64 = 1_000_000;
 pub(in crate::node::swap) const MAX_WAIT_NS: u64 = 4000 * MS;
 
 /// How long requests are queued in one hold. It exceeds the second after which a reply counts as lost.
-const HOLD_NS: u64 = 1200 * MS;
+pub(super) const HOLD_NS: u64 = 1200 * MS;
 
 /// The longest time that a peer's request is queued. Peers usually time out after a second.
 pub(in crate::node::swap) const MAX_WINDOW_NS: u64 = 700 * MS;
@@ -220,6 +220,13 @@ impl Drain {
             polling: Polling::AtIntervals,
             next_hold,
         });
+    }
+
+    /// Lets the next hold begin now.
+    pub fn end_pause(&mut self, now_ns: u64) {
+        if let Stage::Paused(pause) = &mut self.stage {
+            pause.end_ns = now_ns;
+        }
     }
 
     fn time_until_turn_ns(&self, wall_clock_ns: u64) -> u64 {

@@ -5,7 +5,7 @@ use glomers_protocol::{Body, Envelope, is_client};
 
 use super::drain::{Drain, HoldKind, MAX_WINDOW_NS, Occasion, Peers};
 use super::obstacle::Obstacle;
-use super::readiness;
+use super::{admission, readiness};
 use crate::guest::Trap;
 use crate::node::Node;
 use crate::node::core::StoppedClock;
@@ -15,6 +15,7 @@ use crate::node::swap::attempt::Next;
 use crate::node::swap::instances::saving;
 use crate::node::swap::lost_work::finding::Prospect;
 use crate::node::swap::model::Withholding;
+use crate::node::swap::state::{Health, Wait};
 
 /// What the node does after an attempt has met an obstacle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,6 +62,17 @@ fn prospect(obstacle: &Obstacle, occasion: Occasion, peers: Peers, found: Option
     }
 }
 
+/// Whether to queue requests while jobs are open. That is needed only if requests begin the jobs, or could crash
+/// the guest again. Otherwise a hold ends with its window, because it would only delay clients, and the jobs
+/// of peers.
+fn job_prospect(drain: &Drain, occasion: Occasion, needs_hold: bool) -> Prospect {
+    if needs_hold || drain.is_holding() && occasion == Occasion::Event {
+        Prospect::MayEnd
+    } else {
+        Prospect::Futile
+    }
+}
+
 /// Starts, continues or ends a hold, after an attempt has met `obstacle`.
 pub(in crate::node::swap) fn wait_for<E: Environment>(
     node: &mut Node<E>,
@@ -71,14 +83,22 @@ pub(in crate::node::swap) fn wait_for<E: Environment>(
     let core = node.runner.core();
     let peers = if core.calls.has_unreachable(core.now_ns) { Peers::Unreachable } else { Peers::Reachable };
     let found = node.swapper.finding().map(|it| it.prospect(obstacle, it.work.peers(core), core.now_ns));
-    let drain = &node.swapper.wait().drain;
-    let action = choose_action(drain, obstacle, occasion, prospect(obstacle, occasion, peers, found));
+    admission::update(node, now_ns, obstacle, occasion, found)?;
+    let Wait { admission, drain, .. } = node.swapper.wait();
+    let prospect = match obstacle {
+        Obstacle::Jobs(_) => {
+            let is_rolling_back = matches!(node.swapper.health(), Health::RollingBack(_));
+            job_prospect(drain, occasion, admission.is_drained() || is_rolling_back)
+        }
+        _ => prospect(obstacle, occasion, peers, found),
+    };
+    let action = choose_action(drain, obstacle, occasion, prospect);
     match action {
         Action::GiveUp => node.swapper.give_up_at(now_ns),
         Action::KeepServing => node.swapper.poll_later(now_ns, obstacle.polling()),
         Action::HoldWhenDue => begin_if_due(node, now_ns, obstacle, peers)?,
         Action::KeepHolding => {}
-        Action::StopWithholding => core.send_withheld(),
+        Action::StopWithholding => node.core().send_withheld(),
         Action::EndWindow => end_window(node, now_ns)?,
         Action::EndHold => end(node, now_ns)?,
     }
@@ -134,9 +154,12 @@ fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tra
     Ok(())
 }
 
-/// Whether the node may withhold calls. It must not while a handler is open, because the handler needs its
-/// calls to finish. Work that a swap would lose may need them too, so every other hold lets them through.
+/// Whether the node may withhold calls. It must not while a handler or a job is open, because that needs its
+/// calls and timers. Work that a swap would lose may need them too, so every other hold lets them through.
 fn may_withhold<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
+    if node.core().calls.jobs.oldest().is_some() {
+        return Ok(false);
+    }
     let work = saving::list_work(node)?;
     if node.swapper.finding().is_some() && !node.swapper.wait().drain.completed_holds().is_multiple_of(2) {
         return Ok(false);

@@ -1,5 +1,6 @@
 //! Waits until the guest can be replaced. `readiness` finds an obstacle, and `hold` helps it to end.
 
+pub(super) mod admission;
 pub(super) mod drain;
 pub(super) mod hold;
 mod long_polls;

@@ -20,6 +20,8 @@ pub(in crate::node::swap) enum Obstacle {
     Calls(String),
     /// These handlers have not replied.
     Handlers(String),
+    /// These protected jobs have not ended.
+    Jobs(String),
     /// A guest without `handover` declines to save.
     Busy,
     /// A swap would lose this work. The text names the tasks that may hold it.
@@ -47,10 +49,14 @@ impl Obstacle {
         matches!(self, Obstacle::Lost(LostWork::EndlessTasks, _))
     }
 
-    /// How often to check whether the obstacle has ended. Only open calls are cheap enough to check after
-    /// each event, because that does not run the guest.
+    /// How often to check whether the obstacle has ended. Only calls and jobs are cheap enough to check
+    /// after each event, because that does not run the guest.
     pub fn polling(&self) -> Polling {
-        if matches!(self, Obstacle::Calls(_)) { Polling::AfterEachEvent } else { Polling::AtIntervals }
+        if matches!(self, Obstacle::Calls(_) | Obstacle::Jobs(_)) {
+            Polling::AfterEachEvent
+        } else {
+            Polling::AtIntervals
+        }
     }
 
     /// Describes the obstacle, with the tasks that may cause it.
@@ -70,6 +76,9 @@ impl Obstacle {
             Obstacle::Calls(_) => {
                 "; if a loop never stops calling, add a short sleep between its jobs".to_owned()
             }
+            Obstacle::Jobs(_) => {
+                "; `uninterrupted` should enclose one job that ends, and not its loop".to_owned()
+            }
             Obstacle::Handlers(_) | Obstacle::HalfUpdate => String::new(),
             Obstacle::Busy => format!("; if that never ends, {START_HOOK}"),
             Obstacle::Lost(LostWork::Tasks | LostWork::EndlessTasks, _) => format!("; {START_HOOK}"),
@@ -85,7 +94,9 @@ impl fmt::Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (work, names) = match self {
             Obstacle::Calls(calls) => return write!(f, "is still waiting for {calls}"),
-            Obstacle::Handlers(names) => return write!(f, "has not finished {names}"),
+            Obstacle::Handlers(names) | Obstacle::Jobs(names) => {
+                return write!(f, "has not finished {names}");
+            }
             Obstacle::Busy => return write!(f, "was still busy after {} s", MAX_WAIT_NS / 1_000_000_000),
             Obstacle::HalfUpdate => {
                 return write!(

@@ -19,6 +19,9 @@ use crate::node::{Node, Phase};
 /// it, the handler is treated like any other task.
 const MAX_REQUEST_AGE_NS: u64 = 5_000_000_000;
 
+/// An obstacle describes only the oldest jobs, because the node looks for it after each event.
+const MAX_COUNTED_JOBS: usize = 100;
+
 const MAY_REPEAT: &str = "so that job may be repeated; to prevent this, run the job inside `uninterrupted`";
 
 pub(in crate::node::swap) enum Assessment {
@@ -89,8 +92,11 @@ fn without_saving<E: Environment>(node: &Node<E>, plugin: &Plugin) -> Option<Tra
     Some(Transfer::CannotMigrate(format!("the {which} plugin does not export `migrate`")))
 }
 
-/// Returns an obstacle that can be found without calling the guest: recently found lost work.
+/// Returns an obstacle that can be found without calling the guest: an open job, or recently found lost work.
 fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>) -> Option<Obstacle> {
+    if let Some(names) = summarize(core.calls.jobs.open_names().take(MAX_COUNTED_JOBS)) {
+        return Some(Obstacle::Jobs(names));
+    }
     finding.filter(|it| it.is_recent(it.work.peers(core), core.now_ns)).map(Finding::obstacle)
 }
 

@@ -1,0 +1,184 @@
+//! Decides when protected jobs may begin while a swap waits.
+//!
+//! A barrier stops new jobs, like a lock that prefers its writer. A swap can stay pending for ever, so the
+//! barrier gives way in three cases: a job takes too long, other work that the swap awaits needs a job, or the
+//! swap was refused for another reason.
+
+#[cfg(test)]
+mod tests;
+
+use super::drain::{HOLD_NS, MAX_WAIT_NS, Occasion};
+use super::obstacle::Obstacle;
+use super::readiness;
+use crate::guest::Trap;
+use crate::node::Node;
+use crate::node::core::Barrier;
+use crate::node::environment::Environment;
+use crate::node::swap::instances::saving;
+use crate::node::swap::lost_work::finding::Prospect;
+
+/// How long a handler may stay open without a job or a call before the node admits the jobs that it may be
+/// waiting for.
+const HANDLER_WAIT_NS: u64 = 500_000_000;
+
+pub(in crate::node::swap) struct Admission {
+    stage: Stage,
+    /// How long the barrier waits for open jobs. It doubles whenever longer jobs turn out to end, so that
+    /// overlapping jobs of any length cannot starve a swap.
+    patience_ns: u64,
+}
+
+enum Stage {
+    /// Jobs begin freely until this time, or until the next hold.
+    Open {
+        until_ns: u64,
+    },
+    Closed(Closed),
+}
+
+struct Closed {
+    since_ns: u64,
+    barrier: Barrier,
+    /// The jobs up to this ID began before the barrier took effect.
+    last_earlier: u64,
+    is_suspended: bool,
+    /// When the earlier jobs had all ended.
+    drained_ns: Option<u64>,
+}
+
+/// The awaited work that may depend on a job that has not begun.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::node::swap) enum Dependent {
+    None,
+    Handler,
+    LostWork,
+}
+
+/// What the node sees after an attempt has met an obstacle.
+#[derive(Clone, Copy)]
+pub(in crate::node::swap) struct Facts {
+    now_ns: u64,
+    oldest_job: Option<u64>,
+    /// No job has a higher ID.
+    newest_id: u64,
+    dependent: Dependent,
+    is_holding: bool,
+    has_deadline: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::node::swap) enum Decision {
+    Open,
+    Close(Barrier),
+    /// Admit the tasks that are waiting, and keep the barrier for later ones.
+    AdmitWaiting(Barrier),
+}
+
+impl Closed {
+    fn new(facts: Facts) -> Closed {
+        let (since_ns, last_earlier) = (facts.now_ns, facts.newest_id);
+        Closed { since_ns, barrier: Barrier::default(), last_earlier, is_suspended: false, drained_ns: None }
+    }
+}
+
+impl Admission {
+    pub fn new() -> Admission {
+        Admission { stage: Stage::Open { until_ns: 0 }, patience_ns: MAX_WAIT_NS }
+    }
+
+    /// Gives the open jobs a new period in which to end, from the next hold on.
+    pub fn restart(&mut self) {
+        self.stage = Stage::Open { until_ns: 0 };
+    }
+
+    /// Whether the barrier is waiting for jobs that began before it. Holding requests does not shorten those.
+    pub fn is_draining(&self) -> bool {
+        matches!(&self.stage, Stage::Closed(closed) if closed.drained_ns.is_none())
+    }
+
+    /// Whether every open job has begun despite the barrier, usually for a request.
+    pub fn is_drained(&self) -> bool {
+        matches!(&self.stage, Stage::Closed(closed) if closed.drained_ns.is_some())
+    }
+
+    pub fn decide(&mut self, facts: Facts) -> Decision {
+        let Facts { now_ns, oldest_job, .. } = facts;
+        if let Stage::Open { until_ns } = self.stage
+            && (facts.is_holding || oldest_job.is_some() && now_ns >= until_ns)
+        {
+            self.stage = Stage::Closed(Closed::new(facts));
+        }
+        let Stage::Closed(closed) = &mut self.stage else { return Decision::Open };
+        if closed.barrier.is_suspended(oldest_job) {
+            return Decision::AdmitWaiting(closed.barrier);
+        }
+        if closed.is_suspended {
+            (*closed, self.patience_ns) = (Closed::new(facts), self.patience_ns.saturating_mul(2));
+        }
+        let closed_for_ns = now_ns.saturating_sub(closed.since_ns);
+        if oldest_job.is_some() && closed_for_ns >= self.patience_ns {
+            (closed.barrier.last_overdue, closed.is_suspended, closed.drained_ns) =
+                (facts.newest_id, true, None);
+            return Decision::AdmitWaiting(closed.barrier);
+        }
+        if oldest_job.is_some_and(|job| job <= closed.last_earlier) {
+            return Decision::Close(closed.barrier);
+        }
+        let drained_for_ns = now_ns.saturating_sub(*closed.drained_ns.get_or_insert(now_ns));
+        if !facts.has_deadline && !facts.is_holding && drained_for_ns >= HOLD_NS {
+            // Jobs get three quarters of the time while a swap is blocked by something else.
+            self.stage = Stage::Open { until_ns: now_ns + 3 * closed_for_ns };
+            return Decision::Open;
+        }
+        match facts.dependent {
+            Dependent::LostWork => Decision::AdmitWaiting(closed.barrier),
+            Dependent::Handler if drained_for_ns >= HANDLER_WAIT_NS => Decision::AdmitWaiting(closed.barrier),
+            Dependent::Handler | Dependent::None => Decision::Close(closed.barrier),
+        }
+    }
+}
+
+/// Sets or removes the barrier, after an attempt has met `obstacle`. `found` is the prospect of the last finding.
+pub(super) fn update<E: Environment>(
+    node: &mut Node<E>,
+    now_ns: u64,
+    obstacle: &Obstacle,
+    occasion: Occasion,
+    found: Option<Prospect>,
+) -> Result<(), Trap> {
+    let dependent = match obstacle {
+        _ if !node.core().calls.has_waiting_jobs() => Dependent::None,
+        Obstacle::Lost(..) => Dependent::LostWork,
+        Obstacle::Handlers(_) | Obstacle::Busy => Dependent::Handler,
+        // Open calls hide the other obstacles, and heartbeats can keep a call open at all times.
+        Obstacle::Calls(_) if found == Some(Prospect::Futile) => Dependent::LostWork,
+        Obstacle::Calls(_) if occasion >= Occasion::EndOfWindow && has_idle_handler(node)? => {
+            Dependent::Handler
+        }
+        Obstacle::Calls(_) | Obstacle::Jobs(_) | Obstacle::HalfUpdate => Dependent::None,
+    };
+    let (core, drain) = (node.runner.core(), &node.swapper.wait().drain);
+    let facts = Facts {
+        now_ns,
+        oldest_job: core.calls.jobs.oldest(),
+        newest_id: core.calls.newest_timer(),
+        dependent,
+        is_holding: drain.is_holding(),
+        has_deadline: drain.has_deadline(),
+    };
+    match node.swapper.decide_admission(now_ns, facts) {
+        Decision::Open => core.remove_barrier(),
+        Decision::Close(barrier) => core.gate.barrier = Some(barrier),
+        Decision::AdmitWaiting(barrier) => {
+            core.gate.barrier = Some(barrier);
+            core.calls.admit_jobs(core.now_ns);
+        }
+    }
+    Ok(())
+}
+
+fn has_idle_handler<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
+    let mut work = saving::list_work(node)?;
+    work.retain(|work| !work.is_calling);
+    Ok(readiness::open_handlers(node.core(), &work).is_some())
+}
