@@ -106,9 +106,11 @@ func (n *Node) initialise() error {
 
 //go:wasmexport glomers:node/node@0.1.1#on-message
 func onMessage(src string, wantsAnswer bool, request uint64, body string) {
+	updateDeferral()
 	msg := Message{strings.Clone(src), running.id, json.RawMessage(body), request, wantsAnswer}
 	clearArena()
 	isClusterUp = true
+	expireContexts()
 	running.dispatch(msg)
 	settle()
 	searchLeaksIfWanted()
@@ -116,6 +118,7 @@ func onMessage(src string, wantsAnswer bool, request uint64, body string) {
 
 //go:wasmexport glomers:node/events@0.1.1#on-reply
 func onReply(call uint64, failed bool, first, second, third uint32) {
+	updateDeferral()
 	var result outcome
 	if failed {
 		result.err = NewRPCError(int(first), textAt(second, third))
@@ -123,6 +126,7 @@ func onReply(call uint64, failed bool, first, second, third uint32) {
 		result.value = textAt(first, second)
 	}
 	clearArena()
+	expireContexts()
 	calls.deliver(call, result)
 	settle()
 	searchLeaksIfWanted()
@@ -130,6 +134,7 @@ func onReply(call uint64, failed bool, first, second, third uint32) {
 
 //go:wasmexport glomers:node/events@0.1.1#on-timer
 func onTimer(timer uint64) {
+	updateDeferral()
 	isClusterUp = true
 	recordWakeup(timer)
 	timers.deliver(timer, struct{}{})
@@ -139,5 +144,6 @@ func onTimer(timer uint64) {
 
 //go:wasmexport glomers:node/expiry@0.1.1#on-expired
 func onExpired(request uint64) {
+	updateDeferral()
 	expiredUntil.Store(request)
 }

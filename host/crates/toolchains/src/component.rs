@@ -21,7 +21,7 @@ pub(super) const JOBS: &str = "jobs";
 pub(super) const UNINTERRUPTED: &str = "uninterrupted";
 
 /// The optional interfaces, each with the world that adds it.
-const OPTIONAL: [(&str, &str); 7] = [
+const OPTIONAL: [(&str, &str); 8] = [
     (JOBS, "job-protection"),
     ("batch", "batching"),
     ("expiry", "expirable"),
@@ -29,6 +29,7 @@ const OPTIONAL: [(&str, &str); 7] = [
     ("migrate", "migratable"),
     ("tasks", "task-listing"),
     ("handover", "swappable"),
+    ("timers", "timer-deferral"),
 ];
 
 /// The world that [`with_whole_world`] adds.

@@ -2,8 +2,9 @@
 //! made a component.
 
 mod settings;
+mod timers;
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -60,13 +61,19 @@ pub(super) struct Compiler {
     directory: PathBuf,
     /// The `go.work` that the build follows.
     workspace: Option<PathBuf>,
+    /// The environment that the patched runtime needs.
+    variables: Vec<(&'static str, OsString)>,
 }
 
 impl Compiler {
     /// Follows the `go.work` that Go would use, unless the plugin resolves its imports only without it.
     pub fn for_plugin(directory: &Path) -> Result<Compiler> {
-        let mut compiler =
-            Compiler { go: GO.require(&COMPILER)?, directory: directory.to_owned(), workspace: None };
+        let mut compiler = Compiler {
+            go: GO.require(&COMPILER)?,
+            directory: directory.to_owned(),
+            workspace: None,
+            variables: Vec::new(),
+        };
         let chosen = std::env::var_os("GOWORK").filter(|value| !value.is_empty() && value != "auto");
         let nearest = || directory.ancestors().map(|above| above.join("go.work")).find(|file| file.is_file());
         let workspace = chosen.map(PathBuf::from).or_else(nearest).filter(|file| file != Path::new("off"));
@@ -95,16 +102,20 @@ impl Compiler {
         command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off"), ("GOFLAGS", SDK_TAG)]);
         command.envs([("GOTOOLCHAIN", "local"), ("GOEXPERIMENT", "")]);
         command.env("GOWORK", self.workspace.as_deref().unwrap_or(Path::new("off")));
+        command.envs(self.variables.iter().cloned());
         command
     }
 }
 
 fn compile(source: &Source) -> Result<Vec<u8>> {
-    let go = Compiler::for_plugin(&source.dir)?;
+    let mut go = Compiler::for_plugin(&source.dir)?;
+    let overlay = go.patch_timers(&source.scratch()?)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
     let mut component =
         integrity::guard(&module.with_extension("sum"), std::slice::from_ref(&module), || {
-            run_for_module(go.command().args(BUILD).arg("-o").arg(&module).arg("."), source, &module)
+            let mut command = go.command();
+            command.args(BUILD).arg("-overlay").arg(&overlay);
+            run_for_module(command.arg("-o").arg(&module).arg("."), source, &module)
         })?;
     source.record(inputs::go::of(&mut go.command(), &[".".into()]).map(|mut inputs| {
         inputs.files().for_each(warn_of_differences);

@@ -23,6 +23,7 @@ pub(super) struct Exports {
     pub migrate: Option<String>,
     pub tasks: Option<String>,
     pub handover: Option<String>,
+    pub timers: Option<String>,
 }
 
 impl From<BTreeMap<String, String>> for Exports {
@@ -36,6 +37,7 @@ impl From<BTreeMap<String, String>> for Exports {
             migrate: names.remove("migrate"),
             tasks: names.remove("tasks"),
             handover: names.remove("handover"),
+            timers: names.remove("timers"),
         }
     }
 }
@@ -73,6 +75,9 @@ pub(super) fn check_exports<T: 'static>(pre: &InstancePre<T>, exports: &Exports)
         CONTRACT.check_export::<T, (&Saved,), Started>(pre, handover, "restore")?;
         CONTRACT.check_export::<T, (), Started>(pre, handover, "start")?;
         CONTRACT.check_export::<T, (bool,), ()>(pre, handover, "set-probation")?;
+    }
+    if let Some(timers) = &exports.timers {
+        CONTRACT.check_export::<T, (), ()>(pre, timers, "defer")?;
     }
     Ok(())
 }

@@ -40,6 +40,7 @@ struct Functions {
     migrate: Option<Migrate>,
     tasks: Option<TypedFunc<(), (Vec<Task>,)>>,
     handover: Option<Handover>,
+    defer_timers: Option<TypedFunc<(), ()>>,
 }
 
 type OnMessages = TypedFunc<(&'static str, &'static [Entry]), (Answers,)>;
@@ -218,6 +219,12 @@ impl<H: Host> Guest<H> {
         self.enter(|store| on_timer.call(store, (timer,)))
     }
 
+    /// `timers.defer`. Does nothing if the guest does not export `timers`.
+    pub(crate) fn defer_timers(&mut self) -> Result<(), Trap> {
+        let Some(defer) = self.functions.defer_timers else { return Ok(()) };
+        self.enter(|store| defer.call(store, ()))
+    }
+
     /// `expiry.on-expired`. Does nothing if the guest does not export `expiry`.
     pub fn on_expired(&mut self, request: u64) -> Result<(), Trap> {
         let Some(on_expired) = self.functions.on_expired else { return Ok(()) };
@@ -297,6 +304,11 @@ impl Functions {
             on_expired,
             state,
             migrate,
+            defer_timers: exports
+                .timers
+                .as_ref()
+                .map(|name| function(instance, store, name, "defer"))
+                .transpose()?,
             handover: exports
                 .handover
                 .as_ref()

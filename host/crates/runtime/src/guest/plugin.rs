@@ -62,6 +62,10 @@ impl Plugin {
         self.toolchain == Toolchain::Go
     }
 
+    pub(crate) fn can_defer_timers(&self) -> bool {
+        self.exports.timers.is_some()
+    }
+
     /// Whether the plugin imports the `disk` interface.
     pub fn has_disk(&self) -> bool {
         let component = self.code.current().component();

@@ -14,7 +14,7 @@ use glomers_protocol::json::SyntaxError;
 use glomers_protocol::{ErrorCode, MsgId, Stamp, is_client};
 use smol_str::SmolStr;
 
-pub(super) use self::gate::{Barrier, Gate, StoppedClock};
+pub(super) use self::gate::{Barrier, Deferral, Gate, StoppedClock};
 pub(super) use self::isolation::{ScratchDisk, VirtualWorld};
 use self::staging::Staged;
 use super::calls::{self, Calls};

@@ -30,6 +30,7 @@ pub(super) enum Event<'a> {
     Snapshot,
     ListWork,
     Probation(bool),
+    DeferTimers,
 }
 
 impl Event<'_> {
@@ -54,6 +55,7 @@ impl Event<'_> {
             Event::Snapshot => guest.snapshot().map(drop),
             Event::ListWork => guest.work().map(drop),
             Event::Probation(is_on) => guest.set_probation(*is_on),
+            Event::DeferTimers => guest.defer_timers(),
         }
     }
 
@@ -103,6 +105,7 @@ impl Event<'_> {
             Event::Snapshot => Event::Snapshot,
             Event::ListWork => Event::ListWork,
             Event::Probation(is_on) => Event::Probation(is_on),
+            Event::DeferTimers => Event::DeferTimers,
         }
     }
 }

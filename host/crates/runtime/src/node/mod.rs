@@ -454,6 +454,7 @@ impl<E: Environment> Node<E> {
     /// Delivers an event. If it traps, the node rolls back or ends.
     #[inline]
     fn run(&mut self, event: Event<'_>) -> Result<(), Trap> {
+        swap::announce_deferral(self);
         if self.runner.is_recording() {
             return swap::run_recorded(self, event);
         }

@@ -108,7 +108,7 @@ impl Abi {
         let mut resolve = Resolve::default();
         let text = format!(
             "{WIT}\nworld everything {{ include full-plugin; include batching; include task-listing; include swappable; \
-             include job-protection; }}\n"
+             include job-protection; include timer-deferral; }}\n"
         );
         let package = resolve.push_str("node.wit", &text).expect("the contract parses");
         let world = &resolve.worlds[resolve.packages[package].worlds["everything"]];

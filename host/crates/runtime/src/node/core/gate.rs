@@ -19,9 +19,9 @@ pub(in crate::node) struct Gate {
     /// Whether new calls are sent although `withheld` is set. Only [`Core::withhold_sent`] then withholds
     /// calls.
     pub passes_calls: bool,
-    /// Set while the timers of a Go guest are deferred. It stays set between two windows of a hold, when
-    /// `withheld` is briefly `None`.
-    pub clock: Option<StoppedClock>,
+    /// Set while the timers of the guest's own runtime are deferred. It stays set between two windows of a
+    /// hold, when `withheld` is briefly `None`.
+    pub deferral: Option<Deferral>,
     /// Set while tasks must wait before they begin a job.
     pub barrier: Option<Barrier>,
     /// The peers whose messages a degraded node drops, in both directions.
@@ -49,8 +49,16 @@ impl Barrier {
     }
 }
 
-/// The monotonic clock of a guest that runs its due timers in every event, as Go does. The node can defer
-/// those timers only by stopping this clock. It still runs within an event, so that a busy wait ends.
+/// How the node defers the timers of a guest that runs the due ones in every event, as Go does.
+#[derive(Clone, Copy)]
+pub(in crate::node) enum Deferral {
+    /// The node calls `timers.defer` before each event.
+    ByGuest,
+    /// For a guest without that export.
+    ByClock(StoppedClock),
+}
+
+/// A monotonic clock that stops between events. It still runs within an event, so that a busy wait ends.
 #[derive(Clone, Copy)]
 pub(in crate::node) struct StoppedClock {
     /// The interval during which the clock is stopped, on the driver's clock.
@@ -117,7 +125,7 @@ impl<E: Environment> Core<E> {
     /// Sends the withheld calls, and stops withholding.
     pub(in crate::node) fn send_withheld(&mut self) {
         self.flush_withheld();
-        (self.gate.withheld, self.gate.passes_calls, self.gate.clock) = (None, false, None);
+        (self.gate.withheld, self.gate.passes_calls, self.gate.deferral) = (None, false, None);
     }
 
     /// Sends the withheld calls that are still open, and starts their timeouts.

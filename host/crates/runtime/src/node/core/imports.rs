@@ -10,7 +10,7 @@ use wasmtime::{Result, bail, ensure, format_err};
 use super::super::calls::{self, CallKind};
 use super::super::disk::Disk;
 use super::super::{DropCause, DroppedReply, Environment, is_declaration};
-use super::{Core, Staged, VirtualWorld};
+use super::{Core, Deferral, Staged, VirtualWorld};
 use crate::guest::{
     Assertion, Change, DiskError, Entries, Failure, Host, Level, Origin, Store, Surroundings,
 };
@@ -182,7 +182,7 @@ impl<E: Environment> Host for Core<E> {
 impl<E: Environment> Surroundings for Core<E> {
     fn now_ns(&mut self) -> u64 {
         let now_ns = self.world.map_or_else(|| self.environment.now_ns(), |world| world.now_ns);
-        let Some(clock) = &mut self.gate.clock else { return now_ns };
+        let Some(Deferral::ByClock(clock)) = &mut self.gate.deferral else { return now_ns };
         if !self.is_inspecting {
             *clock = clock.at(self.now_ns, now_ns);
         }

@@ -4,6 +4,7 @@ use super::dispatch;
 use super::handover::OnLoss;
 use super::outcome::{Otherwise, SwapEvent, SwapOptions, Swapped};
 use super::state::Request;
+use super::wait::own_timers;
 use crate::guest::{Level, Plugin, Trap, TrapCause};
 use crate::node::Node;
 use crate::node::environment::Environment;
@@ -35,6 +36,7 @@ impl<E: Environment> Node<E> {
         let otherwise = if options.is_check { Otherwise::Refuse } else { otherwise };
         let on_loss = if accepts_loss { OnLoss::Warn } else { OnLoss::Refuse };
         let request = Request { plugin: plugin.clone(), otherwise, options, on_loss, was_replayed: false };
+        own_timers::warn_of_stopped_clock(self);
         dispatch::begin_swap(self, now_ns, request);
         self.end_input(now_ns)
     }

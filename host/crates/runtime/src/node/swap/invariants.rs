@@ -81,7 +81,7 @@ fn check_health<E: Environment>(Node { swapper, runner, phase, .. }: &Node<E>) -
 
 fn check_gate(swapper: &Swapper, gate: &Gate) -> Checked {
     require(swapper.is_holding() || gate.withheld.is_none(), "only a hold withholds calls")?;
-    require(gate.withheld.is_some() || gate.clock.is_none(), "the clock stops only to defer timers")?;
+    require(gate.withheld.is_some() || gate.deferral.is_none(), "all timers are deferred together")?;
     require(swapper.has_wait() || gate.barrier.is_none(), "only a wait delays jobs")?;
     let is_silent = swapper.degradation().is_some_and(|it| it.contact == Contact::Silent);
     let has_silenced = !gate.silenced.is_empty();

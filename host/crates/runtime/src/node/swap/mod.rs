@@ -113,3 +113,4 @@ pub(super) use self::recovery::recover;
 pub(super) use self::runner::Runner;
 pub(super) use self::state::Swapper;
 pub(super) use self::wait::hold::intercept;
+pub(super) use self::wait::own_timers::announce_deferral;

@@ -50,6 +50,8 @@ pub(super) struct Rules {
     pub rollback_ends_long_polls: bool,
     /// Whether the log warns of each call that the node gives up, and names its task.
     pub warns_of_repeats: bool,
+    /// Whether a guest that exports `timers` defers its own timers. If not, the node stops a Go guest's clock.
+    pub asks_to_defer: bool,
 }
 
 /// The calls that a node withholds while it defers timers.
@@ -79,9 +81,15 @@ const MODEL_6: Rules = Rules {
     stages_writes: true,
     rollback_ends_long_polls: true,
     warns_of_repeats: true,
+    asks_to_defer: true,
 };
-const MODEL_5: Rules =
-    Rules { stages_writes: false, rollback_ends_long_polls: false, warns_of_repeats: false, ..MODEL_6 };
+const MODEL_5: Rules = Rules {
+    stages_writes: false,
+    rollback_ends_long_polls: false,
+    warns_of_repeats: false,
+    asks_to_defer: false,
+    ..MODEL_6
+};
 const MODEL_4: Rules = Rules {
     withholding: Withholding::AllCalls,
     awaits_lossy_calls: false,

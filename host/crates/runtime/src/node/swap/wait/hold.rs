@@ -3,12 +3,11 @@
 
 use glomers_protocol::{Body, Envelope, is_client};
 
-use super::drain::{Drain, HoldKind, MAX_WINDOW_NS, Occasion, Peers};
+use super::drain::{Drain, HoldKind, Occasion, Peers};
 use super::obstacle::Obstacle;
-use super::{admission, readiness};
+use super::{admission, own_timers, readiness};
 use crate::guest::Trap;
 use crate::node::Node;
-use crate::node::core::StoppedClock;
 use crate::node::environment::Environment;
 use crate::node::inbox::QueuedMessage;
 use crate::node::swap::attempt::Next;
@@ -140,13 +139,12 @@ fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tra
     let are_all_lossy =
         awaits_lossy && oldest.is_some() && core.calls.oldest_awaited(core.now_ns, true).is_none();
     node.swapper.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
-    let clock = core.gate.clock;
+    let deferral = core.gate.deferral;
     core.send_withheld();
-    // Keep the clock stopped while the peers are served, so that timers stay deferred if the next window
-    // withholds too.
-    core.gate.clock = clock;
+    // The guest's own timers stay deferred while the peers are served, if the next window withholds too.
+    core.gate.deferral = deferral;
     let withholds = (are_all_new || are_all_lossy) && may_withhold(node)?;
-    node.core().gate.clock.take_if(|_| !withholds);
+    node.core().gate.deferral.take_if(|_| !withholds);
     release_peers(node)?;
     if withholds && node.swapper.is_holding() {
         withhold(node);
@@ -176,14 +174,8 @@ fn withhold<E: Environment>(node: &mut Node<E>) {
         return;
     }
     node.swapper.expect_polls();
-    let (has_own_timers, core) = (node.runner.plugin.polls_timers(), node.core());
-    core.gate.passes_calls = true;
-    if has_own_timers && core.gate.clock.is_none() {
-        // The clock jumps forward when it resumes, which shortens the guest's timeouts. Limit the jump to one
-        // window, the delay that a swapping peer can cause anyway.
-        let (since_ns, reading_ns) = (core.now_ns, core.environment.now_ns());
-        core.gate.clock = Some(StoppedClock { since_ns, until_ns: since_ns + MAX_WINDOW_NS, reading_ns });
-    }
+    node.core().gate.passes_calls = true;
+    own_timers::defer(node);
 }
 
 /// Ends the current hold, if any, and delivers the queued requests. Also ends the wait if no swap or recovery

@@ -5,5 +5,6 @@ pub(super) mod drain;
 pub(super) mod hold;
 mod long_polls;
 pub(super) mod obstacle;
+pub(super) mod own_timers;
 pub(super) mod polls;
 pub(super) mod readiness;

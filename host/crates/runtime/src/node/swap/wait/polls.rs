@@ -10,6 +10,7 @@ use rustc_hash::FxHashMap;
 use super::obstacle::Obstacle;
 use crate::guest::Failure;
 use crate::node::Node;
+use crate::node::core::Deferral;
 use crate::node::environment::Environment;
 use crate::node::event::Event;
 use crate::node::outbox::Mark;
@@ -93,7 +94,9 @@ pub(in crate::node::swap) fn confirm<E: Environment>(node: &mut Node<E>) -> Opti
     let withheld = core.gate.withheld.as_ref()?;
     let calls = core.calls.describe(|call| withheld.iter().any(|unsent| unsent.call == call))?;
     let mut world = core.present();
-    world.now_ns = core.gate.clock.map_or(world.now_ns, |clock| clock.reading_ns);
+    if let Some(Deferral::ByClock(clock)) = core.gate.deferral {
+        world.now_ns = clock.reading_ns;
+    }
     if runner.with_running_copy(world, |copy| keeps_polling(copy, &polls.replies)) == Some(true) {
         return None;
     }
@@ -116,7 +119,7 @@ fn repeats_calls<E: Environment>(copy: &mut Instance<E>, replies: &FxHashMap<u64
     for &(digest, call) in &before {
         copy.host().core.calls.withdraw(call);
         let reply = replies.get(&digest).map(|it| Event::Reply { call, outcome: it.clone().map(Into::into) });
-        if reply.is_none_or(|reply| reply.deliver(copy).is_err()) {
+        if copy.defer_timers().is_err() || reply.is_none_or(|reply| reply.deliver(copy).is_err()) {
             return false;
         }
     }
