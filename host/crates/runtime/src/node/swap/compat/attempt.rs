@@ -7,9 +7,11 @@ use crate::guest::Trap;
 use crate::node::environment::Environment;
 use crate::node::swap::attempt::Next;
 use crate::node::swap::handover::{Harm, Refusal};
-use crate::node::swap::saving::Transfer;
+use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::request::upgrade;
 use crate::node::swap::state::{Goal, Request, Retry};
-use crate::node::swap::{dispatch, hold, readiness, reports, upgrade};
+use crate::node::swap::wait::{hold, readiness};
+use crate::node::swap::{dispatch, reports};
 use crate::node::{Node, Phase};
 
 /// Makes one attempt, if one is due.

@@ -6,17 +6,17 @@ use crate::guest::{Guest, Plugin, Saved};
 use crate::node::environment::Environment;
 use crate::node::event::Event;
 use crate::node::recorder::Recorder;
-use crate::node::swap::comparison::Loss;
-use crate::node::swap::copies::INIT_AHEAD_NS;
+use crate::node::swap::handover::comparison::Loss;
+use crate::node::swap::handover::startup::Step;
+use crate::node::swap::handover::verification::{
+    Difference, Verification, change_message, difference, is_permutation, list, loss_message,
+};
 use crate::node::swap::handover::{
     Criteria, Direction, Harm, InitialState, Installation, Refusal, save_again,
 };
+use crate::node::swap::instances::copies::INIT_AHEAD_NS;
 use crate::node::swap::model::Procedure;
 use crate::node::swap::runner::Runner;
-use crate::node::swap::startup::Step;
-use crate::node::swap::verification::{
-    Difference, Verification, change_message, difference, is_permutation, list, loss_message,
-};
 
 impl<E: Environment> Runner<E> {
     pub(super) fn old_hand_over(

@@ -17,11 +17,12 @@ use crate::node::Node;
 use crate::node::calls::{CallKind, Wakeup};
 use crate::node::environment::Environment;
 use crate::node::event::Event;
+use crate::node::swap::dispatch;
 use crate::node::swap::handover::{Direction, InitialState, OnLoss};
-use crate::node::swap::rollback::CurrentState;
-use crate::node::swap::saving::Transfer;
+use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::recovery::rollback::CurrentState;
+use crate::node::swap::recovery::{degraded, rollback};
 use crate::node::swap::state::Retry;
-use crate::node::swap::{degraded, dispatch, rollback};
 
 /// The delay before redelivering a timer or a call's outcome on which the guest crashed. It doubles with each
 /// crash, up to 64 times this value.

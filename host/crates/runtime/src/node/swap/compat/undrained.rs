@@ -10,9 +10,12 @@ use crate::guest::Trap;
 use crate::node::environment::Environment;
 use crate::node::event::Event;
 use crate::node::swap::attempt::Next;
-use crate::node::swap::rollback::CurrentState;
-use crate::node::swap::saving::Transfer;
-use crate::node::swap::{readiness, reports, rollback, upgrade};
+use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::recovery::rollback;
+use crate::node::swap::recovery::rollback::CurrentState;
+use crate::node::swap::reports;
+use crate::node::swap::request::upgrade;
+use crate::node::swap::wait::readiness;
 use crate::node::{Node, calls};
 
 /// How long a swap or a rollback waits for a busy guest.

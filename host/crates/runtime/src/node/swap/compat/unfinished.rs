@@ -15,8 +15,8 @@ use crate::node::calls::Identity;
 use crate::node::core::Core;
 use crate::node::environment::Environment;
 use crate::node::event::Event;
-use crate::node::swap::obstacle::summarize;
-use crate::node::swap::saving;
+use crate::node::swap::instances::saving;
+use crate::node::swap::wait::obstacle::summarize;
 
 const START_HOOK: &str = "start that work in the start hook, which also runs after a swap";
 

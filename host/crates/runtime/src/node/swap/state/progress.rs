@@ -6,7 +6,7 @@ use glomers_protocol::is_client;
 
 use super::Swapper;
 use crate::guest::{Failure, Level};
-use crate::node::inbox::Inbox;
+use crate::node::inbox::{Inbox, QueuedMessage};
 use crate::node::outbox::Outbox;
 use crate::node::swap::lost_work::Comparison;
 use crate::node::swap::lost_work::forecast::{Changes, Counts};
@@ -107,7 +107,7 @@ impl Swapper {
     }
 
     /// Returns the held requests of peers, and keeps holding those of clients.
-    pub(in crate::node::swap) fn release_peers(&mut self) -> Inbox {
+    pub(in crate::node::swap) fn release_peers(&mut self) -> Vec<QueuedMessage> {
         self.progress().held.extract(|message| !is_client(&message.src))
     }
 }
