@@ -26,6 +26,7 @@ var reason string
 
 //go:wasmexport glomers:node/node@0.1.1#init
 func onInit(id string, idsAt, idCount, settingsAt, settingCount uint32) unsafe.Pointer {
+	hasState = true
 	id = strings.Clone(id)
 	ids := textsAt(idsAt, idCount)
 	pairs := textsAt(settingsAt, 2*settingCount)

@@ -63,7 +63,7 @@ func onPrepare(id string, idsAt, idCount, settingsAt, settingCount uint32, withI
 
 //go:wasmexport glomers:node/handover@0.1.1#restore
 func onRestore(version, savedAt, savedLength uint32) unsafe.Pointer {
-	saved := []byte(textAt(savedAt, savedLength))
+	saved := stateAt(savedAt, savedLength)
 	clearArena()
 	if isExclusive {
 		return stepResult(running.restore(int(version), saved))

@@ -1,6 +1,7 @@
 package glomers
 
 import (
+	"bytes"
 	"encoding/binary"
 	"unsafe"
 )
@@ -15,6 +16,12 @@ var arena [64<<20 + 1<<20]byte
 
 var arenaUsed uint32
 
+// largeState is the block of a saved state that does not fit into the arena.
+var largeState unsafe.Pointer
+
+// hasState is set once no saved state can follow.
+var hasState bool
+
 // adapterMemory is for the bridge to WASI: its state and its stack, 64 KiB each.
 var adapterMemory [256 << 10]byte
 
@@ -23,6 +30,11 @@ var adapterUsed uint32
 //go:nosplit
 //go:wasmexport cabi_realloc
 func allocate(old, oldSize, align, size uint32) uint32 {
+	if size > uint32(len(arena))-arenaUsed && !hasState && largeState == nil {
+		if largeState = extendMemory(uintptr(size)); largeState != nil {
+			return uint32(uintptr(largeState))
+		}
+	}
 	return take(arena[:], &arenaUsed, old, oldSize, align, size)
 }
 
@@ -60,6 +72,15 @@ func textAt(address, length uint32) string {
 	}
 	start := address - arenaAddress()
 	return string(arena[start:][:length])
+}
+
+// stateAt copies the saved state that was handed in.
+func stateAt(address, length uint32) []byte {
+	if hasState = true; largeState == nil {
+		return bytesAt(address, length)
+	}
+	defer releaseMemory(largeState, uintptr(length))
+	return bytes.Clone(unsafe.Slice((*byte)(largeState), length))
 }
 
 // textsAt copies a list of strings that was handed in: addresses and lengths.

@@ -48,7 +48,7 @@ func onLoad(
 	id = strings.Clone(id)
 	ids := textsAt(idsAt, idCount)
 	pairs := textsAt(settingsAt, 2*settingCount)
-	state := []byte(textAt(savedAt, savedLength))
+	state := stateAt(savedAt, savedLength)
 	clearArena()
 	return start(id, ids, pairs, func() error { return running.load(int(version), state) })
 }

@@ -9,6 +9,7 @@ package glomers
 import (
 	"runtime"
 	"time"
+	"unsafe"
 )
 
 func currentLabel() *label { return nil }
@@ -43,3 +44,8 @@ func earliestTimer() int64 { return nextPoll() }
 func isScavengerTimer(*runtimeTimer) bool { return false }
 
 func mayBeCollecting() bool { return true }
+
+//go:nosplit
+func extendMemory(uintptr) unsafe.Pointer { return nil }
+
+func releaseMemory(unsafe.Pointer, uintptr) {}

@@ -23,7 +23,7 @@ fn build(language: &Language, edition: &str) -> Plugin {
     let file = once::per_run(&name, || {
         let (place, kept) = (tempfile::tempdir().unwrap(), scratch().join(format!("{name}.wasm")));
         let sdk = new_project(place.path(), "timers", "go").join("glomers");
-        for file in ["known", "signals", "unknown"].into_iter().filter(|_| edition == "polling") {
+        for file in ["known", "memory", "signals", "unknown"].into_iter().filter(|_| edition == "polling") {
             let file = sdk.join(format!("runtime_{file}.go"));
             let text = fs::read_to_string(&file).unwrap();
             fs::write(file, text.replace("glomers_linkname", "never_set")).unwrap();
