@@ -145,6 +145,10 @@ uint64_t contract_kv_cas(int32_t store, const char *key, size_t key_length, cons
                          const char *to, size_t to_length, int32_t create, uint32_t timeout_ms);
 
 /* interface oracle */
+GLOMERS_IMPORT("jobs", "wait") uint64_t contract_wait_for_job(uint64_t within, uint64_t request);
+GLOMERS_IMPORT("jobs", "begin") uint64_t contract_begin_job(const char *name, size_t length);
+GLOMERS_IMPORT("jobs", "end") void contract_end_job(uint64_t job);
+
 GLOMERS_IMPORT("oracle", "timestamp") uint64_t contract_timestamp(uint32_t timeout_ms);
 
 /* interface disk: errors are numbered from 0, in the contract's order. What is read belongs to the guest. */

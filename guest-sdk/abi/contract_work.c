@@ -18,8 +18,7 @@ contract_works *contract_clear_work(void) {
 }
 
 /* The host matches work by name, so the name leaves out a timer's delay, which may be random. */
-static char *name_of(bool is_call, const char *file, unsigned line) {
-    const char *kind = is_call ? "call" : "timer";
+char *contract_name_of(const char *kind, const char *file, unsigned line) {
     size_t size = (file != NULL ? strlen(file) : 0) + sizeof "the timer at :4294967295";
     char *text = (char *)malloc(size);
     if (text == NULL) abort();
@@ -36,7 +35,7 @@ void contract_add_work(contract_lineage lineage, bool is_call, const char *file,
         listed.items = grown;
     }
     contract_work *work = &listed.items[listed.count++];
-    work->name.bytes = name_of(is_call, file, line);
+    work->name.bytes = contract_name_of(is_call ? "call" : "timer", file, line);
     work->name.length = strlen(work->name.bytes);
     work->is_from_start = lineage.is_from_start;
     work->is_calling = is_call;

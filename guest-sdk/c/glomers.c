@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "contract.h"
+#include "contract_job.h"
 #include "contract_work.h"
 #include "dropped.h"
 #include "internal.h"
@@ -57,6 +58,7 @@ static waiting *wait_for(waiting **table, uint64_t id, void *data) {
         .id = id, .data = data, .lineage = running, .file = noted_file, .line = noted_line, .next = table[id % BUCKETS],
     };
     noted_file = NULL;
+    contract_hold_job(running.job);
     outstanding += !running.is_from_start;
     return table[id % BUCKETS] = entry;
 }
@@ -72,6 +74,12 @@ static waiting *take(waiting **table, uint64_t id) {
         }
     }
     return NULL;
+}
+
+/* Frees an entry that has run or was cancelled. That may end its job. */
+static void release(waiting *entry) {
+    if (entry != NULL) contract_release_job(entry->lineage.job);
+    free(entry);
 }
 
 void glomers_expect(uint64_t call, glomers_then *then, void *data) {
@@ -215,7 +223,7 @@ static void settle(uint64_t call, const glomers_outcome *outcome) {
     running = entry->lineage;
     if (entry->callback.then != NULL) entry->callback.then(outcome, entry->data);
     running = (contract_lineage){0};
-    free(entry);
+    release(entry);
 }
 
 void contract_on_reply(uint64_t call, int32_t is_failure, uintptr_t first, uintptr_t second, size_t third) {
@@ -243,7 +251,7 @@ void contract_on_timer(uint64_t timer) {
     running = entry->lineage;
     entry->callback.fire(entry->data);
     running = (contract_lineage){0};
-    free(entry);
+    release(entry);
 }
 
 /* For plugins that keep nothing for a request. */
@@ -336,7 +344,18 @@ uint64_t (glomers_after)(uint32_t milliseconds, void (*fire)(void *data), void *
 
 void glomers_cancel(uint64_t timer) {
     contract_cancel_timer(timer);
-    free(take(timers, timer));
+    release(take(timers, timer));
+}
+
+void (glomers_uninterrupted)(void (*job)(void *data), void (*then)(void *data), void *data) {
+    contract_job *created = contract_new_job(&running, job, then, data, noted_file, noted_line);
+    uint64_t timer = contract_job_delay(created);
+    if (timer != 0) {
+        wait_for(timers, timer, created)->callback.fire = contract_run_job;
+        return;
+    }
+    noted_file = NULL;
+    contract_run_job(created);
 }
 
 size_t glomers_outstanding(void) { return outstanding; }

@@ -164,6 +164,12 @@ void glomers_timestamp(uint32_t timeout_ms, glomers_then *then, void *data);
 uint64_t glomers_after(uint32_t milliseconds, void (*fire)(void *data), void *data);
 void glomers_cancel(uint64_t timer);
 
+/* Runs one job so that a hot swap does not end it halfway, unless the swap is forced. The job consists of `job` and all
+ * callbacks that descend from it. When the last has run or is cancelled, `then` runs outside the job: continue a loop there.
+ * It may be NULL. While a swap waits, the job does not begin, and the swap may drop it. So take its data from the state
+ * inside `job`. Jobs nest. */
+void glomers_uninterrupted(void (*job)(void *data), void (*then)(void *data), void *data);
+
 /* How many callbacks are waiting for the outcome of a call or for a timer, not counting the work of the start hook. */
 size_t glomers_outstanding(void);
 
@@ -212,6 +218,7 @@ void glomers_log(glomers_level level, const char *format, ...) __attribute__((fo
 #define glomers_kv_write(...) GLOMERS_HERE_(glomers_kv_write(__VA_ARGS__))
 #define glomers_kv_cas(...) GLOMERS_HERE_(glomers_kv_cas(__VA_ARGS__))
 #define glomers_timestamp(...) GLOMERS_HERE_(glomers_timestamp(__VA_ARGS__))
+#define glomers_uninterrupted(...) GLOMERS_HERE_(glomers_uninterrupted(__VA_ARGS__))
 #define glomers_after(...) GLOMERS_HERE_(glomers_after(__VA_ARGS__))
 
 void glomers_note_line(const char *file, unsigned line);

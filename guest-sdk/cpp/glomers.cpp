@@ -6,6 +6,7 @@
 #include <deque>
 #include <unordered_map>
 
+#include "contract_job.h"
 #include "contract_work.h"
 #include "dropped.h"
 #include "internal.hpp"
@@ -32,6 +33,7 @@ template <typename... Event> struct Waiting {
     std::unordered_map<std::uint64_t, Entry> entries;
 
     void add(std::uint64_t id, std::function<void(Event...)> lambda, std::uint32_t milliseconds = 0) {
+        contract_hold_job(running.job);
         awaited += !running.is_from_start;
         entries.emplace(id, Entry{std::move(lambda), std::exchange(detail::caller, {}), running, milliseconds});
     }
@@ -50,10 +52,11 @@ template <typename... Event> struct Waiting {
 
     void run(std::uint64_t id, Event... event) {
         auto found = take(id);
-        if (found.empty() || !found.mapped().lambda) return;
+        if (found.empty()) return;
         running = found.mapped().lineage;
-        found.mapped().lambda(event...);
+        if (found.mapped().lambda) found.mapped().lambda(event...);
         running = {};
+        contract_release_job(found.mapped().lineage.job);
     }
 };
 
@@ -200,7 +203,25 @@ std::uint64_t after(std::uint32_t milliseconds, std::function<void()> fire) {
 
 void cancel(std::uint64_t timer) {
     contract_cancel_timer(timer);
-    timers.take(timer);
+    if (auto found = timers.take(timer)) contract_release_job(found.mapped().lineage.job);
+}
+
+void uninterrupted(std::function<void()> job, std::function<void()> then, std::source_location at) {
+    struct Steps {
+        std::function<void()> job, then;
+    };
+    auto run = [](void *data) { static_cast<Steps *>(data)->job(); };
+    auto finish = [](void *data) {
+        auto *steps = static_cast<Steps *>(data);
+        if (steps->then) steps->then();
+        delete steps;
+    };
+    auto *steps = new Steps{std::move(job), std::move(then)};
+    contract_job *created = contract_new_job(&running, run, finish, steps, at.file_name(), at.line());
+    std::uint64_t timer = contract_job_delay(created);
+    if (timer == 0) return contract_run_job(created);
+    detail::caller = at;
+    timers.add(timer, [created] { contract_run_job(created); });
 }
 
 std::size_t outstanding() { return awaited; }

@@ -191,6 +191,13 @@ GLOMERS_LOCATED_(void timestamp, (std::uint32_t timeout_ms, Then then), , &times
 GLOMERS_LOCATED_(std::uint64_t after, (std::uint32_t milliseconds, std::function<void()> fire), ,
                  &after, milliseconds, std::move(fire))
 
+/* Runs one job so that a hot swap does not end it halfway, unless the swap is forced. The job consists of `job` and all
+ * lambdas that descend from it. When the last has run or is cancelled, `then` runs outside the job: continue a loop there.
+ * It may be omitted. While a swap waits, the job does not begin, and the swap may drop it. So take its data from the state
+ * inside `job`. Jobs nest. */
+void uninterrupted(std::function<void()> job, std::function<void()> then = nullptr,
+                   std::source_location at = std::source_location::current());
+
 /* How many lambdas are waiting for the outcome of a call or for a timer, not counting the work of the start hook. */
 std::size_t outstanding();
 

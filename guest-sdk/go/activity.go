@@ -3,7 +3,13 @@ package glomers
 // This file records the handlers and callbacks that are in progress, and where each goroutine comes from.
 
 // label identifies the origin of a goroutine by its address. The runtime reads it as an empty list of profiler labels.
-type label struct{ _ []struct{} }
+type label struct {
+	_       []struct{}
+	request uint64 // of a handler
+	// A protected job has a label of its own, which refers to the goroutine's origin.
+	job    uint64
+	origin *label
+}
 
 // fromStart is the label of main, of the start hooks, and of their descendants.
 var fromStart = new(label)
@@ -77,6 +83,7 @@ func waitingCallbacks() (count int) {
 func runHandler(messageType string, handler HandlerFunc, msg Message) error {
 	a := &activity{code: codeOf(handler), messageType: messageType, request: msg.request, hasRequest: msg.wantsAnswer}
 	defer a.begin().end()
+	a.label.request = msg.request
 	setLabel(&a.label)
 	awaitInit(msg)
 	return handler(msg)

@@ -31,6 +31,12 @@ func diskWriteAll(changes []diskChange) error                       { panic(noHo
 func contractDiskRemove(key string)                                 { panic(noHost) }
 func contractDiskSync() uint64                                      { panic(noHost) }
 
+// Nothing swaps a program's own tests, so a job simply runs.
+
+func contractWaitForJob(within, request uint64) uint64 { return 0 }
+func contractBeginJob(name string) uint64              { return 0 }
+func contractEndJob(job uint64)                        {}
+
 // A broken assertion ends a program's own tests.
 
 func contractDeclare(kind int32, name string) {}

@@ -61,3 +61,12 @@ func contractDiskWriteAll(changes unsafe.Pointer, count uint32, said unsafe.Poin
 
 //go:wasmimport glomers:node/disk@0.1.1 sync
 func contractDiskSync() uint64
+
+//go:wasmimport glomers:node/jobs@0.1.1 wait
+func contractWaitForJob(within, request uint64) uint64
+
+//go:wasmimport glomers:node/jobs@0.1.1 begin
+func contractBeginJob(name string) uint64
+
+//go:wasmimport glomers:node/jobs@0.1.1 end
+func contractEndJob(job uint64)

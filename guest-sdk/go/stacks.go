@@ -54,7 +54,7 @@ func sampleGoroutines(profile func([]stack, []*label) (int, bool)) []sample {
 		if sites[key] == nil {
 			sites[key] = describeStack(counters)
 		}
-		samples[i] = sample{sites[key], labels[i]}
+		samples[i] = sample{sites[key], labels[i].withoutJob()}
 	}
 	return samples
 }

@@ -49,7 +49,7 @@ func pendingWork() (items []workItem) {
 	for a := newestActivity; a != nil; a = a.older {
 		item := workItem{
 			name:        names.of(workCode{a.kind, a.code, a.messageType}),
-			isFromStart: a.origin == fromStart,
+			isFromStart: a.origin.withoutJob() == fromStart,
 			isCalling:   a.kind == rpcActivity,
 			hasRequest:  a.hasRequest,
 			request:     a.request,

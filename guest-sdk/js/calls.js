@@ -2,7 +2,7 @@
 import { milliseconds, object } from './arguments.js';
 import { ErrorCode, RpcError } from './errors.js';
 import { parse } from './json.js';
-import { START, isAwaited, owner } from './owner.js';
+import { START, isAwaited, owner, rootOf } from './owner.js';
 import { placesIn, recordCallers } from './places.js';
 import { pendingPromise, reject, resolve } from './promise.js';
 
@@ -50,7 +50,7 @@ export function isWaiting() {
 
 /** The open calls, as tasks of the contract. */
 export function callTasks() {
-  return Array.from(waiting.values(), (call) => ({ name: 'a call', isFromStart: call.owner === START }));
+  return Array.from(waiting.values(), (call) => ({ name: 'a call', isFromStart: rootOf(call.owner) === START }));
 }
 
 /** @returns {import('./owner.js').Work[]} */
@@ -58,13 +58,13 @@ export function pendingCalls() {
   return Array.from(waiting.values(), (call) => {
     const [place] = placesIn(call.stack);
     const name = place === undefined ? 'a call' : `the call at ${place}`;
-    return { name, isFromStart: call.owner === START, isCalling: true, request: null };
+    return { name, isFromStart: rootOf(call.owner) === START, isCalling: true, request: null };
   });
 }
 
 /** @returns {Set<number>} the owners of the open calls */
 export function callers() {
-  return new Set(Array.from(waiting.values(), (call) => call.owner));
+  return new Set(Array.from(waiting.values(), (call) => rootOf(call.owner)));
 }
 
 /** Takes the outcome of a call. One that a predecessor made means nothing here. */

@@ -23,6 +23,7 @@ export let isConnected = false;
 export let assert = absent;
 export let disk = absent;
 export let host = absent;
+export let jobs = absent;
 export let kv = absent;
 export let oracle = absent;
 
@@ -34,5 +35,5 @@ export function startBuild() {
 /** The node starts: from now on there is a host. */
 export function connect(imports) {
   isConnected = true;
-  ({ assert, disk, host, kv, oracle } = imports);
+  ({ assert, disk, host, jobs, kv, oracle } = imports);
 }

@@ -56,7 +56,7 @@ function mayRefuse(work) {
 
 /** @returns {void} */
 function connectToHost() {
-  connect({ assert, disk, host, kv, oracle });
+  connect({ assert, disk, host, jobs: globalThis.glomersJobs, kv, oracle });
   warnOfFrozenValues();
 }
 

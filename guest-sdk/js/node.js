@@ -6,9 +6,10 @@ import { log, picture } from './console.js';
 import { host, oracle } from './contract.js';
 import { logUnhandled } from './dropped.js';
 import { ErrorCode, RpcError } from './errors.js';
+import { runJob } from './jobs.js';
 import { MAX_REQUEST_DEPTH, parse, stringifyBody } from './json.js';
-import { RESIDENT, START, enterHandler, owner, runAs } from './owner.js';
-import { placesIn } from './places.js';
+import { RESIDENT, START, enterHandler, owner, rootOf, runAs } from './owner.js';
+import { captureStack, placesIn } from './places.js';
 import { Promise } from './promise.js';
 
 /** The last request of a client that the host has forgotten. It forgets them in the order of their numbers. */
@@ -179,7 +180,20 @@ export const node = {
    * @returns {T}
    */
   resident(work) {
-    return runAs(owner === START ? START : RESIDENT, work);
+    return runAs(rootOf(owner) === START ? START : RESIDENT, work);
+  },
+
+  /**
+   * Runs one job so that a hot swap does not end it halfway, unless the swap is forced. While a swap waits, the job does not begin,
+   * and the swap may end its task here. So take the job's data from the state inside the function. Jobs nest, and an exception ends
+   * its job.
+   * @template T
+   * @param {() => T | PromiseLike<T>} job
+   * @returns {globalThis.Promise<T>}
+   */
+  uninterrupted(job) {
+    callable(job, 'a protected job');
+    return runJob(job, captureStack(2));
   },
 
   /** Sends a message that expects no answer, and may be lost. */
@@ -237,7 +251,7 @@ export function runInit() {
   const handler = handlers.get('init');
   return runAs(hasStartHook() ? owner : START, () => {
     const result = handler?.handle();
-    if (typeof result?.then === 'function') waitingInit = { handler, owner, request: null };
+    if (typeof result?.then === 'function') waitingInit = { handler, owner: rootOf(owner), request: null };
     return result;
   });
 }
@@ -279,7 +293,7 @@ export function pendingHandlers() {
   return [...(waitingInit ? [waitingInit] : []), ...underWay].map(({ handler, owner, request }) => {
     const [place] = placesIn(handler.stack);
     const name = `the handler of ${handler.type}${place === undefined ? '' : ` at ${place}`}`.toWellFormed();
-    return { name, isFromStart: owner === START, isCalling: calling.has(owner), request };
+    return { name, isFromStart: rootOf(owner) === START, isCalling: calling.has(owner), request };
   });
 }
 
@@ -288,7 +302,7 @@ export function receive({ src, request, body: text }) {
   const message = new Message(src, request, text);
   let handler;
   let answer;
-  enterHandler();
+  enterHandler(request);
   try {
     message.body = src.startsWith('c') ? parse(text, MAX_REQUEST_DEPTH) : parse(text);
     handler = handlers.get(message.body.type);

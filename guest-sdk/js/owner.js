@@ -17,31 +17,65 @@ export const RESIDENT = 1;
 /** The work of the start hook and of `load`, which every successor runs. */
 export const START = 2;
 
-let lastHandler = AWAITED;
+/** @typedef {number | JobOwner} Owner */
 
-/** The owner of the work that is running. */
+/** The owner of the work inside a protected job. */
+export class JobOwner {
+  /**
+   * @param {number} job
+   * @param {Owner} outer
+   */
+  constructor(job, outer) {
+    this.job = job;
+    this.root = rootOf(outer);
+  }
+}
+
+/**
+ * The owner outside all jobs.
+ * @param {Owner} workOwner
+ * @returns {number}
+ */
+export function rootOf(workOwner) {
+  return typeof workOwner === 'number' ? workOwner : workOwner.root;
+}
+
+/**
+ * The request that this owner handles, or 0.
+ * @param {Owner} workOwner
+ * @returns {number}
+ */
+export function requestOf(workOwner) {
+  const root = rootOf(workOwner);
+  return root < AWAITED && root % 2 === 0 ? root / -2 : 0;
+}
+
+let oneWayMessages = 0;
+
+/** @type {Owner} The owner of the work that is running. */
 export let owner = AWAITED;
 
 /**
  * Whether `migrate.save` declines while this owner has work.
- * @param {number} workOwner
+ * @param {Owner} workOwner
  * @returns {boolean}
  */
 export function isAwaited(workOwner) {
-  return workOwner <= AWAITED;
+  return rootOf(workOwner) <= AWAITED;
 }
 
 /**
- * Begins the work of a new handler.
+ * Begins the work of a new handler. An even number encodes its request, and an odd one is for a one-way message.
+ * @param {number | null | undefined} request
  * @returns {void}
  */
-export function enterHandler() {
-  owner = --lastHandler;
+export function enterHandler(request) {
+  owner = request ? -2 * request : 1 - 2 * ++oneWayMessages;
 }
 
 /**
  * Continues with the work of this owner.
- * @param {number} next
+ * @param {Owner} next
  * @returns {void}
  */
 export function enter(next) {
@@ -51,7 +85,7 @@ export function enter(next) {
 /**
  * Runs work for an owner, including what follows each `await`.
  * @template T
- * @param {number} next
+ * @param {Owner} next
  * @param {() => T} work
  * @returns {T}
  */

@@ -1,14 +1,14 @@
 /** The usual timers, on the host's. */
 import { callable, milliseconds } from './arguments.js';
 import { host } from './contract.js';
-import { START, enter, isAwaited, owner } from './owner.js';
+import { START, enter, isAwaited, owner, rootOf } from './owner.js';
 import { authored, captureStack, placeOfLine, placesIn } from './places.js';
 import { Promise, queueJob } from './promise.js';
 
 const running = new Map();
 
 class Timer {
-  constructor(afterMs, callback, isRepeated, origin) {
+  constructor(afterMs, callback, isRepeated, origin, id) {
     this.afterMs = afterMs;
     this.callback = callback;
     this.isRepeated = isRepeated;
@@ -19,11 +19,11 @@ class Timer {
     this.origin = origin;
     // Only intervals are rare enough to afford this.
     this.stack = isRepeated ? new Error().stack : undefined;
-    this.start();
+    this.start(id);
   }
 
-  start() {
-    this.id = host.setTimer(this.afterMs);
+  start(id = host.setTimer(this.afterMs)) {
+    this.id = id;
     running.set(this.id, this);
   }
 
@@ -72,13 +72,13 @@ export function timerTasks() {
   return workTimers().map(({ afterMs, stack, owner }) => {
     const place = authored(stack ?? '').split('\n')[0].trim();
     const name = stack === undefined ? `a timer of ${afterMs} ms` : `the interval of ${afterMs} ms ${place}`.trimEnd();
-    return { name, isFromStart: owner === START };
+    return { name, isFromStart: rootOf(owner) === START };
   });
 }
 
 /** @returns {import('./owner.js').Work[]} */
 export function pendingTimers() {
-  return workTimers().map((timer) => ({ name: nameOf(timer), isFromStart: timer.owner === START, isCalling: false, request: null }));
+  return workTimers().map((timer) => ({ name: nameOf(timer), isFromStart: rootOf(timer.owner) === START, isCalling: false, request: null }));
 }
 
 /**
@@ -107,6 +107,15 @@ export function sleep(timeMs) {
   const afterMs = milliseconds(timeMs, 'the time to sleep');
   const stack = captureStack(2);
   return new Promise((resolve) => new Timer(afterMs, resolve, false, stack));
+}
+
+/**
+ * Waits for a timer that the host has set.
+ * @param {number} id
+ * @param {string} stack
+ */
+export function awaitTimer(id, stack) {
+  return new Promise((resolve) => new Timer(0, resolve, false, stack, id));
 }
 
 /** As everywhere in JavaScript, a time that is not a number counts as 0. */

@@ -4,7 +4,7 @@ test, they are placeholders that raise `NotRunning` when they are called."""
 import sys
 from typing import Any
 
-__all__ = ["IS_COMPONENT", "Err", "NotRunning", "Ok", "Result", "assert_", "disk", "host", "kv", "oracle", "types"]
+__all__ = ["IS_COMPONENT", "Err", "NotRunning", "Ok", "Result", "assert_", "disk", "host", "jobs", "kv", "oracle", "types"]
 
 IS_COMPONENT = sys.platform == "wasi"
 
@@ -35,3 +35,9 @@ if IS_COMPONENT:
 else:
     Err, Ok, Result = type("Err", (Exception,), {}), type("Ok", (), {}), tuple
     assert_, disk, host, kv, oracle, types = map(_Placeholder, ["assert", "disk", "host", "kv", "oracle", "types"])
+
+try:
+    from wit_world.imports import jobs  # type: ignore
+except ImportError:
+    # `host build` provides it only if the plugin's code mentions `uninterrupted`.
+    jobs = _Placeholder("jobs")

@@ -46,10 +46,10 @@ _SDK = os.path.dirname(__file__) + os.sep
 _PLUGIN = os.path.dirname(os.path.dirname(__file__)) + os.sep
 
 
-def place_of(code: CodeType) -> str | None:
-    """The file and line that define a function, if it is the plugin's own."""
+def place_of(code: CodeType, line: int | None = None) -> str | None:
+    """The file and line that define a function, if it is the plugin's own. `line` replaces that line."""
     is_own = code.co_filename.startswith(_PLUGIN) and not code.co_filename.startswith(_SDK)
-    return f"{code.co_filename.removeprefix(_PLUGIN)}:{code.co_firstlineno}" if is_own else None
+    return f"{code.co_filename.removeprefix(_PLUGIN)}:{line or code.co_firstlineno}" if is_own else None
 
 
 def summary(error: BaseException) -> str:

@@ -134,6 +134,12 @@ class HostLoop(asyncio.AbstractEventLoop):
         self._timers[handle.id] = handle
         return handle
 
+    def call_on_timer(self, timer: int, callback: Callable[..., Any], *args: Any) -> Timer:
+        """Like `call_later`, for a timer that the host has set."""
+        handle = self._timers[timer] = Timer(self.time(), callback, args, self)
+        handle.id = timer
+        return handle
+
     def call_at(self, when: float, callback: Callable[..., Any], *args: Any, context: Context | None = None) -> Timer:
         return self.call_later(when - self.time(), callback, *args, context=context)
 

@@ -2,9 +2,12 @@
 
 import asyncio
 import inspect
+import sys
 from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import AbstractAsyncContextManager
 from contextvars import copy_context
 from dataclasses import dataclass
+from types import FrameType
 from typing import Any, TypeVar
 
 from . import frozen
@@ -13,7 +16,8 @@ from .body import MAX_DEPTH, MAX_STORED_DEPTH, Body, decode, encode_body, pictur
 from .calls import DEFAULT_TIMEOUT, outcome
 from .contract import IS_COMPONENT, NotRunning, host, oracle, types
 from .dropped import log_unhandled
-from .errors import ErrorCode, RpcError, summary
+from .errors import ErrorCode, RpcError, place_of, summary
+from .job import protected
 from .log import logger, printable
 from .loop import Owner, loop, milliseconds, owner, start_task
 from .migration import Convert, Load, Migration, Refused, Save
@@ -148,6 +152,14 @@ class Node:
         """The next timestamp of lin-tso, greater than all before."""
         return await outcome(oracle.timestamp(milliseconds(timeout)))
 
+    def uninterrupted(self) -> AbstractAsyncContextManager[None]:
+        """`async with node.uninterrupted():` runs one job so that a hot swap does not end it halfway, unless the swap is forced.
+        While a swap waits, the job does not begin, and the swap may end its task here. So take the job's data from the state inside
+        the block. Jobs nest, and an exception ends its job."""
+        caller = sys._getframe(1)
+        place = place_of(caller.f_code, caller.f_lineno)
+        return protected(printable(f"the job at {place}") if place else "a job", _current_request)
+
     def spawn(self, coroutine: Coroutine[Any, Any, None], *, resident: bool = False) -> asyncio.Task[None]:
         """Runs a coroutine alongside the handlers. Nobody has to wait for it; an exception in it is logged. `resident` marks
         one that `on_start` or `on_load` starts again. Only swap models 1 to 3 need that mark, to not wait for it."""
@@ -240,12 +252,8 @@ class Node:
     def pending(self) -> list[Work]:
         """The work that waits for an event."""
         # Reading the requests from the frames here saves recording them for every message.
-        requests = {}
-        for task in loop.tasks():
-            frame = getattr(task.get_coro(), "cr_frame", None)
-            if frame is not None and frame.f_code is Node.handle.__code__:
-                requests[task] = frame.f_locals["message"].request
-        return list(pending(requests))
+        frames = {task: _handler_frame(task) for task in loop.tasks()}
+        return list(pending({task: frame.f_locals["message"].request for task, frame in frames.items() if frame}))
 
     def state(self) -> str:
         """What it shows of its state."""
@@ -313,6 +321,16 @@ def checked(name: str) -> str:
         raise TypeError(f"a node name must be a str, not {name!r}")
     name.encode()
     return name
+
+
+def _handler_frame(task: asyncio.Task[Any] | None) -> FrameType | None:
+    frame = getattr(task and task.get_coro(), "cr_frame", None)
+    return frame if frame is not None and frame.f_code is Node.handle.__code__ else None
+
+
+def _current_request() -> int | None:
+    frame = _handler_frame(asyncio.current_task())
+    return frame.f_locals["message"].request if frame else None
 
 
 def _report_failed_start(task: asyncio.Task[Any]) -> None:

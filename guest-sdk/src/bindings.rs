@@ -9,6 +9,7 @@
 pub mod inspection;
 pub mod migration;
 pub mod plugin;
+pub(crate) mod protection;
 #[doc(hidden)]
 pub mod swapping;
 pub mod task_list;

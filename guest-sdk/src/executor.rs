@@ -42,6 +42,8 @@ pub(crate) struct Lineage {
     pub(crate) is_from_start: bool,
     /// The request that this task, or the handler that spawned it, handles. It is `None` for a resident task.
     pub(crate) request: Option<u64>,
+    /// The protected job that the task is running or was spawned in, or 0.
+    pub(crate) job: u64,
 }
 
 /// The call that spawned a task.
@@ -111,12 +113,13 @@ impl Executor {
     }
 
     fn add(&self, task: Task, lifetime: Lifetime, spawn: Spawn) {
+        let parent = self.lineage();
         let mut slots = lock(&self.slots);
-        let parent = slots.current.map(|index| slots.all[index].lineage).unwrap_or_default();
         let lineage = Lineage {
             spawn: Some(spawn),
             is_from_start: parent.is_from_start || lifetime == Lifetime::FromStart,
             request: parent.request.filter(|_| lifetime == Lifetime::Transient),
+            job: parent.job,
         };
         let index = slots.reserve(&self.ready, lifetime, lineage);
         let slot = &mut slots.all[index];
@@ -164,6 +167,18 @@ impl Executor {
     /// The slot of the task that is being polled.
     pub(crate) fn current(&self) -> Option<usize> {
         lock(&self.slots).current
+    }
+
+    /// The lineage of the task that is being polled.
+    pub(crate) fn lineage(&self) -> Lineage {
+        let slots = lock(&self.slots);
+        slots.current.map(|index| slots.all[index].lineage).unwrap_or_default()
+    }
+
+    /// Sets the job of the task that is being polled, and returns its previous one.
+    pub(crate) fn replace_job(&self, job: u64) -> u64 {
+        let mut slots = lock(&self.slots);
+        slots.current.map_or(0, |index| std::mem::replace(&mut slots.all[index].lineage.job, job))
     }
 
     /// Lists the slot and the lineage of each waiting task that something can still wake.

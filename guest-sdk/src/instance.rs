@@ -67,7 +67,7 @@ impl<S: Handler> Instance<S> {
     where
         S: Migrate,
     {
-        if !self.node.runtime().executor.is_at_rest() {
+        if !self.node.runtime().is_at_rest() {
             return Ok(None);
         }
         migrate::save(self.node.runtime(), &*self.node.state()).map(Some)

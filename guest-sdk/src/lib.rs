@@ -169,6 +169,7 @@ mod hash_keys;
 mod host;
 pub mod inspect;
 mod instance;
+mod job;
 mod join;
 mod json;
 pub mod json_map;

@@ -219,6 +219,26 @@ impl<S> Node<S> {
         self.runtime().spawn_resident(task);
     }
 
+    /// Runs one job so that a [hot swap](crate::migrate) does not end it halfway, unless the swap is forced.
+    ///
+    /// While a swap waits, the job does not begin, and the swap may end its task here. So take the job's data
+    /// from the state inside the block. Jobs nest, and dropping the future ends its job.
+    ///
+    /// ```
+    /// # async fn pay_next(node: guest_sdk::Node<Vec<String>>) -> guest_sdk::Result<()> {
+    /// node.uninterrupted(async {
+    ///     let Some(order) = node.state().pop() else { return Ok(()) };
+    ///     node.lin_kv().write(&order, "paid").await?;
+    ///     node.call("n1", &serde_json::json!({"type": "ship", "order": order})).await
+    /// })
+    /// .await
+    /// # }
+    /// ```
+    #[track_caller]
+    pub fn uninterrupted<F: IntoFuture>(&self, job: F) -> impl Future<Output = F::Output> + use<S, F> {
+        crate::job::run(self.runtime().clone(), Location::caller(), job.into_future())
+    }
+
     /// Waits at least `duration`, in whole milliseconds, rounded up. The time starts with this call, not when
     /// it is awaited.
     #[track_caller]

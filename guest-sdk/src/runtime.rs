@@ -47,6 +47,7 @@ pub(crate) struct Runtime {
     pub(crate) calls: Mailbox<Outcome>,
     pub(crate) timers: Mailbox<()>,
     pub(crate) dropped: Mutex<Dropped>,
+    pub(crate) open_jobs: AtomicU64,
     /// The lifetime that `spawn` gives new tasks. It is `Transient` except during startup.
     lifetime: Mutex<Lifetime>,
     /// Unanswered client requests up to this ID have expired. One ID suffices, because requests expire in
@@ -71,6 +72,7 @@ impl Runtime {
             calls: Mailbox::default(),
             timers: Mailbox::default(),
             dropped: Mutex::default(),
+            open_jobs: AtomicU64::new(0),
             lifetime: Mutex::new(Lifetime::Transient),
             expired_until: AtomicU64::new(0),
             buffer: Mutex::default(),
@@ -104,6 +106,11 @@ impl Runtime {
     pub(crate) fn spawn_resident(&self, task: impl Future<Output = ()> + Send + 'static) {
         let is_from_start = *lock(&self.lifetime) == Lifetime::FromStart;
         self.executor.spawn(task, if is_from_start { Lifetime::FromStart } else { Lifetime::Resident });
+    }
+
+    /// Whether all handlers, jobs and non-resident tasks have finished.
+    pub(crate) fn is_at_rest(&self) -> bool {
+        self.executor.is_at_rest() && self.open_jobs.load(Ordering::Relaxed) == 0
     }
 
     /// Records that a client's request has expired.
@@ -198,7 +205,10 @@ impl Runtime {
 
     /// Sets a timer, and returns a future that completes when it fires.
     pub(crate) fn sleep(self: &Arc<Self>, duration: Duration, source: Option<Source>) -> Sleep {
-        let timer = self.host.set_timer(millis(duration));
+        self.await_timer(self.host.set_timer(millis(duration)), source)
+    }
+
+    pub(crate) fn await_timer(self: &Arc<Self>, timer: TimerId, source: Option<Source>) -> Sleep {
         self.timers.expect(timer);
         Sleep { runtime: self.clone(), timer, source }
     }

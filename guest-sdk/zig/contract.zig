@@ -40,6 +40,12 @@ pub extern "glomers:node/kv@0.1.1" fn cas(
 
 pub extern "glomers:node/oracle@0.1.1" fn timestamp(timeout_ms: u32) u64;
 
+pub const jobs = struct {
+    pub extern "glomers:node/jobs@0.1.1" fn wait(within: u64, request: u64) u64;
+    pub extern "glomers:node/jobs@0.1.1" fn begin(name: [*]const u8, len: usize) u64;
+    pub extern "glomers:node/jobs@0.1.1" fn end(job: u64) void;
+};
+
 /// What the disk says is written to the last parameter. What was read belongs to the guest.
 pub const disk = struct {
     pub extern "glomers:node/disk@0.1.1" fn read(key: [*]const u8, key_len: usize, said: *Said(OptionalBytes)) void;

@@ -87,6 +87,7 @@ const std = @import("std");
 
 const assertions = @import("assertions.zig");
 const contract = @import("contract.zig");
+const jobs = @import("job.zig");
 const memory = @import("memory.zig");
 const Waiting = @import("waiting.zig").Waiting;
 
@@ -266,6 +267,21 @@ pub fn after(milliseconds: u32, context: anytype, comptime fire: fn (@TypeOf(con
     }.then);
     timers.by_id.get(id).?.milliseconds = milliseconds;
     return .{ .id = id };
+}
+
+/// Runs one job so that a hot swap does not end it halfway, unless the swap is forced. The job consists of `job` and all
+/// callbacks that descend from it. When the last has run or is cancelled, `then` runs outside the job: continue a loop there.
+/// It may be null. While a swap waits, the job does not begin, and the swap may drop it. So take its data from the state
+/// inside `job`. Jobs nest.
+pub fn uninterrupted(
+    context: anytype,
+    comptime job: fn (@TypeOf(context)) anyerror!void,
+    comptime then: ?fn (@TypeOf(context)) anyerror!void,
+) void {
+    const run = jobs.Of(@TypeOf(context), job, then).run;
+    const timer = jobs.delay();
+    if (timer != 0) return timers.addWrapped(timer, context, job, run);
+    run(context, {}) catch |err| @import("waiting.zig").fail(err);
 }
 
 /// How many callbacks are waiting for the outcome of a call or for a timer, not counting the work of the start hook.

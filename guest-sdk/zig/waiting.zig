@@ -2,6 +2,7 @@
 
 const std = @import("std");
 
+const job = @import("job.zig");
 const memory = @import("memory.zig");
 
 /// Whether the code that is running belongs to the start hook. A callback belongs to the code that added it.
@@ -12,11 +13,16 @@ pub var request: ?u64 = null;
 
 /// Names a callback after its function, because Zig does not give a function its caller's line. The name of a tuple's type
 /// quotes the functions in it.
-fn nameOf(comptime kind: []const u8, comptime function: anytype) []const u8 {
+pub fn nameOf(comptime kind: []const u8, comptime function: anytype) []const u8 {
     @setEvalBranchQuota(100_000);
     var parts = std.mem.splitScalar(u8, @typeName(@TypeOf(.{function})), '\'');
     _ = parts.first();
     return if (parts.next()) |name| "the " ++ kind ++ " for `" ++ name ++ "`" else "a " ++ kind;
+}
+
+/// Ends the node because of a callback's error.
+pub inline fn fail(err: anyerror) noreturn {
+    std.debug.panic("a callback returned error.{s}", .{@errorName(err)});
 }
 
 /// Callbacks by the ids of calls or timers. `Event` is what they are called with.
@@ -35,6 +41,7 @@ pub fn Waiting(comptime Event: type) type {
             drop: *const fn (*Callback) void,
             is_from_start: bool = false,
             request: ?u64 = null,
+            job: ?*job.Job = null,
             name: []const u8 = "",
             /// Of a timer.
             milliseconds: u32 = 0,
@@ -83,6 +90,7 @@ pub fn Waiting(comptime Event: type) type {
             bound.* = .{ .context = context };
             bound.callback.is_from_start = is_from_start;
             bound.callback.request = request;
+            bound.callback.job = job.hold();
             bound.callback.name = comptime nameOf(if (Event == void) "timer" else "call", function);
             table.awaited += @intFromBool(!is_from_start);
             table.by_id.put(memory.gpa, id, &bound.callback) catch memory.exhausted();
@@ -96,12 +104,15 @@ pub fn Waiting(comptime Event: type) type {
             defer is_from_start = false;
             request = callback.request;
             defer request = null;
-            callback.run(callback, event) catch |err|
-                std.debug.panic("a callback returned error.{s}", .{@errorName(err)});
+            job.current = callback.job;
+            defer job.current = null;
+            callback.run(callback, event) catch |err| fail(err);
+            job.release(job.current);
         }
 
         pub fn forget(table: *Table, id: u64) void {
             const callback = table.take(id) orelse return;
+            job.release(callback.job);
             callback.drop(callback);
         }
 

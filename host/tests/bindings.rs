@@ -44,7 +44,7 @@ const PUPPET: &str = "
     }
 ";
 
-const MODULES: [Module; 12] = [
+const MODULES: [Module; 13] = [
     Module {
         test_plugin: Some("puppet"),
         joined: Some(PUPPET),
@@ -55,6 +55,7 @@ const MODULES: [Module; 12] = [
     module("node.wit", "migration", "migratable", "export_migration", Some(TYPES_OF_NODES)),
     module("node.wit", "task_list", "task-listing", "export_task_list", None),
     module("node.wit", "swapping", "swappable", "export_swapping", Some(TYPES_OF_NODES)),
+    module("node.wit", "protection", "job-protection", "export_protection", Some(TYPES_OF_NODES)),
     module("node.wit", "inspection", "inspectable", "export_inspection", Some(TYPES_OF_NODES)),
     module("workload.wit", "workload", "workload", "export_workload", None),
     module("workload.wit", "modelling", "modelling", "export_model", Some(TYPES_OF_WORKLOADS)),

@@ -42,3 +42,36 @@ fn only_an_unfinished_task_refers_to_the_swap_of_the_host() {
     cluster.kill("n1");
     assert_eq!(cluster.swap("n1").unwrap_err().text, "n1 is dead");
 }
+
+#[derive(Serialize, Deserialize)]
+struct Worker;
+
+impl Handler for Worker {
+    type Request = Value;
+    type Response = Value;
+
+    fn init(_: &Context) -> Result<Self> {
+        Ok(Worker)
+    }
+
+    fn start(node: &Node<Self>) {
+        node.spawn(node.uninterrupted(node.sleep(SECOND)));
+        node.spawn(node.sleep(9 * SECOND));
+    }
+
+    async fn handle(_: Node<Self>, request: Value, _: Origin) -> Result<Value> {
+        Ok(request)
+    }
+}
+
+impl Migrate for Worker {
+    const VERSION: u32 = 1;
+}
+
+#[test]
+fn a_task_of_the_start_hook_refuses_a_swap_only_inside_a_job() {
+    let mut cluster = Cluster::<Worker>::new(1);
+    assert_eq!(cluster.swap("n1").unwrap_err().code, ErrorCode::TemporarilyUnavailable);
+    cluster.advance(2 * SECOND);
+    assert_eq!(cluster.swap("n1"), Ok(()));
+}
