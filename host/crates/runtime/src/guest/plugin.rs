@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use wasmtime::component::{InstancePre, Linker};
+use wasmtime::component::{Component, InstancePre, Linker};
 
 use super::contract::{self, CONTRACT, Exports};
 use super::host::Host;
@@ -22,6 +22,8 @@ pub struct Plugin {
     /// The hash of the file, which identifies a version.
     pub(crate) digest: blake3::Hash,
     pub(crate) toolchain: Toolchain,
+    /// Whether it imports the `jobs` interface.
+    pub(crate) has_jobs: bool,
 }
 
 impl Plugin {
@@ -38,8 +40,9 @@ impl Plugin {
             .and_then(|()| linker.instantiate_pre(&component))
             .map_err(|error| CONTRACT.reject_unlinkable(&error))?;
         contract::check_exports(&pre, &exports)?;
+        let has_jobs = has_import(&component, "glomers:node/jobs@");
         let code = Arc::new(Tiers::single(pre));
-        Ok(Plugin { code, exports, digest: blake3::hash(wasm), toolchain: toolchain::of(&bytes) })
+        Ok(Plugin { code, exports, digest: blake3::hash(wasm), toolchain: toolchain::of(&bytes), has_jobs })
     }
 
     /// The BLAKE3 hash of the plugin's file, by which a node identifies this version.
@@ -68,13 +71,15 @@ impl Plugin {
 
     /// Whether the plugin imports the `disk` interface.
     pub fn has_disk(&self) -> bool {
-        let component = self.code.current().component();
-        let kind = component.component_type();
-        kind.imports(component.engine()).any(|(name, _)| name.starts_with("glomers:node/disk@"))
+        has_import(self.code.current().component(), "glomers:node/disk@")
     }
 
     /// Whether the plugin exports `migrate`, so that its instances can save and load their state.
     pub fn can_migrate(&self) -> bool {
         self.exports.migrate.is_some()
     }
+}
+
+fn has_import(component: &Component, prefix: &str) -> bool {
+    component.component_type().imports(component.engine()).any(|(name, _)| name.starts_with(prefix))
 }

@@ -2,6 +2,7 @@
 
 mod jobs;
 mod links;
+mod replies;
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -10,6 +11,7 @@ use rustc_hash::FxBuildHasher;
 
 pub(super) use self::jobs::{JobName, Jobs};
 use self::links::Link;
+pub(super) use self::replies::Replies;
 use crate::guest::Failure;
 
 /// The limit on outstanding calls, and separately on timers. It far exceeds what an algorithm needs, at

@@ -17,7 +17,7 @@ use smol_str::SmolStr;
 pub(super) use self::gate::{Barrier, Deferral, Gate, StoppedClock};
 pub(super) use self::isolation::{ScratchDisk, VirtualWorld};
 use self::staging::Staged;
-use super::calls::{self, Calls};
+use super::calls::{self, Calls, Replies};
 use super::environment::Environment;
 use super::outbox::{Mark, Outbox};
 use super::requests::{Request, Requests};
@@ -75,6 +75,8 @@ pub(super) struct Core<E> {
     pub(super) scratch_disk: Option<ScratchDisk>,
     /// Replaces the real clocks and random numbers while a temporary instance runs.
     pub(super) world: Option<VirtualWorld>,
+    /// If set, these replace the timeouts of a temporary instance that runs ahead.
+    pub(super) known_replies: Option<Box<Replies>>,
     /// The requests that the host has failed because their handlers crashed.
     pub(super) abandoned: BTreeSet<u64>,
 }
@@ -115,6 +117,7 @@ impl<E: Environment> Core<E> {
             staged: None,
             scratch_disk: None,
             world: None,
+            known_replies: None,
             abandoned: BTreeSet::new(),
         }
     }

@@ -14,9 +14,6 @@ const RETENTION_NS: u64 = 5_000_000_000;
 /// only to bound memory.
 const NO_DEADLINE_NS: u64 = 120_000_000_000;
 
-/// A call that has been open for this long may be a long poll.
-const SLOW_NS: u64 = 100_000_000;
-
 #[derive(Clone, Debug, Default)]
 pub(super) struct Link {
     /// The time of the first call since the last reply.
@@ -87,12 +84,12 @@ impl Calls {
             .min()
     }
 
-    /// Returns the hashes of the calls that a swap must wait for, if all of them may be long polls.
-    pub fn long_polls(&self, now_ns: u64) -> Option<Vec<u64>> {
+    /// Returns the opening time and the hash of each call that a swap must wait for, unless one is a write or a
+    /// sync.
+    pub fn awaited_without_writes(&self, now_ns: u64) -> Option<Vec<(u64, u64)>> {
         let sent = self.calls.values().filter(|open| open.opened_ns() != UNSENT_NS);
         let awaited = sent.filter(|open| self.is_write(open) || !self.is_lost(open, now_ns));
-        let is_slow = |open: &OpenCall| now_ns.saturating_sub(open.opened_ns()) >= SLOW_NS;
-        awaited.map(|open| (is_slow(open) && !self.is_write(open)).then_some(open.digest)).collect()
+        awaited.map(|open| (!self.is_write(open)).then(|| (open.opened_ns(), open.digest))).collect()
     }
 
     /// The destination of each open call that has left the node.

@@ -32,7 +32,7 @@ pub(super) fn advance<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result
 }
 
 pub(super) fn next_alarm_ns<E: Environment>(node: &Node<E>) -> Option<u64> {
-    let attempt_ns = active_goal(node).map(|_| node.swapper.wait().drain.next_alarm_ns());
+    let attempt_ns = active_goal(node).map(|_| node.swapper.wait().next_attempt_ns());
     let abandon_ns = node.swapper.recovery().and_then(|recovery| recovery.abandon_at_ns);
     attempt_ns.into_iter().chain(abandon_ns).min()
 }

@@ -74,6 +74,9 @@ pub(in crate::node) fn run_outcome<E: Environment>(
         return compat::run_outcome(node, call, identity, outcome);
     }
     let is_kept = node.runner.init_calls.keep(call, identity, &outcome);
+    if node.runner.plugin.has_jobs {
+        node.runner.replies.get_or_insert_default().keep(identity.digest, &outcome);
+    }
     let may_poll = node.swapper.is_holding()
         && node.runner.rules.withholding == Withholding::Polls
         && node.swapper.keep_reply(identity.digest, &outcome);

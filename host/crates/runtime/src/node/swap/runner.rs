@@ -10,6 +10,7 @@ use super::instances::saving::Protection;
 use super::instances::standby::Standby;
 use super::model::{Rules, SwapModel};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap};
+use crate::node::calls::Replies;
 use crate::node::core::Core;
 use crate::node::environment::Environment;
 use crate::node::recorder::Recorder;
@@ -31,6 +32,8 @@ pub(in crate::node) struct Runner<E: Environment> {
     pub(super) observer: Option<Box<Observer<E>>>,
     pub(super) baseline: Option<Baseline>,
     pub(super) init_calls: InitCalls,
+    /// The recent replies, which are kept only for a plugin with protected jobs.
+    pub(super) replies: Option<Box<Replies>>,
     /// Whether a new version must be able to start from the disk.
     pub(super) must_be_restartable: bool,
     /// When the node last stopped serving for an attempt or a crash, on the environment's clock.
@@ -60,6 +63,7 @@ impl<E: Environment> Runner<E> {
             standby: Standby::default(),
             observer: None,
             baseline: None,
+            replies: None,
             init_calls: InitCalls::default(),
             must_be_restartable: false,
             paused_ns: None,

@@ -8,7 +8,7 @@ mod tests;
 
 use std::mem::take;
 
-pub(super) use self::progress::Wait;
+pub(super) use self::progress::{Recheck, Wait};
 use super::compat::OldState;
 use super::handover::OnLoss;
 use super::lost_work::finding::Finding;

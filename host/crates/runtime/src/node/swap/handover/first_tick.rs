@@ -12,7 +12,7 @@ use crate::node::core::VirtualWorld;
 use crate::node::environment::Environment;
 use crate::node::event::Event;
 use crate::node::swap::instances::copies::{Instance, snapshot};
-use crate::node::swap::lost_work::forecast::container;
+use crate::node::swap::lost_work::forecast::{Forecast, container};
 use crate::node::swap::runner::Runner;
 
 /// How many times a copy's calls are timed out, to see whether it puts its unsent values back into the state.
@@ -53,7 +53,12 @@ impl<E: Environment> Runner<E> {
         let (outgoing, world) = (self.plugin.clone(), self.core().present());
         let newest = self.core().calls.newest_call();
         let after_failures = self.with_reloaded(incoming, saved, world, |copy| {
-            let rounds = (0..FAILED_ROUNDS).map_while(|_| state_after_timeouts(copy, newest));
+            let mut forecast = Forecast::new(incoming);
+            let rounds = (0..FAILED_ROUNDS).map_while(|_| match copy.host().core.calls.jobs.oldest() {
+                // A protected job may sleep while it holds the values.
+                Some(_) => forecast.advance(copy).ok().and_then(|()| snapshot(copy)),
+                None => state_after_timeouts(copy, newest),
+            });
             rounds.map(|state| lost(saved, &state)).collect()
         });
         let mut start = |plugin| self.observe_start(plugin, saved, started, world);

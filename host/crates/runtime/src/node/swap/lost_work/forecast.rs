@@ -1,5 +1,5 @@
 //! Runs a temporary instance ahead, and notes what it does. Its timers fire, its syncs complete, and its
-//! calls time out.
+//! calls time out unless their replies are known.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -143,8 +143,11 @@ impl Forecast {
                 Due::Timer(timer) => Event::Timer(timer),
                 Due::Synced(call) => Event::Synced(call),
                 Due::TimedOut(call, identity) => {
-                    self.unanswered.insert(core.calls.destination(identity).to_owned());
-                    Event::timeout(call)
+                    let reply = core.known_replies.as_ref().and_then(|it| it.answer(call, identity.digest));
+                    reply.unwrap_or_else(|| {
+                        self.unanswered.insert(core.calls.destination(identity).to_owned());
+                        Event::timeout(call)
+                    })
                 }
             });
             let Some(event) = due.or(poll.take()) else { break };

@@ -54,6 +54,24 @@ impl<E: Environment> Runner<E> {
         &mut self,
         incoming: &Plugin,
         saved: &Saved,
+        work: Vec<Work>,
+        crashed: &[CrashedTask],
+        earlier: Option<&Finding>,
+    ) -> Comparison {
+        // A task that waits to begin a job may have needed a reply to get there. Without that reply, the
+        // reloaded copy would never reach the job, although the state has all of its data.
+        if self.core().calls.has_waiting_jobs() {
+            self.core().known_replies = self.replies.take();
+        }
+        let comparison = self.compare_forecasts(incoming, saved, work, crashed, earlier);
+        self.replies = self.replies.take().or(self.core().known_replies.take());
+        comparison
+    }
+
+    fn compare_forecasts(
+        &mut self,
+        incoming: &Plugin,
+        saved: &Saved,
         mut work: Vec<Work>,
         crashed: &[CrashedTask],
         earlier: Option<&Finding>,

@@ -23,6 +23,7 @@ pub(in crate::node::swap) struct Wait {
     /// The requests that have arrived during the current hold.
     pub held: Inbox,
     pub drain: Drain,
+    pub recheck: Recheck,
     pub admission: Admission,
     pub polls: Polls,
     /// Whether the swap must wait for open handlers, because their requests were found not to be in the saved
@@ -37,12 +38,26 @@ pub(in crate::node::swap) struct Wait {
     pub inherited: Vec<CrashedTask>,
 }
 
+/// An extra attempt that the previous attempt has asked for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::node::swap) enum Recheck {
+    None,
+    At(u64),
+    Running,
+}
+
 impl Wait {
+    pub fn next_attempt_ns(&self) -> u64 {
+        let scheduled_ns = self.drain.next_alarm_ns();
+        if let Recheck::At(at_ns) = self.recheck { scheduled_ns.min(at_ns) } else { scheduled_ns }
+    }
+
     pub(super) fn new(now_ns: u64, node_index: u64) -> Wait {
         Wait {
             began_ns: now_ns,
             held: Inbox::default(),
             drain: Drain::new(now_ns, node_index),
+            recheck: Recheck::None,
             admission: Admission::new(),
             polls: Polls::default(),
             awaits_handlers: false,
@@ -65,9 +80,17 @@ impl Swapper {
     pub(in crate::node::swap) fn begin_attempt(&mut self, outbox: &Outbox, now_ns: u64) -> Option<Occasion> {
         let wait = self.progress();
         let has_sent = wait.comparison.finding.as_mut().is_some_and(|finding| finding.note_output(outbox));
-        let occasion = wait.drain.take_occasion(now_ns).or(has_sent.then_some(Occasion::Event))?;
+        let is_recheck = matches!(wait.recheck, Recheck::At(at_ns) if now_ns >= at_ns);
+        let occasion =
+            wait.drain.take_occasion(now_ns).or((has_sent || is_recheck).then_some(Occasion::Event))?;
+        wait.recheck = if is_recheck { Recheck::Running } else { Recheck::None };
         wait.caveats.clear();
         Some(occasion)
+    }
+
+    /// Makes an attempt due at this time, unless another one comes first.
+    pub(in crate::node::swap) fn recheck_at(&mut self, at_ns: u64) {
+        self.progress().recheck = Recheck::At(at_ns);
     }
 
     pub(in crate::node::swap) fn give_up_at(&mut self, at_ns: u64) {

@@ -6,18 +6,32 @@
 
 use super::drain::Occasion;
 use crate::guest::{Plugin, Saved};
-use crate::node::Node;
 use crate::node::environment::Environment;
-use crate::node::swap::state::Goal;
+use crate::node::swap::state::{Goal, Recheck, Wait};
+use crate::node::{Node, Phase};
+
+/// A call that has been open for this long may be a long poll.
+const SLOW_NS: u64 = 100_000_000;
 
 /// Returns the hashes of the awaited calls, if a rollback has waited for a whole hold and all of them may be
-/// long polls. This is not checked after each event, because [`are_restarted`] is expensive.
+/// long polls. Because [`are_restarted`] is expensive, it does so only when they have just become slow, and at
+/// the end of a window.
 pub(super) fn candidates<E: Environment>(node: &mut Node<E>, occasion: Occasion) -> Option<Vec<u64>> {
-    let has_waited = occasion >= Occasion::EndOfHold
-        || occasion == Occasion::EndOfWindow && node.swapper.wait().drain.completed_holds() > 0;
+    let Wait { drain, recheck, .. } = node.swapper.wait();
     let may_end = node.runner.rules.rollback_ends_long_polls && node.swapper.goal() == Some(Goal::Rollback);
-    let core = node.core();
-    (may_end && has_waited).then(|| core.calls.long_polls(core.now_ns))?
+    let has_waited = occasion >= Occasion::EndOfHold || drain.completed_holds() > 0;
+    let core = node.runner.core();
+    let calls = (may_end && has_waited).then(|| core.calls.awaited_without_writes(core.now_ns))??;
+    let slow_ns = calls.iter().map(|(opened_ns, _)| opened_ns + SLOW_NS).max()?;
+    if core.now_ns >= slow_ns {
+        let is_due = occasion >= Occasion::EndOfWindow || *recheck == Recheck::Running;
+        return is_due.then(|| calls.into_iter().map(|(_, digest)| digest).collect());
+    }
+    // The node's time stands still until the cluster is up, so the calls would never become slow.
+    if (drain.is_holding() || drain.has_deadline()) && matches!(node.phase, Phase::Running) {
+        node.swapper.recheck_at(slow_ns);
+    }
+    None
 }
 
 /// Whether `plugin` makes each of these calls as soon as it has started with `saved`.

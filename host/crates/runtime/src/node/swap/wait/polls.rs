@@ -4,15 +4,12 @@
 //! may be in the middle of a job, which the next version would repeat or lose. The node withholds a call that
 //! looks like a poll, and confirms that in a copy before it drops the call.
 
-use glomers_protocol::ErrorCode;
-use rustc_hash::FxHashMap;
-
 use super::obstacle::Obstacle;
 use crate::guest::Failure;
 use crate::node::Node;
+use crate::node::calls::Replies;
 use crate::node::core::Deferral;
 use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::outbox::Mark;
 use crate::node::swap::instances::copies::{Instance, snapshot};
 use crate::node::swap::model::Withholding;
@@ -20,17 +17,10 @@ use crate::node::swap::model::Withholding;
 /// How many times a copy must repeat the same calls before they count as polling.
 const ROUNDS: usize = 32;
 
-/// The memory limit of the stored replies. When they exceed it, all are discarded.
-const MAX_BYTES: usize = 4 << 20;
-
-type Reply = Result<String, Failure>;
-
 /// The replies that the guest has received while a swap is pending, from which the node recognizes polling.
 #[derive(Default)]
 pub(in crate::node::swap) struct Polls {
-    /// The last reply to each call, by the hash of its arguments.
-    replies: FxHashMap<u64, Reply>,
-    bytes: usize,
+    replies: Replies,
     /// Whether a withheld call has turned out not to be a poll. If so, no further calls are withheld in this
     /// window.
     pub is_refuted: bool,
@@ -40,16 +30,11 @@ impl Polls {
     /// Stores the reply to a call, and returns true. For a timeout it returns false, because the next equal
     /// call is a retry and not a poll.
     pub fn keep_reply(&mut self, digest: u64, outcome: &Result<&str, Failure>) -> bool {
-        if outcome.as_ref().is_err_and(|failure| failure.code == ErrorCode::TIMEOUT.0) {
-            self.replies.remove(&digest);
-            return false;
+        let is_reply = self.replies.keep(digest, outcome);
+        if !is_reply {
+            self.replies.forget(digest);
         }
-        if self.bytes > MAX_BYTES {
-            (self.replies, self.bytes) = Default::default();
-        }
-        self.bytes += size_of::<Reply>() + outcome.as_ref().map_or_else(|it| it.text.len(), |it| it.len());
-        self.replies.insert(digest, outcome.clone().map(str::to_owned));
-        true
+        is_reply
     }
 
     /// Whether an event has only repeated calls, including the one whose reply it handled. There are several
@@ -58,7 +43,7 @@ impl Polls {
         !self.is_refuted
             && calls.len() == messages
             && calls.contains(&answered)
-            && calls.iter().all(|digest| self.replies.contains_key(digest))
+            && calls.iter().all(|digest| self.replies.contains(*digest))
     }
 }
 
@@ -107,18 +92,18 @@ pub(in crate::node::swap) fn confirm<E: Environment>(node: &mut Node<E>) -> Opti
 
 /// Whether the copy repeats its calls for [`ROUNDS`] rounds without changing its state. Only the first round
 /// may change it, for example to store the time of the reply.
-fn keeps_polling<E: Environment>(copy: &mut Instance<E>, replies: &FxHashMap<u64, Reply>) -> bool {
+fn keeps_polling<E: Environment>(copy: &mut Instance<E>, replies: &Replies) -> bool {
     let mut state_after =
         |rounds: usize| (0..rounds).all(|_| repeats_calls(copy, replies)).then(|| snapshot(copy)).flatten();
     state_after(1).is_some_and(|first| state_after(ROUNDS - 1) == Some(first))
 }
 
 /// Answers the withheld calls of a copy. Returns whether its only output is the same calls again.
-fn repeats_calls<E: Environment>(copy: &mut Instance<E>, replies: &FxHashMap<u64, Reply>) -> bool {
+fn repeats_calls<E: Environment>(copy: &mut Instance<E>, replies: &Replies) -> bool {
     let before = withheld_calls(copy);
     for &(digest, call) in &before {
         copy.host().core.calls.withdraw(call);
-        let reply = replies.get(&digest).map(|it| Event::Reply { call, outcome: it.clone().map(Into::into) });
+        let reply = replies.answer(call, digest);
         if copy.defer_timers().is_err() || reply.is_none_or(|reply| reply.deliver(copy).is_err()) {
             return false;
         }
@@ -140,6 +125,8 @@ fn withheld_calls<E: Environment>(copy: &mut Instance<E>) -> Vec<(u64, u64)> {
 
 #[cfg(test)]
 mod tests {
+    use glomers_protocol::ErrorCode;
+
     use super::*;
     use crate::node::calls::failure;
 
