@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Duration;
 
+use glomers_campaign::trial::load;
+use glomers_runtime::guest::Plugin;
 use glomers_test_support::plugins::plugin;
 use glomers_test_support::process::output_within;
 use glomers_test_support::{host_executable, once, root, scratch, tools};
@@ -56,6 +58,28 @@ pub fn build_source(place: &Path, name: &str, language: &Language, text: &str) -
     fs::write(project.join(file), text).unwrap();
     host_ok(&project, &["build"]);
     project.join(format!("plugins/{name}.wasm"))
+}
+
+/// Builds and loads the language's source in a directory of these tests.
+pub fn load_source(directory: &str, language: &Language) -> Plugin {
+    load_text(language, &read_source(directory, language))
+}
+
+/// The text of that source.
+pub fn read_source(directory: &str, language: &Language) -> String {
+    let extension = match language.name {
+        "rust" => "rs",
+        "python" => "py",
+        name => name,
+    };
+    fs::read_to_string(root().join(format!("host/tests/languages/{directory}/plugin.{extension}"))).unwrap()
+}
+
+/// Builds and loads a plugin with this source.
+pub fn load_text(language: &Language, text: &str) -> Plugin {
+    let place = tempfile::tempdir().unwrap();
+    let file = build_source(place.path(), "loaded", language, text);
+    load::plugin(&file, &fs::read(&file).unwrap(), 1).unwrap()
 }
 
 /// A g-counter with the work that surrounds a state: an `init` with an effect, periodic gossip, a lock across a call, and a buffered

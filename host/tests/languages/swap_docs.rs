@@ -162,10 +162,9 @@ fn the_chapter_can_be_followed() {
 fn the_example_swaps(language: &Language) {
     let (page, place) = (read(REFERENCE), tempfile::tempdir().unwrap());
     let block = |name: &str| blocks(&page).find(|(language, _)| *language == name).expect(name).1;
-    // Rust projects share a target directory, so this one must not have the name of the chapter's project.
-    build_source(place.path(), "swappable-set", language, block(language.name));
-    let mut reader = Reader::new(&place.path().join("swappable-set"));
-    block("sh").replace("mine", "swappable-set").lines().for_each(|line| reader.run(line));
+    build_source(place.path(), "mine", language, block(language.name));
+    let mut reader = Reader::new(&place.path().join("mine"));
+    block("sh").lines().for_each(|line| reader.run(line));
 }
 
 crate::each_language!(@test the_example_swaps rust #[ignore = "suite: guide"]);
@@ -176,7 +175,11 @@ crate::each_language!(@test the_example_swaps python #[ignore = "suite: python g
 #[test]
 fn the_listed_refusals_are_messages_of_the_host() {
     let files = fs::read_dir(root().join("host/crates/runtime/src/node/swap")).unwrap();
-    let sources: String = files.filter_map(|file| fs::read_to_string(file.unwrap().path()).ok()).collect();
+    let paths = files.map(|file| file.unwrap().path()).filter(|path| !path.ends_with("compat"));
+    let paths = paths.flat_map(|path| {
+        fs::read_dir(&path).into_iter().flatten().map(|file| file.unwrap().path()).chain([path])
+    });
+    let sources: String = paths.filter_map(|path| fs::read_to_string(path).ok()).collect();
     let page = read(REFERENCE);
     let section = page.split("\n## ").find(|section| section.starts_with("Refusals")).unwrap();
     let cells = section.lines().filter_map(|row| row.split('|').nth(1));

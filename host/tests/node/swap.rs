@@ -94,9 +94,9 @@ fn a_new_version_takes_over_the_state_of_the_old_one() {
     watched.replace("puppet");
     watched.expect_load("all it knows");
     watched.expect_alive();
-    watched.node.expect_logged(
-        "n1 INFO host: swapped the plugin with 12 bytes of state, version 1; ready after 0 ms",
-    );
+    watched
+        .node
+        .expect_logged("n1 INFO host: swapped the plugin with 12 bytes of state, version 1; ready after ");
 }
 
 #[test]

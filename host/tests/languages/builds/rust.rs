@@ -6,6 +6,7 @@ use glomers_test_support::process::Process;
 
 use super::hear;
 use super::project::Project;
+use crate::support::{host_ok, new_project};
 
 /// A plugin with a type error, and with an empty stand-in for the SDK.
 fn broken_plugin() -> Project {
@@ -69,4 +70,26 @@ fn build_and_dev_share_their_dependencies() {
     assert_eq!(project.calls("guest_sdk"), 0);
     start("build").wait();
     assert_eq!(project.calls("guest_sdk"), 0);
+}
+
+#[test]
+#[ignore = "suite: rust"]
+fn projects_of_one_name_that_share_a_target_directory_get_their_own_plugins() {
+    // Both exist before the first build, so that Cargo finds no file newer than its output.
+    let projects = ["the first twin", "the second twin"].map(|text| {
+        let place = tempfile::tempdir().unwrap();
+        let source = new_project(place.path(), "twin", "rust").join("src/lib.rs");
+        let template = fs::read_to_string(&source).unwrap();
+        fs::write(
+            source,
+            template + &format!("#[unsafe(link_section = \"{text}\")] static MARK: [u8; 1] = [0];"),
+        )
+        .unwrap();
+        (place, text)
+    });
+    for (place, text) in &projects {
+        host_ok(&place.path().join("twin"), &["build"]);
+        let wasm = fs::read(place.path().join("twin/plugins/twin.wasm")).unwrap();
+        assert!(memchr::memmem::find(&wasm, text.as_bytes()).is_some(), "{text}");
+    }
 }

@@ -7,6 +7,9 @@ use rand::{Rng, RngExt};
 /// sync. None is idempotent. The other steps are a `read` of a service and a `sleep`.
 pub const EFFECTS: [&str; 4] = ["call", "cas", "send", "write"];
 
+/// A step that makes a call and a compare-and-set at the same time. It ignores their failures.
+pub const PARALLEL: &str = "parallel";
+
 /// Each field is a setting of the plugin.
 #[derive(Clone, Debug)]
 pub struct Design {
@@ -27,6 +30,8 @@ pub struct Design {
     pub body: &'static str,
     /// A `heartbeat` keeps a call open at all times.
     pub traffic: &'static str,
+    /// What runs inside `uninterrupted`: `nothing`, each `job`, or each job and, `nested` in it, each step.
+    pub protection: &'static str,
 }
 
 impl Design {
@@ -43,6 +48,7 @@ impl Design {
                 failure: one_of(&["skip", "retry"]),
                 body: one_of(&["unique", "same"]),
                 traffic: one_of(&["none", "none", "heartbeat"]),
+                protection: "nothing",
             };
             let is_exact = matches!(design.progress, "before" | "after") || !design.steps.contains(&"sleep");
             if is_exact && design.steps.iter().any(|step| EFFECTS.contains(step)) {
@@ -51,11 +57,23 @@ impl Design {
         }
     }
 
+    /// Draws a design with protected jobs, which need not save their progress. With several workers, they overlap.
+    pub fn draw_protected(random: &mut impl Rng) -> Design {
+        let mut design = Design::draw(random);
+        for step in ["sleep", PARALLEL] {
+            if random.random_bool(0.5) {
+                design.steps.insert(random.random_range(0..=design.steps.len()), step);
+            }
+        }
+        let protection = ["job", "nested"].choose(random).unwrap();
+        Design { workers: random.random_range(1..=3), protection, ..design }
+    }
+
     pub fn flags(&self) -> String {
-        let Design { driver, steps, progress, workers, failure, body, traffic } = self;
+        let Design { driver, steps, progress, workers, failure, body, traffic, protection } = self;
         format!(
             "--set driver={driver} --set steps={} --set progress={progress} --set workers={workers} \
-             --set failure={failure} --set body={body} --set traffic={traffic}",
+             --set failure={failure} --set body={body} --set traffic={traffic} --set protection={protection}",
             steps.join("-")
         )
     }
@@ -69,6 +87,8 @@ pub enum Situation {
         delay_ms: u64,
     },
     Partitions,
+    /// Partitions, and a loss of 20% of the messages between the nodes.
+    PartitionsAndLoss,
     /// The new version crashes in a `request` or after a `step`, when it gets there for the `pass`th time.
     /// If the `replay` of its events in the old version `fails`, that version cannot finish a crashed task.
     Crash {
@@ -93,7 +113,9 @@ impl Situation {
 
     pub fn flags(self) -> String {
         match self {
-            Situation::Healthy | Situation::Partitions => "--set timeout=1000".to_owned(),
+            Situation::Healthy | Situation::Partitions | Situation::PartitionsAndLoss => {
+                "--set timeout=1000".to_owned()
+            }
             Situation::SlowReplies { delay_ms } => format!("--set timeout=5000 --set delay={delay_ms}"),
             Situation::Crash { place, pass, replay } => {
                 format!("--set timeout=1000 --set crash={place} --set pass={pass} --set replay={replay}")

@@ -4,6 +4,7 @@
 //! Each seed gives one design and one situation. `--nocapture` shows the totals.
 
 mod design;
+mod protected;
 mod run;
 
 use std::fs;
@@ -134,6 +135,7 @@ fn assert_guarantee_in(language: &str, source: &str, seeds: Range<u64>) {
         let place = tempfile::tempdir().unwrap();
         let versions =
             Versions::new(fs::read(build_source(place.path(), "workers", language, source)).unwrap());
+        protected::assert_guarantee(&versions, seeds.start..seeds.start + 25);
         assert_guarantee(&versions, seeds);
         assert_model_4_fails(&versions);
     });

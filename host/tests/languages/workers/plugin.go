@@ -8,6 +8,7 @@ import (
 	"log"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"glomers"
@@ -19,9 +20,9 @@ var (
 	version = "workers-version=A"
 	state   struct {
 		Accepted int
-		Queues   [2][]*job
+		Queues   [3][]*job
 	}
-	arrivals = [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}
+	arrivals = [3]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)}
 	passes   int
 	n        = glomers.NewNode()
 	kv       = glomers.NewLinKV(n)
@@ -65,6 +66,11 @@ func succeeds(step, label string) bool {
 		_, err = n.SyncRPC(ctx, n.Peers()[0], map[string]any{"type": "apply", "label": label})
 	case "cas":
 		err = kv.CompareAndSwap(ctx, label, 0, 0, true)
+	case "parallel":
+		var group sync.WaitGroup
+		group.Go(func() { succeeds("call", label) })
+		group.Go(func() { succeeds("cas", label) })
+		group.Wait()
 	case "send":
 		note("label", label)
 	case "read":
@@ -78,7 +84,17 @@ func succeeds(step, label string) bool {
 	return err == nil || glomers.ErrorCode(err) == glomers.KeyDoesNotExist
 }
 
-func doJob(queue *[]*job) {
+func protectIf(isProtected bool, work func()) {
+	if isProtected {
+		n.Uninterrupted(work)
+	} else {
+		work()
+	}
+}
+
+func doJob(queue *[]*job) { protectIf(setting("protection") != "nothing", func() { takeSteps(queue) }) }
+
+func takeSteps(queue *[]*job) {
 	first, id := (*queue)[0], 0
 	steps, progress := strings.Split(setting("steps"), "-"), setting("progress")
 	if setting("body") == "unique" {
@@ -92,7 +108,9 @@ func doJob(queue *[]*job) {
 			first.Done = index + 1
 		}
 		label := fmt.Sprintf("%d:%d", id, index)
-		if !succeeds(steps[index], label) && setting("failure") == "retry" {
+		var isDone bool
+		protectIf(setting("protection") == "nested", func() { isDone = succeeds(steps[index], label) })
+		if !isDone && setting("failure") == "retry" {
 			note("retried", label)
 			if progress == "removed" {
 				*queue = append([]*job{first}, *queue...)

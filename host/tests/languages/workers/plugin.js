@@ -3,8 +3,8 @@ import { disk, linKv, node, sleep } from 'glomers';
 
 const VERSION = 'workers-version=A';
 
-let state = { accepted: 0, queues: [[], []] };
-const isBusy = [false, false];
+let state = { accepted: 0, queues: [[], [], []] };
+const isBusy = [false, false, false];
 let passes = 0;
 
 const setting = (name) => node.settings.get(name);
@@ -22,6 +22,7 @@ function mayCrash(place) {
 const steps = {
   call: (label) => call({ type: 'apply', label }),
   cas: (label) => linKv.cas(label, 0, 0, { create: true }),
+  parallel: (label) => Promise.allSettled([steps.call(label), steps.cas(label)]),
   send: async (label) => note({ label }),
   read: () => linKv.read('limit').catch((error) => { if (error.code !== 20) throw error; }),
   sleep: () => sleep(60),
@@ -32,14 +33,17 @@ const steps = {
 };
 const succeeds = (step, label) => steps[step](label).then(() => true, () => false);
 
-async function doJob(worker) {
+const protectIf = (isProtected, work) => (isProtected ? node.uninterrupted(work) : work());
+const doJob = (worker) => protectIf(setting('protection') !== 'nothing', () => takeSteps(worker));
+
+async function takeSteps(worker) {
   const [queue, progress] = [state.queues[worker], setting('progress')];
   const job = progress === 'removed' ? queue.shift() : queue[0];
   if (!job) return;
   for (const [index, step] of [...setting('steps').split('-').entries()].slice(job.done)) {
     if (progress === 'before') job.done = index + 1;
     const label = `${setting('body') === 'unique' ? job.id : 0}:${index}`;
-    if (!await succeeds(step, label) && setting('failure') === 'retry') {
+    if (!await protectIf(setting('protection') === 'nested', () => succeeds(step, label)) && setting('failure') === 'retry') {
       note({ retried: label });
       if (progress === 'removed') queue.unshift(job);
       job.done = index;

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::bindings::exports::glomers::node::migrate;
-use super::{Puppet, tell};
+use super::{Deed, Puppet, perform, tell};
 
 /// The only form of a state that this puppet takes over.
 const VERSION: u32 = 1;
@@ -45,6 +45,10 @@ impl migrate::Guest for Puppet {
     fn load(context: migrate::Context, saved: migrate::Saved) -> Result<(), String> {
         let state = String::from_utf8_lossy(&saved.bytes);
         tell(json!({"load": context.node_id, "nodes": context.node_ids, "state": state}));
+        // A state that is a list of commands stands for a start hook.
+        for deed in serde_json::from_str::<Vec<Deed>>(&state).unwrap_or_default() {
+            perform(deed, None, "");
+        }
         match &*state {
             "trap" => panic!("as told"),
             "hang" => loop {

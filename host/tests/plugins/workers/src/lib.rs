@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use guest_sdk::{Context, Handler, Migrate, Node, Notify, Origin, Result};
+use guest_sdk::{Context, Handler, Migrate, Node, Notify, Origin, Result, try_join_all};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -15,7 +15,7 @@ static VERSION: [u8; 17] = *b"workers-version=A";
 #[derive(Default, Serialize, Deserialize)]
 struct State {
     accepted: usize,
-    queues: [VecDeque<Job>; 2],
+    queues: [VecDeque<Job>; 3],
     #[serde(skip)]
     arrivals: Notify,
 }
@@ -73,6 +73,16 @@ async fn take_step(node: &Node<State>, step: &str, label: &str) -> Result<()> {
         "ping" => drop(call(json!({"type": "ping"})).await?),
         "call" => drop(call(json!({"type": "apply", "label": label})).await?),
         "cas" => node.lin_kv().cas_or_create(label, 0, 0).await?,
+        "parallel" => {
+            let attempt = |step| async move {
+                let _ = match step {
+                    "call" => call(json!({"type": "apply", "label": label})).await.map(drop),
+                    _ => node.lin_kv().cas_or_create(label, 0, 0).await,
+                };
+                Result::<()>::Ok(())
+            };
+            try_join_all(["call", "cas"].map(attempt)).await?;
+        }
         "send" => node.send(peer(node), &json!({"type": "note", "label": label})),
         "read" => drop(node.lin_kv().read_optional::<Value>("limit").await?),
         "write" => {
@@ -84,8 +94,16 @@ async fn take_step(node: &Node<State>, step: &str, label: &str) -> Result<()> {
     Ok(())
 }
 
+async fn protect_if<T>(node: &Node<State>, is_protected: bool, work: impl Future<Output = T>) -> T {
+    if is_protected { node.uninterrupted(work).await } else { work.await }
+}
+
 /// Returns false if there is no job.
 async fn do_job(node: &Node<State>, worker: usize) -> bool {
+    protect_if(node, setting(node, "protection") != "nothing", take_steps(node, worker)).await
+}
+
+async fn take_steps(node: &Node<State>, worker: usize) -> bool {
     let Some(job) = node.state().queues[worker].front().copied() else { return false };
     let (steps, progress) = (setting(node, "steps"), setting(node, "progress"));
     let id = if setting(node, "body") == "unique" { job.id } else { 0 };
@@ -98,7 +116,9 @@ async fn do_job(node: &Node<State>, worker: usize) -> bool {
             record(index + 1);
         }
         let label = format!("{id}:{index}");
-        if take_step(node, step, &label).await.is_err() && setting(node, "failure") == "retry" {
+        let outcome =
+            protect_if(node, setting(node, "protection") == "nested", take_step(node, step, &label)).await;
+        if outcome.is_err() && setting(node, "failure") == "retry" {
             node.send(peer(node), &json!({"type": "note", "retried": label}));
             if progress == "removed" {
                 node.state().queues[worker].push_front(job);

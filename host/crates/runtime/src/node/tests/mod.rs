@@ -4,6 +4,7 @@
 
 mod calls;
 mod cluster;
+mod disk;
 #[path = "../../../../../tests/support/src/driver/mod.rs"]
 #[allow(dead_code, reason = "the integration tests use the rest")]
 mod driver;

@@ -4,7 +4,7 @@ use super::super::{Otherwise, Protection, SwapEvent, SwapModel, new_node};
 use super::{Driven, INIT, Limits, Plugin, Timeouts, World, load, puppet, puppet_file, script};
 
 /// Returns a patched copy of the puppet. Unlike the original, it panics on the `fragile` command.
-fn new_version(number: u8) -> Plugin {
+pub(super) fn new_version(number: u8) -> Plugin {
     let mut wasm = puppet_file().clone();
     let marker = b"puppet-is-fragile=0";
     let position = memchr::memmem::find(&wasm, marker).expect("the puppet has the marker");

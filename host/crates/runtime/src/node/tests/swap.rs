@@ -116,7 +116,7 @@ fn a_successor_that_does_not_accept_the_state_leaves_the_old_guest_running() {
         (r#""version":7"#, "the new plugin refused to take over: version 7 is not known"),
         (
             r#""state":"trap""#,
-            "the new plugin crashed while taking over: panicked at host/tests/plugins/puppet/src/migration.rs:49:23: as told",
+            "the new plugin crashed while taking over: panicked at host/tests/plugins/puppet/src/migration.rs:53:23: as told",
         ),
         (
             r#""refuse":"too large""#,
@@ -178,4 +178,25 @@ fn open_requests_and_calls_survive_a_successor_that_cannot_start() {
     node.expect_told(&answered(1, r#"{"type":"told","in_reply_to":1}"#));
     node.script(r#"{"do":"reply","request":2,"body":"{\"type\":\"done\"}"}"#);
     node.expect_sent("c1", r#"{"type":"done","in_reply_to":9}"#);
+}
+
+#[test]
+fn a_slow_swap_logs_its_pause_and_fires_no_timer_early() {
+    let mut node = Driven::puppet();
+    node.keep(r#""state":"[{\"do\":\"compute\",\"ms\":2000},{\"do\":\"set_timer\",\"after_ms\":500}]""#);
+    node.world().ns_per_reading = super::NANOS_PER_MILLI;
+    node.swap(puppet(), Otherwise::Refuse);
+    let log = node.log();
+    for label in ["ready after ", "the node paused for "] {
+        let time_ms = log.split_once(label).and_then(|(_, rest)| rest.split(' ').next()?.parse::<u64>().ok());
+        assert!(time_ms >= Some(2000), "{log}");
+    }
+    assert!(node.node.next_alarm_ns() >= Some(2500 * super::NANOS_PER_MILLI));
+}
+
+#[test]
+fn a_violated_invariant_is_named() {
+    let mut node = Driven::puppet();
+    node.node.core().gate.withheld = Some(Vec::new());
+    assert_eq!(super::super::check_swap_invariants(&mut node.node), Err("only a hold withholds calls"));
 }
