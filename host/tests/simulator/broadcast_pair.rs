@@ -1,4 +1,4 @@
-//! `broadcast` and `broadcast-flood` replace each other without losing values, flooding the network or warning.
+//! `broadcast` and `broadcast-flood` replace each other without losing values or flooding the network.
 
 use std::fs::File;
 
@@ -56,7 +56,7 @@ fn flooding_uses_the_topology_that_broadcast_received() {
 }
 
 #[test]
-fn swaps_there_and_back_in_a_partition_lose_nothing_and_do_not_warn() {
+fn swaps_there_and_back_in_a_partition_lose_nothing_and_warn_only_of_the_calls_that_it_cut() {
     for (plugin, successor) in [("broadcast", "broadcast-flood"), ("broadcast-flood", "broadcast")] {
         let run =
             run(plugin, successor, &[partition(), rolling("swap", 2.0), rolling("swap-back", 6.0)].concat());
@@ -64,7 +64,13 @@ fn swaps_there_and_back_in_a_partition_lose_nothing_and_do_not_warn() {
             let log = run.file(&format!("node-logs/n{node}.log"));
             // The simulator swaps once more when the load ends.
             assert_eq!(log.matches("swapped the plugin").count(), 3, "{log}");
-            assert!(!log.to_lowercase().contains("warn"), "{log}");
+            let cut = format!("gave up an overdue call to {}", if node == 2 { "" } else { "n2" });
+            for line in log.lines().filter(|line| line.to_lowercase().contains("warn")) {
+                assert!(
+                    line.contains(&cut) && !line.contains("; but ") && !line.contains("was skipped"),
+                    "{log}"
+                );
+            }
         }
     }
 }

@@ -64,8 +64,10 @@ fn a_loop_without_a_sleep_is_ended_only_if_it_polls() {
 #[ignore = "suite: js"]
 fn the_log_names_what_a_swap_gave_up_or_could_not_check() {
     with_versions(|versions| {
+        let mut node = start(versions, "calls-dead-peer");
+        assert_eq!(node.try_swap(&versions.new, false), Ok(()));
+        assert_contains(&node.take_warnings(), "gave up an overdue call to n4");
         for (design, caveat) in [
-            ("calls-dead-peer", "gave up an overdue call to n4"),
             ("sum-behind-read", "could not check the work that follows a reply from seq-kv"),
             ("large-gossip", "could not check later work"),
         ] {
