@@ -26,6 +26,8 @@ pub struct Guest<H> {
     running: Running<dyn Host>,
     functions: Functions,
     code: Code,
+    /// Whether the memory that `save` allocates is exempt from the limit afterwards. Successors inherit this.
+    pub(crate) exempts_saves: bool,
 }
 
 /// The guest's exports. `'static` stands for any lifetime, because `TypedFunc` is covariant in its
@@ -71,7 +73,7 @@ impl<H: Host> Guest<H> {
         let (mut running, functions) = started.map_err(|(trap, host)| (trap, downcast_host(host)))?;
         running.state().set_toolchain(plugin.toolchain);
         let host = Some(downcast_host(running.state().take_host()));
-        Ok(Guest { host, running, functions, code: plugin.code.clone() })
+        Ok(Guest { host, running, functions, code: plugin.code.clone(), exempts_saves: false })
     }
 
     /// Runs one event. The host moves into the instance's store for the duration of the call.
@@ -91,10 +93,11 @@ impl<H: Host> Guest<H> {
     /// back](Guest::give_back), this guest must not be called.
     pub fn successor(&mut self, plugin: &Plugin) -> Result<Guest<H>, Trap> {
         let host = self.host.take().expect("a guest has one successor at a time");
-        Guest::instantiate(plugin, host, self.running.limits()).map_err(|(trap, host)| {
+        let successor = Guest::instantiate(plugin, host, self.running.limits()).map_err(|(trap, host)| {
             self.host = Some(host);
             trap
-        })
+        })?;
+        Ok(Guest { exempts_saves: self.exempts_saves, ..successor })
     }
 
     /// Drops this guest and returns its host to the predecessor.
@@ -158,13 +161,14 @@ impl<H: Host> Guest<H> {
         (R,): ComponentNamedList + Lift,
     {
         let headroom = self.running.limits().memory_bytes.saturating_mul(SAVE_HEADROOM);
+        let is_exempt = self.exempts_saves;
         self.enter(|store| {
             // Lift wasmtime's limit of 128 MiB on the size of a result, which a large state would exceed.
             let result_limit = store.hostcall_fuel();
             store.set_hostcall_fuel(usize::MAX);
-            store.data_mut().set_memory_headroom(headroom);
+            let used = store.data_mut().begin_headroom(headroom);
             let result = function.call(&mut *store, ());
-            store.data_mut().set_memory_headroom(0);
+            store.data_mut().end_headroom(is_exempt.then_some(used));
             store.set_hostcall_fuel(result_limit);
             result.map(|(result,)| result)
         })

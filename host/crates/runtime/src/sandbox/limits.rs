@@ -32,6 +32,8 @@ pub(super) struct Meter {
     memory_used: usize,
     /// Bytes that the current call may use beyond the limit.
     pub(super) headroom: usize,
+    /// Bytes that the host's own calls have allocated, and that do not count against the limit.
+    pub(super) exempt: usize,
     pub(super) is_exceeded: bool,
     /// The size in bytes of the latest memory growth that the limit allowed.
     last_growth: usize,
@@ -47,7 +49,7 @@ enum Refusal {
 
 /// The error for a linear memory that would exceed the limit. It holds the limit in bytes.
 #[derive(Debug)]
-struct OverLimit(usize);
+pub(crate) struct OverLimit(pub usize);
 
 impl fmt::Display for OverLimit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -67,6 +69,7 @@ impl Meter {
             memory_limit: limits.memory_bytes,
             memory_used: 0,
             headroom: 0,
+            exempt: 0,
             is_exceeded: false,
             last_growth: 0,
             refusal: None,
@@ -107,7 +110,7 @@ impl ResourceLimiter for Meter {
         _maximum: Option<usize>,
     ) -> wasmtime::Result<bool> {
         let used = self.memory_used - current + desired;
-        if used > self.memory_limit.saturating_add(self.headroom) && desired > current {
+        if used > self.memory_limit.saturating_add(self.headroom.max(self.exempt)) && desired > current {
             self.refusal = Some(Refusal::Limit);
             return Err(OverLimit(self.memory_limit).into());
         }

@@ -42,6 +42,7 @@ pub use engine::Sandbox;
 pub(crate) use engine::Tier;
 pub(crate) use go::go_version;
 pub use limits::Limits;
+pub(crate) use limits::OverLimit;
 pub use mark::Mark;
 pub use running::{Running, function};
 pub use state::State;

@@ -67,10 +67,17 @@ impl<H: Surroundings + ?Sized> State<H> {
         self.meter.is_exceeded.then_some(TrapCause::MemoryLimit).or(timeout)
     }
 
-    /// Lets the instance exceed its memory limit by this many bytes. Memory that it takes meanwhile stays
-    /// allocated.
-    pub(crate) fn set_memory_headroom(&mut self, bytes: usize) {
+    /// Lets the instance exceed its memory limit by this many bytes. Returns the memory that it uses now.
+    pub(crate) fn begin_headroom(&mut self, bytes: usize) -> usize {
         self.meter.headroom = bytes;
+        self.memory_bytes()
+    }
+
+    /// Applies the limit again. A memory never shrinks, so the growth beyond `exempt_from` bytes no longer counts
+    /// against the limit. The total of such growth stays within the headroom.
+    pub(crate) fn end_headroom(&mut self, exempt_from: Option<usize>) {
+        let growth = exempt_from.map_or(0, |bytes| self.memory_bytes().saturating_sub(bytes));
+        self.meter.exempt = (self.meter.exempt + growth).min(std::mem::take(&mut self.meter.headroom));
     }
 
     pub(super) fn meter(&mut self) -> &mut dyn ResourceLimiter {

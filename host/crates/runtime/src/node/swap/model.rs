@@ -52,6 +52,9 @@ pub(super) struct Rules {
     pub warns_of_repeats: bool,
     /// Whether a guest that exports `timers` defers its own timers. If not, the node stops a Go guest's clock.
     pub asks_to_defer: bool,
+    /// Whether the memory that `save` allocates is exempt from the limit afterwards. If not, verifying a large
+    /// state can leave the new instance unable to grow.
+    pub exempts_saves: bool,
 }
 
 /// The calls that a node withholds while it defers timers.
@@ -82,12 +85,14 @@ const MODEL_6: Rules = Rules {
     rollback_ends_long_polls: true,
     warns_of_repeats: true,
     asks_to_defer: true,
+    exempts_saves: true,
 };
 const MODEL_5: Rules = Rules {
     stages_writes: false,
     rollback_ends_long_polls: false,
     warns_of_repeats: false,
     asks_to_defer: false,
+    exempts_saves: false,
     ..MODEL_6
 };
 const MODEL_4: Rules = Rules {

@@ -52,8 +52,10 @@ impl<E: Environment> Runner<E> {
         core.hashes_service = model.rules().distinguishes_services;
         core.stages_writes = model.rules().stages_writes;
         let is_recorded = matches!(protection, Protection::Replay) && plugin.can_migrate();
+        let mut guest = Guest::new(plugin, Recorder { core, tape: is_recorded.then(Box::default) }, limits)?;
+        guest.exempts_saves = model.rules().exempts_saves;
         Ok(Runner {
-            guest: Guest::new(plugin, Recorder { core, tape: is_recorded.then(Box::default) }, limits)?,
+            guest,
             settings,
             node_ids: "[]".into(),
             plugin: plugin.clone(),

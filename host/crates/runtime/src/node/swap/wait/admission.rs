@@ -41,7 +41,6 @@ struct Closed {
     barrier: Barrier,
     /// The jobs up to this ID began before the barrier took effect.
     last_earlier: u64,
-    is_suspended: bool,
     /// When the earlier jobs had all ended.
     drained_ns: Option<u64>,
 }
@@ -77,7 +76,11 @@ pub(in crate::node::swap) enum Decision {
 impl Closed {
     fn new(facts: Facts) -> Closed {
         let (since_ns, last_earlier) = (facts.now_ns, facts.newest_id);
-        Closed { since_ns, barrier: Barrier::default(), last_earlier, is_suspended: false, drained_ns: None }
+        Closed { since_ns, barrier: Barrier::default(), last_earlier, drained_ns: None }
+    }
+
+    fn is_suspended(&self) -> bool {
+        self.barrier != Barrier::default()
     }
 }
 
@@ -86,7 +89,8 @@ impl Admission {
         Admission { stage: Stage::Open { until_ns: 0 }, patience_ns: MAX_WAIT_NS }
     }
 
-    /// Gives the open jobs a new period in which to end, from the next hold on.
+    /// Gives the open jobs a new period in which to end, from the next hold on. The patience does not grow here,
+    /// because an endless job would then block the others for longer with each request.
     pub fn restart(&mut self) {
         self.stage = Stage::Open { until_ns: 0 };
     }
@@ -112,13 +116,12 @@ impl Admission {
         if closed.barrier.is_suspended(oldest_job) {
             return Decision::AdmitWaiting(closed.barrier);
         }
-        if closed.is_suspended {
+        if closed.is_suspended() {
             (*closed, self.patience_ns) = (Closed::new(facts), self.patience_ns.saturating_mul(2));
         }
         let closed_for_ns = now_ns.saturating_sub(closed.since_ns);
         if oldest_job.is_some() && closed_for_ns >= self.patience_ns {
-            (closed.barrier.last_overdue, closed.is_suspended, closed.drained_ns) =
-                (facts.newest_id, true, None);
+            (closed.barrier.last_overdue, closed.drained_ns) = (facts.newest_id, None);
             return Decision::AdmitWaiting(closed.barrier);
         }
         if oldest_job.is_some_and(|job| job <= closed.last_earlier) {
