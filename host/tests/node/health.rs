@@ -252,3 +252,28 @@ fn new_failures_stop_an_upgrade_but_earlier_ones_do_not() {
         }
     });
 }
+
+#[test]
+#[ignore = "suite: nats"]
+fn a_raft_node_that_has_diverged_is_unhealthy_without_any_request() {
+    tools::with_nats(|program| {
+        let (server, http) = (Servers::start(program, 1), free_address());
+        let [intact, empty] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let start = |node, data: &tempfile::TempDir| {
+            let flags = ["--data", data.path().to_str().unwrap(), "--http", &http];
+            server.node(node, &plugin("lin-kv"), if node == "n3" { &flags } else { &flags[..2] })
+        };
+        let write =
+            |node| eventually("a write", || server.call(node, r#"{"type":"write","key":1,"value":1}"#).1);
+        let nodes = ["n1", "n2", "n3"].map(|node| start(node, &intact));
+        write("n3");
+        expect_health(&http, "200", "");
+        super::recovery::stop(nodes);
+
+        let _founders = ["n1", "n2"].map(|node| start(node, &empty));
+        write("n1");
+        let _survivor = start("n3", &intact);
+        expect_health(&http, "503", "conflicts with the leader's");
+        expect_failing_status(&server, "n3: the plugin reports: this node's log conflicts");
+    });
+}

@@ -369,6 +369,9 @@ fn with_data_a_version_must_be_able_to_start_from_the_disk() {
         ("at-once", 1, true, true),
         ("after-sync", 1, true, true),
         ("after-sleep", 1, true, true),
+        ("after-greeting", 1, true, true),
+        ("large-snapshot", 0, true, true),
+        ("after-greeting", 0, true, false),
         ("at-once", 0, true, false),
         ("at-once", 1, false, false),
         ("converted-by-swap", 1, true, false),
@@ -376,7 +379,7 @@ fn with_data_a_version_must_be_able_to_start_from_the_disk() {
         ("needs-gossip", 1, true, false),
     ] {
         let (data, setting) = (tempfile::tempdir().unwrap(), format!("start={start}"));
-        let flags = ["--set", &setting, "--data", data.path().to_str().unwrap()];
+        let flags = ["--set", &setting, "--data", data.path().to_str().unwrap(), "--max-disk", "1KiB"];
         let mut watched = Watched::unstable('A', if has_data { &flags } else { &flags[..2] });
         watched.node.request(3, &format!(r#"{{"type":"store","keys":{keys},"bytes":1,"rounds":1}}"#));
         watched.node.expect_reply(r#"{"type":"store_ok","in_reply_to":3}"#);
@@ -389,6 +392,19 @@ fn with_data_a_version_must_be_able_to_start_from_the_disk() {
         watched.expect_id(2);
         assert_eq!(watched.node.finish().stderr.contains("unknown format"), is_refused, "{start}");
     }
+}
+
+#[test]
+fn swap_fresh_does_not_install_a_version_that_cannot_start_from_the_disk() {
+    let data = tempfile::tempdir().unwrap();
+    let flags = ["--swap-fresh", "--set", "start=after-sleep", "--data", data.path().to_str().unwrap()];
+    let mut watched = Watched::unstable('A', &flags);
+    watched.node.request(3, r#"{"type":"store","keys":1,"bytes":1,"rounds":1}"#);
+    watched.node.expect_reply(r#"{"type":"store_ok","in_reply_to":3}"#);
+    watched.replace_with(&unstable::version('J'));
+    watched.node.expect_logged("cannot start from this node's disk");
+    watched.expect_id(2);
+    assert!(!watched.node.finish().stderr.contains("discarding"));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! `host cluster upgrade` on three real nodes.
 
+mod whole_cluster;
+
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;

@@ -43,6 +43,9 @@ pub struct Declaration {
 struct DeclareBody<'b> {
     #[serde(rename = "type")]
     _kind: String,
+    /// Only the health check of a real node uses this.
+    #[serde(default, rename = "problem")]
+    _problem: Option<String>,
     #[serde(default)]
     actions: Vec<String>,
     #[serde(default)]

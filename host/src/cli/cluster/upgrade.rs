@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
-use async_nats::Client;
+use anyhow::{Result, ensure};
 use clap::Args;
-use glomers_drivers::cluster::names::Names;
+use glomers_drivers::cluster::connection::Connection;
 use glomers_drivers::cluster::runtime;
 use glomers_drivers::cluster::status::{self, Report};
-use glomers_drivers::cluster::upgrade::{self, Action, Outcome};
+use glomers_drivers::cluster::upgrade::{Action, Outcome};
 use glomers_drivers::cluster::watch::Watch;
 
 use super::versions;
@@ -21,7 +20,7 @@ use crate::cli::terminal::{note, print_line};
 ///
 /// Copy the new file to each machine first; this command sends no code. It stops with exit status 1 if the
 /// files differ, at the first refusal, when any node rolls back or fails, or when a type of request stops
-/// working. Nodes that were swapped before keep the new version. After a refusal it checks the remaining
+/// working on any node. Nodes that were swapped before keep the new version. After a refusal it checks the remaining
 /// nodes, so that one run with --force can finish the upgrade.
 #[derive(Args)]
 pub(super) struct Arguments {
@@ -54,20 +53,23 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 
 /// Runs the rolling upgrade or its check, and says what a restart would change.
 async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
-    let (client, names) = (arguments.nats.connect().await?, arguments.nats.names());
-    let reports = status::reports_with_files(&client, &names).await?;
-    super::ensure_found(&reports, &names)?;
+    let nats = &arguments.nats;
+    let connection = Connection::open(&nats.access(), nats.handshake(), nats.names()).await?;
+    let reports = connection.reports_with_files().await?;
+    super::ensure_found(&reports, &nats.names())?;
     let members = status::members(&reports);
     let nodes: Vec<_> = if arguments.nodes.is_empty() {
         members.into_iter().collect()
     } else {
         arguments.nodes.iter().collect()
     };
-    let cluster = Cluster { client, names };
+    let mut cluster = Cluster { connection, has_failed_restart: false };
     let problem = cluster.upgrade(&nodes, &reports, arguments).await;
     let problem = problem.unwrap_or_else(|error| Some(format!("{error:#}")));
-    let after = status::reports_with_files(&cluster.client, &cluster.names).await.unwrap_or_default();
+    let after = cluster.connection.reports_with_files().await.unwrap_or_default();
     let advice = match &problem {
+        // The previous file may not read the new data either, so the problem has its own advice.
+        Some(_) if cluster.has_failed_restart => None,
         Some(_) => versions::advice_after_failure(&reports, &after),
         None if arguments.check => None,
         None => versions::advice_after_success(after.iter().filter(|it| nodes.contains(&&it.status.node))),
@@ -79,14 +81,15 @@ async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
 }
 
 struct Cluster {
-    client: Client,
-    names: Names,
+    connection: Connection,
+    /// Whether an upgraded node has failed its trial start.
+    has_failed_restart: bool,
 }
 
 impl Cluster {
     /// Returns the problem that stopped the upgrade or its check, if any.
     async fn upgrade(
-        &self,
+        &mut self,
         nodes: &[&String],
         reports: &[Report],
         arguments: &Arguments,
@@ -101,6 +104,8 @@ impl Cluster {
         let chosen = reports.iter().filter(|report| nodes.contains(&&report.status.node));
         let mismatch =
             versions::mismatch(chosen.filter_map(|it| Some((&*it.status.node, versions::in_file(it)?))));
+        let nodes: &Vec<_> =
+            &nodes.iter().filter_map(|node| reports.iter().find(|it| it.status.node == **node)).collect();
         if arguments.check {
             let refusals = self.check(nodes).await?;
             return Ok((refusals > 0)
@@ -110,19 +115,26 @@ impl Cluster {
         if mismatch.is_some() {
             return Ok(mismatch);
         }
-        self.swap(nodes, Watch::new(reports.to_vec()), arguments).await
+        let watch = Watch::begin(&self.connection, reports.to_vec()).await?;
+        self.swap(nodes, watch, arguments).await
     }
 
-    async fn request(&self, node: &str, action: Action) -> Result<Outcome> {
-        let outcome = upgrade::request(&self.client, &self.names, node, action).await;
-        outcome.with_context(|| format!("cannot upgrade {node}"))
+    /// Repeats the trial start on these nodes, and returns the first failure.
+    async fn failed_restart(&mut self, nodes: &[&Report]) -> Result<Option<String>> {
+        for node in nodes {
+            if let Some(reason) = self.connection.failed_restart(node).await? {
+                self.has_failed_restart = true;
+                return Ok(Some(format!("{}: {reason}", node.status.node)));
+            }
+        }
+        Ok(None)
     }
 
     /// Prints the outcome of each node's check, and returns the number of refusals.
-    async fn check(&self, nodes: &[&String]) -> Result<usize> {
+    async fn check(&self, nodes: &[&Report]) -> Result<usize> {
         let mut refusals = 0;
         for node in nodes {
-            let outcome = self.request(node, Action::Check).await?;
+            let outcome = self.connection.request(node, Action::Check).await?;
             refusals += usize::from(outcome.swap.outcome != "checked");
             print_line(&describe(node, &outcome))?;
         }
@@ -131,15 +143,15 @@ impl Cluster {
 
     /// Swaps the nodes in turn, and returns the problem at which that stopped.
     async fn swap(
-        &self,
-        nodes: &[&String],
+        &mut self,
+        nodes: &[&Report],
         mut watch: Watch,
         arguments: &Arguments,
     ) -> Result<Option<String>> {
         let action = if arguments.force { Action::Force } else { Action::Swap };
         let (mut accepted, mut swapped) = (BTreeSet::new(), Vec::new());
         for (index, node) in nodes.iter().enumerate() {
-            let mut outcome = self.request(node, action).await?;
+            let mut outcome = self.connection.request(node, action).await?;
             // A field that was empty during this node's check may now hold data. Retry if an earlier node has
             // already accepted its loss.
             let lost = lost_fields(&outcome.swap.text);
@@ -148,7 +160,7 @@ impl Cluster {
                 && !lost.is_empty()
                 && lost.is_subset(&accepted)
             {
-                outcome = self.request(node, action).await?;
+                outcome = self.connection.request(node, action).await?;
             }
             let line = describe(node, &outcome);
             match outcome.swap.outcome.as_str() {
@@ -165,11 +177,16 @@ impl Cluster {
                 _ => return Ok(Some(line)),
             }
             accepted.extend(lost_fields(&outcome.swap.text));
-            swapped.push((node.as_str(), outcome.version.clone()));
-            watch.add_upgraded(node, outcome.version);
-            let problems = watch.run(&self.client, &self.names, arguments.watch_for).await?;
+            swapped.push((node.status.node.as_str(), outcome.version.clone()));
+            watch.add_upgraded(&node.status.node, outcome.version);
+            let problems = watch.run(&self.connection, arguments.watch_for).await?;
             if !problems.is_empty() {
                 return Ok(Some(problems.join("; ")));
+            }
+            // A node may write the new format only once its peers have the new version, so the last trial covers all.
+            let tried = if index + 1 == nodes.len() { nodes } else { &nodes[index..=index] };
+            if let Some(problem) = self.failed_restart(tried).await? {
+                return Ok(Some(problem));
             }
             // An older host does not report its file, and a file can change during the upgrade.
             if let Some(mismatch) = versions::mismatch(swapped.iter().map(|(node, it)| (*node, it.as_str())))
@@ -184,8 +201,8 @@ impl Cluster {
     }
 }
 
-fn describe(node: &str, Outcome { swap, version }: &Outcome) -> String {
-    format!("{node} runs {version}: {swap}").replace(char::is_control, " ")
+fn describe(node: &Report, Outcome { swap, version }: &Outcome) -> String {
+    format!("{} runs {version}: {swap}", node.status.node).replace(char::is_control, " ")
 }
 
 /// The paths of the state that a refusal or a forced swap names as dropped or changed.

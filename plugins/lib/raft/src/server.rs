@@ -59,6 +59,8 @@ pub struct Server<M: StateMachine, R> {
     ticker: Ticker,
     #[serde(skip)]
     capacity: Capacity,
+    #[serde(skip)]
+    has_reported_divergence: bool,
 }
 
 /// Wraps a Raft message in a body of type `raft`.
@@ -66,6 +68,13 @@ pub struct Server<M: StateMachine, R> {
 #[serde(rename_all = "snake_case", bound(serialize = ""))]
 enum Wire<'m, M: StateMachine> {
     Raft(&'m Message<M>),
+}
+
+/// A message to the host's health check.
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Health {
+    Declare { problem: Option<&'static str> },
 }
 
 /// A plugin state that contains a Raft [`Server`].
@@ -118,6 +127,7 @@ where
             storage: context.settings.get_or("storage", Storage::Disk)?,
             outputs: Vec::new(),
             is_syncing: false,
+            has_reported_divergence: false,
             ready: VecDeque::new(),
             deadlines: Deadlines::default(),
             ticker: Ticker::default(),
@@ -225,7 +235,20 @@ pub fn start<H: HasServer>(node: &Node<H>) {
     if !node.state().server().raft.has_begun() {
         begin(node);
     }
+    report_divergence(node);
     node.spawn(tick(node.clone()));
+}
+
+/// Tells the host when a divergence begins or ends, so that even an idle node fails its health check.
+fn report_divergence<H: HasServer>(node: &Node<H>) {
+    let has_diverged = node.state().server().raft.has_diverged();
+    if std::mem::replace(&mut node.state().server().has_reported_divergence, has_diverged) == has_diverged {
+        return;
+    }
+    if has_diverged {
+        warn!(node, "{DIVERGED}");
+    }
+    node.send("operator", &Health::Declare { problem: has_diverged.then_some(DIVERGED) });
 }
 
 fn begin<H: HasServer>(node: &Node<H>) {
@@ -300,14 +323,10 @@ pub fn receive<H: HasServer>(node: &Node<H>, origin: &Origin, message: Message<H
     let unknown_sender =
         || Error::new(ErrorCode::MalformedRequest, "the sender is not a node of this cluster");
     let from = node.index_of(origin.src()).ok_or_else(unknown_sender)?;
-    let had_diverged = node.state().server().raft.has_diverged();
     let was_successor = node.state().server().raft.is_successor;
     step(node, Input::Receive(from, message));
     if !was_successor && node.state().server().raft.is_successor {
         warn!(node, "{EMPTY}");
-    }
-    if !had_diverged && node.state().server().raft.has_diverged() {
-        warn!(node, "{DIVERGED}");
     }
     Ok(())
 }
@@ -360,6 +379,7 @@ fn step<H: HasServer>(node: &Node<H>, input: Input<H::Machine>) {
         }
         server.is_syncing
     };
+    report_divergence(node);
     if is_syncing {
         return;
     }

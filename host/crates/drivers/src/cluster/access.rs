@@ -86,8 +86,12 @@ impl Access {
     }
 
     pub(super) async fn connect_once(&self, options: ConnectOptions) -> Result<Client> {
-        let connected =
-            options.name("host").max_reconnects(self.servers.len()).connect(self.addresses()?).await;
+        self.connect_with(options.max_reconnects(self.servers.len())).await
+    }
+
+    /// Tries each server once. The options decide whether the client later reconnects.
+    pub(super) async fn connect_with(&self, options: ConnectOptions) -> Result<Client> {
+        let connected = options.name("host").connect(self.addresses()?).await;
         connected.map_err(|error| {
             let is_silent = error.kind() == ConnectErrorKind::TimedOut;
             let hint = if is_silent { " (a server with handshake_first needs --tlsfirst)" } else { "" };

@@ -40,6 +40,8 @@ pub(super) struct Indicators {
     pub subscription_error: Option<String>,
     /// Why the plugin is degraded after a crash.
     pub degradation: Option<String>,
+    /// Why the plugin has declared that it cannot serve.
+    pub declared_problem: Option<String>,
     /// The recent outcomes of client requests and service calls.
     pub outcomes: Outcomes,
     pub request_types: RequestTypes,
@@ -124,6 +126,7 @@ impl Indicators {
             failures.map(|failures| format!("sending keeps failing: {}", failures.reason)),
             self.subscription_error.as_ref().map(|error| format!("the node cannot receive: {error}")),
             self.conflict(),
+            self.declared_problem.as_ref().map(|text| format!("the plugin reports: {}", text.replace(char::is_control, " "))),
             self.degradation.as_ref().map(|reason| format!("the plugin is degraded and needs a corrected file: {reason}")),
         ];
         problems.into_iter().flatten().chain(self.failures(now)).collect()

@@ -5,6 +5,8 @@
 //! `host/docs/cluster.md` documents its guarantees.
 
 mod access;
+pub mod connection;
+mod counters;
 mod credentials;
 mod duplicates;
 pub mod fragments;
@@ -15,6 +17,7 @@ mod membership;
 mod metrics;
 pub mod names;
 mod outcomes;
+mod regressions;
 mod request_types;
 mod requests;
 mod serve;

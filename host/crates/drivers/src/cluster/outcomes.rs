@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use glomers_protocol::{ErrorCode, json};
 
 /// Failure is lasting when this many requests in a row have failed, over at least [`MIN_SPAN`].
-const MIN_FAILURES: u64 = 3;
+pub(super) const MIN_FAILURES: u64 = 3;
 
 /// How long failures must continue to count as lasting. This is longer than an ordinary leader election.
 const MIN_SPAN: Duration = Duration::from_secs(5);

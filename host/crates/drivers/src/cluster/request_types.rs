@@ -1,4 +1,4 @@
-//! Tracks the outcomes of client requests by type, so that successful reads do not hide failing writes.
+//! Counts the outcomes of client requests by type, so that successful reads do not hide failing writes.
 //!
 //! An error counts against a type only if a request of the same shape has worked: one with the same fields,
 //! and the same kind of value in each. That separates a broken plugin from a client that sends bad requests.
@@ -12,12 +12,13 @@ use std::time::Instant;
 
 use glomers_protocol::{ErrorCode, json};
 
+use super::counters::Counters;
 use super::outcomes::{ErrorReply, Failures};
 
 /// Beyond this number, the least recently used type is forgotten.
 const MAX_TYPES: usize = 256;
 
-/// How many request shapes and error codes are remembered for each type.
+/// How many request shapes are remembered for each type.
 const MAX_VARIANTS: usize = 32;
 
 /// The longest part of a type's name that is kept.
@@ -32,7 +33,7 @@ const RESULT_CODES: [u32; 4] = [20, 21, 22, 30];
 
 #[derive(Default)]
 pub(super) struct RequestTypes {
-    /// The types that have worked, by the JSON text of their names.
+    /// The types that have worked, by name.
     types: BTreeMap<String, History>,
     /// The open requests that arrived after the last swap, by the hash of their client and `msg_id`.
     open: HashMap<u64, Request>,
@@ -49,33 +50,15 @@ struct History {
     used: Option<Instant>,
     /// The hashed shapes of the requests that have succeeded, most recent first.
     shapes: VecDeque<u64>,
-    /// The errors with which the plugin has declined some requests while the type worked.
-    usual_codes: VecDeque<ErrorCode>,
+    counters: Counters,
     failures: Option<Failures>,
-    state: State,
-}
-
-/// Whether a request type has worked since the last swap.
-#[derive(Default)]
-enum State {
-    #[default]
-    Working,
-    /// The type worked before the swap, and has neither succeeded nor failed since.
-    Unproven,
-    /// The type worked before the swap, and has only failed since, most recently with this error.
-    Regressed(ErrorReply),
-    /// The type was already failing before the swap.
-    Broken,
+    /// The counters at this node's last swap, if the type worked then. The status keys `regressions` and
+    /// `awaits_evidence` compare with them.
+    at_swap: Option<Counters>,
 }
 
 fn hash(value: impl Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
-}
-
-fn remember<T: PartialEq>(recent: &mut VecDeque<T>, value: T) {
-    recent.retain(|known| *known != value);
-    recent.push_front(value);
-    recent.truncate(MAX_VARIANTS);
 }
 
 impl RequestTypes {
@@ -88,7 +71,7 @@ impl RequestTypes {
             if member.key.is("msg_id") {
                 msg_id = Some(value);
             } else if member.key.is("type") {
-                request.name = value.chars().take(MAX_NAME_CHARS).collect();
+                request.name = value.trim_matches('"').chars().take(MAX_NAME_CHARS).collect();
             } else {
                 let kind =
                     ["\"", "[", "{", "n", "tf"].map(|first| value.starts_with(|it| first.contains(it)));
@@ -125,8 +108,11 @@ impl RequestTypes {
 
     fn record_success(&mut self, now: Instant, request: Request) {
         let history = self.types.entry(request.name).or_default();
-        (history.used, history.failures, history.state) = (Some(now), None, State::Working);
-        remember(&mut history.shapes, request.shape);
+        (history.used, history.failures) = (Some(now), None);
+        history.counters.add_success();
+        history.shapes.retain(|known| *known != request.shape);
+        history.shapes.push_front(request.shape);
+        history.shapes.truncate(MAX_VARIANTS);
         if self.types.len() > MAX_TYPES
             && let Some((oldest, _)) = self.types.iter().min_by_key(|(_, history)| history.used)
         {
@@ -134,64 +120,81 @@ impl RequestTypes {
         }
     }
 
-    /// Marks each type that has worked so far as unproven. `is_outage` means that all requests keep failing.
-    /// After a swap to the same version, a type that this version broke can be reported as a regression
-    /// again.
+    /// Copies the counters of each type that works. `is_outage` means that all requests keep failing. After a
+    /// swap to the same version, a type that this version broke can be reported as a regression again.
     pub fn record_swap(&mut self, now: Instant, is_same_version: bool, is_outage: bool) {
         self.open.clear();
         for history in self.types.values_mut() {
             let is_failing = history.failures.take().is_some_and(|it| it.is_repeating(now)) || is_outage;
-            history.state = match history.state {
-                State::Regressed(_) if is_same_version => State::Unproven,
-                State::Working | State::Unproven if !is_failing => State::Unproven,
-                _ => State::Broken,
-            };
+            if history.regression().is_none() {
+                history.at_swap = (!is_failing).then(|| history.counters.clone());
+            } else if let (true, Some(at_swap)) = (is_same_version, &mut history.at_swap) {
+                at_swap.failed = history.counters.failed;
+            } else {
+                history.at_swap = None;
+            }
         }
+    }
+
+    /// The counters of each type that has worked.
+    pub fn counters(&self) -> BTreeMap<String, Counters> {
+        let mut all: BTreeMap<_, _> =
+            self.types.iter().map(|(name, it)| (name.clone(), it.counters.clone())).collect();
+        for (name, _) in self.open_with_known_shape() {
+            all.get_mut(name).expect("the type is known").open += 1;
+        }
+        all
+    }
+
+    fn open_with_known_shape(&self) -> impl Iterator<Item = (&String, &History)> {
+        self.open.values().filter_map(|Request { name, shape }| {
+            self.types.get_key_value(name).filter(|(_, history)| history.shapes.contains(shape))
+        })
     }
 
     /// One sentence for each type that keeps failing.
     pub fn lasting_failures(&self, now: Instant) -> impl Iterator<Item = String> {
         self.types.iter().filter_map(move |(name, history)| {
-            history.failures.as_ref()?.describe(now, format_args!("requests of type {name}"))
+            history.failures.as_ref()?.describe(now, format_args!("requests of type {name:?}"))
         })
     }
 
     /// One sentence for each type that worked before the last swap, and has only failed since.
     pub fn regressions(&self) -> Vec<String> {
-        let describe = |(name, history): (&String, &History)| match &history.state {
-            State::Regressed(error) => Some(format!(
-                "requests of type {name} worked before the swap and have only failed since, most recently with {error}"
-            )),
-            _ => None,
+        let describe = |(name, history): (&String, &History)| {
+            let error = history.regression()?;
+            Some(format!(
+                "requests of type {name:?} worked before the swap and have only failed since, most recently with {error}"
+            ))
         };
         self.types.iter().filter_map(describe).collect()
     }
 
     /// Whether an open request may yet show a regression.
     pub fn awaits_evidence(&self) -> bool {
-        self.open.values().any(|Request { name, shape }| {
-            self.types
-                .get(name)
-                .is_some_and(|it| matches!(it.state, State::Unproven) && it.shapes.contains(shape))
-        })
+        self.open_with_known_shape()
+            .any(|(_, it)| it.without_success().is_some() && it.regression().is_none())
     }
 }
 
 impl History {
+    /// The counters at the last swap, if no request has succeeded since.
+    fn without_success(&self) -> Option<&Counters> {
+        self.at_swap.as_ref().filter(|at_swap| at_swap.ok == self.counters.ok)
+    }
+
+    fn regression(&self) -> Option<ErrorReply> {
+        let at_swap = self.without_success().filter(|at_swap| at_swap.failed < self.counters.failed)?;
+        self.counters.last_error().filter(|error| !at_swap.is_usual(error))
+    }
+
     fn record_error(&mut self, now: Instant, error: &ErrorReply) {
         self.used = Some(now);
-        let is_usual = self.usual_codes.contains(&error.code);
+        self.counters.add_failure(error);
         if error.is_failure() {
             self.failures = Some(Failures::extend(self.failures.as_ref(), now, error.clone()));
         } else if !matches!(error.code, ErrorCode::NOT_SUPPORTED | ErrorCode::MALFORMED_REQUEST) {
             self.failures = None;
-        }
-        match self.state {
-            State::Working if !error.is_failure() => remember(&mut self.usual_codes, error.code),
-            State::Unproven | State::Regressed(_) if !is_usual => {
-                self.state = State::Regressed(error.clone())
-            }
-            _ => {}
         }
     }
 }

@@ -18,7 +18,7 @@ use async_nats::{Client, ConnectOptions, Event, Message, StatusCode, Subscriber}
 use futures_util::StreamExt;
 use glomers_protocol::{Envelope, ErrorCode, is_client};
 use glomers_runtime::guest::{self, Level};
-use glomers_runtime::node::{Environment, Node};
+use glomers_runtime::node::{Environment, Node, declared_problem};
 use tokio::io::Interest;
 use tokio::net::UnixStream;
 use tokio::sync::mpsc;
@@ -121,6 +121,7 @@ pub(super) async fn serve(
         bundled: deployment.is_bundled.then(|| plugin.version().into()),
         last_swap: None,
         upgrade_request: None,
+        last_outcome: None,
         began: Instant::now(),
         connection_error: String::new(),
     };
@@ -190,6 +191,8 @@ struct Server {
     bundled: Option<blake3::Hash>,
     last_swap: Option<LastSwap>,
     upgrade_request: Option<OpenUpgrade>,
+    /// The subject and the outcome of the last upgrade request, which the command may repeat.
+    last_outcome: Option<(String, LastSwap)>,
     began: Instant,
     /// The last connection error that was logged, so that repeats are suppressed.
     connection_error: String,
@@ -269,6 +272,7 @@ impl Server {
     fn record_idle(&mut self) {
         let mut health = self.health.lock();
         health.busy_since = None;
+        health.declared_problem = declared_problem(&mut self.node).map(str::to_owned);
         health.syncing_since = self.node.environment().file_disk().and_then(|disk| disk.syncing_since());
     }
 

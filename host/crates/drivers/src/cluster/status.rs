@@ -12,6 +12,7 @@ use glomers_runtime::node::SwapEvent;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
+use super::counters::Counters;
 use super::membership::describe_conflict;
 use super::names::Names;
 
@@ -78,6 +79,10 @@ pub struct Report {
     /// Those of the `problems` that are lasting failures of client requests or service calls.
     pub(super) failures: Vec<String>,
     pub(super) errors: Errors,
+    /// The outcomes of client requests, by type. A host that lacks them also lacks trial starts on request, and
+    /// does not recognize a repeated upgrade request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) requests: Option<BTreeMap<String, Counters>>,
     /// The types of request that worked before the last swap, and have only failed since.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) regressions: Vec<String>,
@@ -181,6 +186,7 @@ impl Report {
             crashed_version: Option<String>,
             failures: Vec<String>,
             errors: Errors,
+            requests: Option<BTreeMap<String, Counters>>,
             regressions: Vec<String>,
             awaits_evidence: bool,
             file: Option<PluginFile>,
@@ -194,6 +200,7 @@ impl Report {
             crashed_version: more.crashed_version,
             failures: more.failures,
             errors: more.errors,
+            requests: more.requests,
             regressions: more.regressions,
             awaits_evidence: more.awaits_evidence,
             file: more.file,

@@ -31,6 +31,8 @@ pub enum Action {
     Check,
     /// Swap, overriding the last refusal of the same file.
     Force,
+    /// Check that the running version could restart from the disk. The file is not read.
+    Trial,
 }
 
 /// The payload on a node's upgrade subject.
@@ -57,10 +59,20 @@ pub struct Outcome {
 
 /// Sends an upgrade request to one node, and waits for the outcome.
 pub async fn request(client: &Client, names: &Names, node: &str, action: Action) -> Result<Outcome> {
+    request_with_inbox(client, names, node, action, client.new_inbox()).await
+}
+
+/// Like [`request`]. A node carries out a repeated request with the same inbox only once.
+pub(super) async fn request_with_inbox(
+    client: &Client,
+    names: &Names,
+    node: &str,
+    action: Action,
+    inbox: String,
+) -> Result<Outcome> {
     let (subject, order) = (names.upgrade(node), serde_json::to_vec(&UpgradeRequest { upgrade: action })?);
     // The node acknowledges the request before it swaps. Otherwise a slow swap would look like a forbidden
     // request, which the server drops without a reply.
-    let inbox = client.new_inbox();
     let mut outcomes = client.subscribe(format!("{inbox}.outcome")).await?;
     let heartbeats = client.subscribe(format!("{inbox}.alive")).await?;
     let has_heartbeats = match client

@@ -3,18 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use anyhow::Result;
-use async_nats::Client;
+use anyhow::{Result, ensure};
 use tokio::time::{Instant, sleep};
 
-use super::names::Names;
-use super::status::{self, Report, last_swap};
+use super::connection::{Connection, Poll};
+use super::regressions::{GRACE, Period, Regressions};
+use super::status::{Report, last_swap};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// How long a type of request may take to work again after a swap. It allows for an election and a request
-/// timeout.
-const GRACE: Duration = Duration::from_secs(10);
+/// Before the first swap, how long to wait for a success of a type of request whose last one failed.
+const BASELINE_WAIT: Duration = Duration::from_secs(2);
+
+/// How long a node may stay unhealthy after a NATS server was away. It reports failures for 15 s.
+const RECOVERY: Duration = Duration::from_secs(20);
+
+/// More interruptions than this after one swap stop the upgrade, because the new version may cause them.
+const MAX_INTERRUPTIONS: usize = 3;
 
 /// The state of a cluster at the last poll, and the progress of its upgrade.
 pub struct Watch {
@@ -29,16 +34,35 @@ pub struct Watch {
     /// The nodes whose requests kept failing before their swap. They may recover only when most nodes have
     /// the fix.
     failing: BTreeSet<String>,
+    regressions: Regressions,
 }
 
 impl Watch {
     /// Starts a watch with fresh reports as the baseline. An existing problem stops the upgrade only if it
     /// persists after its node's swap.
-    pub fn new(reports: Vec<Report>) -> Watch {
+    pub async fn begin(connection: &Connection, reports: Vec<Report>) -> Result<Watch> {
+        let mut watch = Watch::new(reports);
+        while !watch.regressions.do_all_work() && watch.reported_at.elapsed() < BASELINE_WAIT {
+            for report in connection.poll(&watch.reports).await?.reports {
+                watch.regressions.update(&report, false, Duration::ZERO, Period::Over);
+            }
+        }
+        Ok(watch)
+    }
+
+    fn new(reports: Vec<Report>) -> Watch {
+        let regressions = Regressions::new(&reports);
         let faulty_versions = reports.iter().filter_map(|report| report.crashed_version.clone()).collect();
         let failing =
             reports.iter().filter(|it| !it.failures.is_empty()).map(|it| it.status.node.clone()).collect();
-        Watch { reports, reported_at: Instant::now(), upgraded: BTreeMap::new(), faulty_versions, failing }
+        Watch {
+            reports,
+            reported_at: Instant::now(),
+            upgraded: BTreeMap::new(),
+            faulty_versions,
+            failing,
+            regressions,
+        }
     }
 
     /// Records that a node has swapped to `version`.
@@ -50,51 +74,108 @@ impl Watch {
     }
 
     /// Each node's lasting failures at the last poll.
-    pub fn failures(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.reports.iter().flat_map(|report| report.failures.iter().map(|text| (&report.status.node, text)))
+    pub fn failures(&self) -> Vec<(&String, String)> {
+        let reports = self.reports.iter();
+        let reported: Vec<_> =
+            reports.flat_map(|it| it.failures.iter().map(|text| (&it.status.node, text.clone()))).collect();
+        if reported.is_empty() { self.regressions.unrecovered().collect() } else { reported }
     }
 
     /// Polls the cluster for `period`, and at least once. Returns the problems of the first poll that has
     /// any.
     ///
-    /// The period is extended while it is undecided whether a type of request has stopped working.
-    pub async fn run(&mut self, client: &Client, names: &Names, period: Duration) -> Result<Vec<String>> {
-        let (began, mut regressed_at) = (Instant::now(), None);
+    /// The period is extended while it is undecided whether a type of request has stopped working. It leaves out
+    /// the time during which a server or a node is away.
+    pub async fn run(&mut self, connection: &Connection, period: Duration) -> Result<Vec<String>> {
+        let (mut time, mut stage, mut reported_since) = (Duration::ZERO, Period::Running, None);
+        let mut interruptions = 0;
+        self.regressions.restart();
         loop {
-            let (is_last, elapsed) = (began.elapsed() >= period, self.reported_at.elapsed());
-            let reports = status::reports(client, names).await?;
-            let problems = self.reports.iter().filter_map(|before| {
-                let node = &before.status.node;
-                let now = reports.iter().filter(|it| it.status.node == *node).max_by_key(|it| it.status.up);
-                let role = if self.upgraded.contains_key(node) { "" } else { " (not upgraded)" };
-                self.problem(before, now, elapsed, is_last).map(|problem| format!("{node}{role}: {problem}"))
-            });
-            let problems: Vec<_> = problems.collect();
-            (self.reports, self.reported_at) = (reports, Instant::now());
+            let (began, is_last) = (Instant::now(), time >= period);
+            let (problems, was_interrupted) = self.poll(connection, is_last).await?;
             if !problems.is_empty() {
                 return Ok(problems);
             }
-            let regressions = self.regressions();
-            regressed_at = (!regressions.is_empty()).then(|| regressed_at.unwrap_or_else(Instant::now));
-            let awaits_evidence = self.upgraded_reports().any(|report| report.awaits_evidence)
-                && began.elapsed() < period.saturating_add(GRACE);
-            if regressed_at.map_or(is_last && !awaits_evidence, |at| at.elapsed() >= GRACE) {
-                return Ok(regressions);
+            for report in &self.reports {
+                let may_fail = self.runs_faulty_version(report);
+                self.regressions.update(report, may_fail, time, stage);
+            }
+            if was_interrupted {
+                interruptions += 1;
+                ensure!(
+                    interruptions <= MAX_INTERRUPTIONS,
+                    "a node or a NATS server has stopped responding {interruptions} times since the last swap; see their logs"
+                );
+                // Requests may have failed only because of the interruption, so watch for new failures.
+                self.regressions.restart();
+                (time, stage, reported_since) =
+                    (time.min(period.saturating_sub(GRACE)), Period::Running, None);
+                continue;
+            }
+            let found: Vec<_> =
+                self.regressions.found(time).map(|(node, text)| self.about(node, &text)).collect();
+            if !found.is_empty() {
+                return Ok(found);
+            }
+            let reported = self.reported_regressions();
+            reported_since = (!reported.is_empty()).then(|| reported_since.unwrap_or(time));
+            let is_undecided = self.regressions.is_undecided(time)
+                || self.upgraded_reports().any(|it| it.awaits_evidence)
+                    && time < period.saturating_add(GRACE);
+            if reported_since.map_or(is_last && !is_undecided, |since| time >= since + GRACE) {
+                return Ok(reported);
+            }
+            sleep(POLL_INTERVAL).await;
+            time += began.elapsed();
+            stage = if is_last { Period::Over } else { Period::Running };
+        }
+    }
+
+    /// Renews the reports. Returns the nodes' problems, and whether a server or a node was away. In that case,
+    /// the nodes get time to become healthy again.
+    async fn poll(&mut self, connection: &Connection, is_last: bool) -> Result<(Vec<String>, bool)> {
+        let mut returned_at = None;
+        loop {
+            let elapsed = self.reported_at.elapsed();
+            let Poll { reports, was_interrupted } = connection.poll(&self.reports).await?;
+            returned_at = returned_at.or(was_interrupted.then(Instant::now));
+            let problems = self.reports.iter().filter_map(|before| {
+                let node = &before.status.node;
+                let now = reports.iter().filter(|it| it.status.node == *node).max_by_key(|it| it.status.up);
+                self.problem(before, now, elapsed, is_last).map(|problem| self.about(node, &problem))
+            });
+            let problems: Vec<_> = problems.collect();
+            let may_recover = returned_at.is_some_and(|at| at.elapsed() < RECOVERY)
+                && reports.len() >= self.reports.len()
+                && reports.iter().any(|report| !report.problems.is_empty());
+            if problems.is_empty() || !may_recover {
+                (self.reports, self.reported_at) = (reports, Instant::now());
+                return Ok((problems, returned_at.is_some()));
             }
             sleep(POLL_INTERVAL).await;
         }
+    }
+
+    fn about(&self, node: &str, problem: &str) -> String {
+        let role = if self.upgraded.contains_key(node) { "" } else { " (not upgraded)" };
+        format!("{node}{role}: {problem}")
+    }
+
+    /// Whether a node still runs a version that crashed or kept failing somewhere before the upgrade.
+    fn runs_faulty_version(&self, Report { status, .. }: &Report) -> bool {
+        !self.upgraded.contains_key(&status.node)
+            && (!self.failing.is_empty() || self.faulty_versions.contains(&status.version))
     }
 
     fn upgraded_reports(&self) -> impl Iterator<Item = &Report> {
         self.reports.iter().filter(|report| self.upgraded.contains_key(&report.status.node))
     }
 
-    fn regressions(&self) -> Vec<String> {
-        self.upgraded_reports()
-            .flat_map(|report| {
-                report.regressions.iter().map(|text| format!("{}: {text}", report.status.node))
-            })
-            .collect()
+    /// What the upgraded nodes have seen since their own swaps. An older host reports nothing else, and this
+    /// also stops a failed upgrade that is merely run again.
+    fn reported_regressions(&self) -> Vec<String> {
+        let reports = self.upgraded_reports();
+        reports.flat_map(|it| it.regressions.iter().map(|text| self.about(&it.status.node, text))).collect()
     }
 
     /// Compares two reports of a node, taken at least `elapsed` apart, and describes any problem that must

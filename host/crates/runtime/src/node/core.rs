@@ -69,6 +69,8 @@ pub(super) struct Core<E> {
     pub(super) hashes_service: bool,
     /// Whether the swap model stages writes instead of undoing them.
     pub(super) stages_writes: bool,
+    /// The guest's memory limit in bytes, which also limits the result of a scan.
+    pub(super) memory_limit: usize,
     /// If set, the guest's disk writes wait here.
     pub(super) staged: Option<Staged>,
     /// If set, disk writes go to this overlay and are never committed. It lies above `staged`.
@@ -114,6 +116,7 @@ impl<E: Environment> Core<E> {
             gate: Gate::default(),
             hashes_service: true,
             stages_writes: true,
+            memory_limit: usize::MAX,
             staged: None,
             scratch_disk: None,
             world: None,

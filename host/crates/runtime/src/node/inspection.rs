@@ -58,6 +58,11 @@ impl<E: Environment> Node<E> {
     }
 }
 
+/// Why the running plugin has declared its node unhealthy, if it has.
+pub fn declared_problem<E: Environment>(node: &mut Node<E>) -> Option<&str> {
+    node.core().gate.problem.as_deref()
+}
+
 /// Validates the result of `inspect.state`, and replaces an oversized state with the placeholder.
 fn checked(state: Option<String>) -> Result<Option<String>, Trap> {
     let Some(text) = state.filter(|text| text != "null") else { return Ok(None) };

@@ -31,13 +31,13 @@ use self::event::Event;
 use self::holding::{Holding, InitRequest};
 use self::inbox::{Inbox, QueuedMessage};
 use self::init::{Init, intern_node_ids, with_context};
-pub use self::inspection::SHOWING;
+pub use self::inspection::{SHOWING, declared_problem};
 use self::outbox::Mark;
 pub use self::outbox::{Outbox, drop_late_replies};
 use self::recorder::Recorder;
 pub use self::swap::{
     Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped,
-    check_swap_invariants, is_changed_by_inspection, isolate_inspection, require_restartable,
+    check_swap_invariants, is_changed_by_inspection, isolate_inspection, require_restartable, try_restart,
 };
 use self::swap::{Runner, Swapper};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};

@@ -14,6 +14,7 @@
 //! | `H` | panics on a message to itself after each `generate`, while a task delays its rollback |
 //! | `I` | replies to `generate` with the error of the setting `code` |
 //! | `J` | cannot start on a disk with data; the setting `start` has the variants of [`start_from_disk`] |
+//! | `K` | `after-ms` after its start, fails what the nodes in `victims` relay to it, with `code`; 0 means no reply |
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -42,12 +43,13 @@ struct Unstable {
     data: Data,
     stale: Option<Data>,
     events_left: u64,
+    is_broken: bool,
 }
 
 impl From<Data> for Unstable {
     fn from(mut data: Data) -> Unstable {
         data.arrivals.retain(|_| version() == b'G');
-        Unstable { stale: (version() == b'C').then(|| data.clone()), data, events_left: 0 }
+        Unstable { stale: (version() == b'C').then(|| data.clone()), data, ..Unstable::default() }
     }
 }
 
@@ -71,6 +73,11 @@ enum Request {
     },
     Read,
     Generate,
+    /// Calls another node.
+    Relay {
+        to: String,
+    },
+    Relayed,
     /// Adds this many strings of 1 MB to the state.
     Grow {
         megabytes: usize,
@@ -90,6 +97,7 @@ enum Response {
     BroadcastOk,
     GossipOk,
     StoreOk,
+    RelayOk,
     ReadOk { messages: BTreeSet<u64> },
     GenerateOk { id: String },
     GrowOk { megabytes: usize },
@@ -116,6 +124,15 @@ async fn start_from_disk(node: Node<Unstable>) {
         _ if is_swap => return,
         "after-sync" => node.disk().sync().await,
         "after-sleep" => node.sleep(Duration::from_millis(10)).await,
+        "after-greeting" => {
+            node.send("n2", &Request::Topology {});
+            for _ in 0..20 {
+                node.sleep(Duration::from_millis(1)).await;
+            }
+        }
+        "large-snapshot" => {
+            return assert!(node.disk().write_bytes("all", vec![1; 2000]).is_ok(), "unknown format");
+        }
         "needs-reply" => {
             let write = node.timeout(Duration::from_secs(1), node.lin_kv().write("key", 1).into_future());
             return assert!(write.await.is_ok(), "no reply");
@@ -127,6 +144,16 @@ async fn start_from_disk(node: Node<Unstable>) {
         _ => {}
     }
     assert!(matches!(node.disk().read_bytes("0"), Ok(None)), "unknown format");
+}
+
+async fn fail_victims(node: &Node<Unstable>, sender: &str) -> Result<()> {
+    if !node.state().is_broken || !node.settings().get_or("victims", String::new())?.contains(sender) {
+        return Ok(());
+    }
+    match node.settings().get_or("code", 13_u32)? {
+        0 => std::future::pending().await,
+        code => Err(Error::new(code, "this version refuses the sender")),
+    }
 }
 
 impl Handler for Unstable {
@@ -142,6 +169,14 @@ impl Handler for Unstable {
         if version() == b'J' {
             node.spawn(start_from_disk(node.clone()));
         }
+        if version() == b'K' {
+            let (later, after_ms) =
+                (node.clone(), node.settings().get_or("after-ms", 0).expect("it is a number"));
+            node.spawn(async move {
+                later.sleep(Duration::from_millis(after_ms)).await;
+                later.state().is_broken = true;
+            });
+        }
         let gossip = node.clone();
         node.spawn_resident(async move {
             loop {
@@ -155,7 +190,7 @@ impl Handler for Unstable {
         });
     }
 
-    async fn handle(node: Node<Self>, request: Request, _: Origin) -> Result<Response> {
+    async fn handle(node: Node<Self>, request: Request, origin: Origin) -> Result<Response> {
         if version() == b'D' && matches!(request, Request::Generate) {
             node.lin_kv().write("key", 1).await?;
             panic!("this version cannot handle a reply");
@@ -177,6 +212,11 @@ impl Handler for Unstable {
             (b'I', Request::Generate) => {
                 return Err(Error::new(node.settings().get_or("code", 13_u32)?, "no ID"));
             }
+            (_, Request::Relay { to }) => {
+                let relayed = node.call::<(), _>(to, &Request::Relayed).await;
+                relayed.map_err(|error| Error::new(error.code, "the peer failed"))?;
+            }
+            (b'K', Request::Relayed) => fail_victims(&node, origin.src()).await?,
             (_, &Request::Store { keys, bytes, rounds }) => {
                 for key in (0..rounds).flat_map(|_| 0..keys).map(|key| key.to_string()) {
                     node.disk().write_bytes(&key, vec![1; bytes])?;
@@ -198,6 +238,7 @@ impl Handler for Unstable {
                 data.values.extend(values);
                 Response::GossipOk
             }
+            Request::Relay { .. } | Request::Relayed => Response::RelayOk,
             Request::Store { .. } => Response::StoreOk,
             Request::Read => Response::ReadOk { messages: data.values.clone() },
             Request::Generate => {

@@ -135,5 +135,5 @@ fn memory_is_bounded_and_a_type_in_use_is_kept() {
     let tracked = &mut node.health.request_types;
     (0..=MAX_OPEN).for_each(|id| tracked.open("c1", &format!(r#"{{"msg_id":{id}}}"#)));
     assert!(tracked.open.len() <= MAX_OPEN && tracked.types.len() == MAX_TYPES);
-    assert_eq!(tracked.types[r#""read""#].shapes.len(), MAX_VARIANTS);
+    assert_eq!(tracked.types["read"].shapes.len(), MAX_VARIANTS);
 }

@@ -92,6 +92,7 @@ impl Server {
             let types = &health.request_types;
             (health.problems(now), health.failures(now), types.regressions(), types.awaits_evidence())
         };
+        let requests = Some(self.health.lock().request_types.counters());
         let mut report = Report {
             status,
             problems,
@@ -99,6 +100,7 @@ impl Server {
             on_probation: self.node.is_on_probation(),
             crashed_version: self.crashed_version(),
             failures,
+            requests,
             regressions,
             awaits_evidence,
             file: (request.payload == WITH_FILE).then(|| self.plugin_file()),

@@ -5,7 +5,7 @@ use std::time::Instant;
 use async_nats::Message;
 use glomers_protocol::ErrorCode;
 use glomers_runtime::guest::Level;
-use glomers_runtime::node::{SwapEvent, SwapOptions};
+use glomers_runtime::node::{SwapEvent, SwapOptions, try_restart};
 use tokio::task::JoinSet;
 
 use super::{FLUSH_TIMEOUT, Server};
@@ -29,19 +29,33 @@ impl Server {
         let upgrade_request = serde_json::from_slice(&message.payload);
         let (Ok(UpgradeRequest { upgrade }), Some(inbox)) = (upgrade_request, message.reply.clone()) else {
             let client = self.names.sender(message.reply.as_deref()).unwrap_or_default();
-            let text = r#"expected {"upgrade": "swap"}, "check" or "force""#;
+            let text = r#"expected {"upgrade": "swap"}, "check", "force" or "trial""#;
             self.reply_error(&client, None, ErrorCode::MALFORMED_REQUEST, text).await;
             return self.node.log(Level::Warn, "ignored a malformed request for an upgrade");
         };
         let reply = format!("{inbox}.outcome");
         let receipt = serde_json::to_vec(&Receipt { heartbeats: true }).expect("it is JSON");
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.publish(inbox.clone(), receipt.into())).await;
+        // A command that has lost its connection repeats its request with the same reply subject.
+        if let Some((_, outcome)) = self.last_outcome.clone().filter(|(subject, _)| *subject == reply) {
+            return self.send_outcome(reply, outcome).await;
+        }
+        if self.upgrade_request.as_ref().is_some_and(|open| open.reply == reply) {
+            return;
+        }
         if self.upgrade_request.is_some() {
             let text = "another upgrade of this node is in progress".to_owned();
             return self.send_outcome(reply, LastSwap { outcome: "refused".to_owned(), text }).await;
         }
         let mut heartbeats = JoinSet::new();
         heartbeats.spawn(send_heartbeats(self.client.clone(), inbox));
+        if upgrade == Action::Trial {
+            let (outcome, text) = match try_restart(&mut self.node) {
+                Ok(()) => ("checked", String::new()),
+                Err(reason) => ("refused", reason),
+            };
+            return self.send_outcome(reply, LastSwap { outcome: outcome.to_owned(), text }).await;
+        }
         self.upgrade_request = Some(OpenUpgrade { reply, has_started: false, _heartbeats: heartbeats });
         let (is_forced, is_check) = (upgrade == Action::Force, upgrade == Action::Check);
         // Make only one attempt, because an operator who sees a refusal does not expect a later swap.
@@ -90,6 +104,7 @@ impl Server {
             && let Some(upgrade_request) =
                 self.upgrade_request.take_if(|upgrade_request| upgrade_request.has_started)
         {
+            self.last_outcome = Some((upgrade_request.reply.clone(), swap.clone()));
             self.send_outcome(upgrade_request.reply, swap).await;
         }
     }

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-use super::{Change, Contents, DiskError, Entries, stored_bytes};
+use super::{Change, Contents, DiskError, stored_bytes};
 
 /// Uncommitted changes to a disk. Every operation has the result that it would have on that disk, which must
 /// not change meanwhile.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Overlay {
     /// `None` marks a deleted key.
     values: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
@@ -21,14 +21,14 @@ impl Overlay {
         self.values.get(key).map_or_else(|| disk.read(key), |value| Ok(value.clone()))
     }
 
-    /// See [`Contents::scan`].
-    pub fn scan(
-        &self,
-        disk: &Contents,
+    /// Like [`Contents::scan`], but borrows the entries, so that the caller can check their size first.
+    pub fn scan<'d>(
+        &'d self,
+        disk: &'d Contents,
         start: &[u8],
         end: Option<&[u8]>,
         limit: usize,
-    ) -> Result<Entries, DiskError> {
+    ) -> Result<Vec<[&'d [u8]; 2]>, DiskError> {
         if end.is_some_and(|end| end <= start) {
             return Ok(Vec::new());
         }
@@ -38,7 +38,9 @@ impl Overlay {
         let mut entries: Vec<_> = kept.take(limit).chain(written.take(limit)).collect();
         entries.sort_by_key(|(key, _)| *key);
         let entries = entries.into_iter().take(limit);
-        entries.map(|(key, value)| Ok((key.clone(), value.clone().ok_or(DiskError::Unreadable)?))).collect()
+        entries
+            .map(|(key, value)| Ok([key.as_slice(), value.as_deref().ok_or(DiskError::Unreadable)?]))
+            .collect()
     }
 
     /// See [`Contents::write`].
@@ -92,7 +94,10 @@ mod tests {
             for (key, end, limit) in [(0, None, 2), (0, Some(&[2][..]), 9), (1, None, 1), (2, Some(&[1]), 9)]
             {
                 assert_eq!(overlay.read(&disk, &[key]), expected.read(&[key]));
-                assert_eq!(overlay.scan(&disk, &[key], end, limit), expected.scan(&[key], end, limit));
+                let found = overlay.scan(&disk, &[key], end, limit);
+                let found =
+                    found.map(|it| it.iter().map(|[key, value]| (key.to_vec(), value.to_vec())).collect());
+                assert_eq!(found, expected.scan(&[key], end, limit));
             }
             overlay.into_changes().iter().for_each(|change| committed.apply(change));
             assert_eq!(committed.entries, expected.entries);

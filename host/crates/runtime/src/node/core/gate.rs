@@ -11,8 +11,11 @@ use super::super::calls::{CallKind, Jobs, UNSENT_NS, is_service};
 use super::super::outbox::{Mark, Outbox};
 use super::Core;
 
+/// Belongs to one instance: a successor begins with a new gate, and a refusal restores the old one.
 #[derive(Clone, Default)]
 pub(in crate::node) struct Gate {
+    /// Why this instance has declared itself unable to serve, if it has.
+    pub problem: Option<String>,
     /// The calls that are kept back instead of sent, or `None` if the node is not withholding. A swap can
     /// safely drop them, because no receiver has seen them.
     pub withheld: Option<Vec<Unsent>>,

@@ -8,12 +8,16 @@ use glomers_protocol::{Stamp, quote};
 use wasmtime::{Result, bail, ensure, format_err};
 
 use super::super::calls::{self, CallKind};
-use super::super::disk::Disk;
+use super::super::disk::{Disk, Overlay};
 use super::super::{DropCause, DroppedReply, Environment, is_declaration};
 use super::{Core, Deferral, Staged, VirtualWorld};
 use crate::guest::{
     Assertion, Change, DiskError, Entries, Failure, Host, Level, Origin, Store, Surroundings,
 };
+use crate::sandbox::OverLimit;
+
+/// The guest memory that a scanned entry takes besides its contents: two pointers and two lengths.
+const ENTRY_BYTES: usize = 16;
 
 /// The maximum number of bytes that one event may send.
 const MAX_EVENT_OUTPUT: usize = 64 << 20;
@@ -25,10 +29,18 @@ const MAX_EVENT_LOG: usize = 1 << 20;
 /// store or log them.
 const MAX_EVENT_ASSERTIONS: usize = 1 << 20;
 
+/// The longest part of a declared problem that is kept.
+const MAX_PROBLEM_CHARS: usize = 1000;
+
 impl<E: Environment> Host for Core<E> {
     fn send(&mut self, dest: &str, body: &str) -> Result<()> {
         if is_declaration(dest, body) {
             self.check_effect_allowed("sent a message")?;
+            if let Some(problem) = json::field(body, "problem") {
+                let text: Option<String> = serde_json::from_str(problem)
+                    .map_err(|_| format_err!("`problem` in a `declare` message must be a string or null"))?;
+                self.gate.problem = text.map(|text| text.chars().take(MAX_PROBLEM_CHARS).collect());
+            }
             if self.world.is_none() {
                 self.environment.declare(body);
             }
@@ -130,11 +142,18 @@ impl<E: Environment> Host for Core<E> {
         limit: usize,
     ) -> Result<Result<Entries, DiskError>> {
         let written = self.scratch_disk.as_ref().map_or(0, |disk| disk.values.len());
-        let ((disk, staged), count) = (self.disk()?, limit.saturating_add(written));
-        let real = match staged {
-            Some(staged) => staged.overlay.scan(disk.contents(), start, end, count),
-            None => disk.contents().scan(start, end, count),
-        };
+        let (memory_limit, unchanged) = (self.memory_limit, Overlay::default());
+        let (disk, staged) = self.disk()?;
+        let overlay = staged.map_or(&unchanged, |staged| &staged.overlay);
+        let found = overlay.scan(disk.contents(), start, end, limit.saturating_add(written));
+        // The guest would trap when it received these entries, so do not copy them.
+        let sizes =
+            found.iter().flatten().take(limit).map(|[key, value]| ENTRY_BYTES + key.len() + value.len());
+        if sizes.sum::<usize>() > memory_limit {
+            return Err(OverLimit(memory_limit).into());
+        }
+        let real =
+            found.map(|found| found.iter().map(|[key, value]| (key.to_vec(), value.to_vec())).collect());
         let Some(scratch) = &self.scratch_disk else { return Ok(real) };
         Ok(real.map(|real| scratch.scan(real, start, end, limit)))
     }

@@ -6,7 +6,7 @@ use super::super::disk::Overlay;
 use super::Core;
 
 /// The writes and the syncs that the disk has not seen. Dropping them leaves the disk as it was.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(in crate::node) struct Staged {
     pub overlay: Overlay,
     /// The call IDs of the syncs.

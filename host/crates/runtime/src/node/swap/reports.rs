@@ -75,7 +75,7 @@ fn take_caveats<E: Environment>(node: &mut Node<E>) -> (String, bool) {
 /// Reports a refused swap or check. If the refusal names a loss of state, records that, so that a forced swap
 /// may then accept the loss.
 pub(super) fn refusal<E: Environment>(node: &mut Node<E>, request: &Request, refusal: Refusal) {
-    let Refusal { mut reason, harm } = refusal;
+    let Refusal { mut reason, harm, .. } = refusal;
     if let Some(harm) = harm {
         let is_named = request.on_loss == OnLoss::Warn || harm == Harm::LostState;
         node.swapper.named_loss = is_named.then_some(request.plugin.digest);

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::handover::Baseline;
+use super::handover::restart::Trials;
 use super::handover::startup::{InitCalls, Step};
 use super::instances::observer::Observer;
 use super::instances::recording::Recording;
@@ -34,8 +35,7 @@ pub(in crate::node) struct Runner<E: Environment> {
     pub(super) init_calls: InitCalls,
     /// The recent replies, which are kept only for a plugin with protected jobs.
     pub(super) replies: Option<Box<Replies>>,
-    /// Whether a new version must be able to start from the disk.
-    pub(super) must_be_restartable: bool,
+    pub(super) trials: Trials,
     /// When the node last stopped serving for an attempt or a crash, on the environment's clock.
     paused_ns: Option<u64>,
 }
@@ -51,6 +51,7 @@ impl<E: Environment> Runner<E> {
     ) -> Result<Runner<E>, Trap> {
         core.hashes_service = model.rules().distinguishes_services;
         core.stages_writes = model.rules().stages_writes;
+        core.memory_limit = limits.memory_bytes;
         let is_recorded = matches!(protection, Protection::Replay) && plugin.can_migrate();
         let mut guest = Guest::new(plugin, Recorder { core, tape: is_recorded.then(Box::default) }, limits)?;
         guest.exempts_saves = model.rules().exempts_saves;
@@ -67,7 +68,7 @@ impl<E: Environment> Runner<E> {
             baseline: None,
             replies: None,
             init_calls: InitCalls::default(),
-            must_be_restartable: false,
+            trials: Trials::default(),
             paused_ns: None,
         })
     }

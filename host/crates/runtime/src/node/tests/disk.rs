@@ -4,10 +4,12 @@ use glomers_protocol::Envelope;
 use serde_json::json;
 
 use super::super::disk::{Change, Contents, Disk, DiskLimits};
-use super::super::{Environment, Node, Otherwise, Protection, SwapModel, SwapOptions, new_node};
+use super::super::{
+    Environment, Node, Otherwise, Protection, SwapModel, SwapOptions, declared_problem, new_node,
+};
 use super::rollback::new_version;
 use super::{INIT, Limits, Timeouts, puppet, script};
-use crate::guest::{Level, Origin};
+use crate::guest::{Host, Level, Origin};
 
 /// Renames the keys `a` and `b` to `x` and `y`, and syncs halfway.
 const CONVERT: &str = r#"{"do":"disk_write","key":"a"},{"do":"disk_write","key":"x","value":"1"},{"do":"disk_sync"},
@@ -135,5 +137,27 @@ fn a_successor_meets_the_limits_of_the_disk() {
             node.outbox().messages().any(|(_, body)| body.contains("not written") && body.contains(error))
         );
         assert!(images(&mut node).is_empty());
+    }
+}
+
+#[test]
+fn a_scan_that_the_guest_could_not_hold_fails_before_it_is_copied() {
+    let mut node = start(SwapModel::CURRENT);
+    node.core().memory_limit = 35;
+    assert_eq!(node.core().disk_scan(b"", None, 1).unwrap().unwrap().len(), 1);
+    assert!(node.core().disk_scan(b"", None, 2).unwrap_err().to_string().contains("--max-memory"));
+}
+
+#[test]
+fn a_declared_problem_lasts_until_it_is_withdrawn_or_its_instance_is_replaced() {
+    let mut node = start(SwapModel::CURRENT);
+    for problem in [Some("one"), None, Some("two")] {
+        node.core().send("operator", &json!({"type": "declare", "problem": problem}).to_string()).unwrap();
+        assert_eq!(declared_problem(&mut node), problem);
+    }
+    for (is_check, problem) in [(true, Some("two")), (false, None)] {
+        node.swap_with(0, &new_version(1), Otherwise::Refuse, SwapOptions::default().check(is_check))
+            .unwrap();
+        assert_eq!(declared_problem(&mut node), problem);
     }
 }

@@ -87,7 +87,7 @@ impl<E: Environment> Runner<E> {
         // timers.
         if direction == Direction::Forward {
             self.check_timers(plugin, saved, start)
-                .map_err(|reason| Refusal { reason, harm: Some(Harm::AbandonedWork) })?;
+                .map_err(|reason| Refusal::to_prevent(Harm::AbandonedWork, reason))?;
         }
         Ok(None)
     }

@@ -83,11 +83,17 @@ pub(super) struct Refusal {
     pub reason: String,
     /// The damage that forcing the swap would do, or `None` if the instance cannot take over even with force.
     pub harm: Option<Harm>,
+    /// Whether the version must not start without the state either.
+    pub is_final: bool,
 }
 
 impl Refusal {
     pub fn failure(reason: impl Into<String>) -> Refusal {
-        Refusal { reason: reason.into(), harm: None }
+        Refusal { reason: reason.into(), harm: None, is_final: false }
+    }
+
+    pub fn to_prevent(harm: Harm, reason: String) -> Refusal {
+        Refusal { harm: Some(harm), ..Refusal::failure(reason) }
     }
 }
 
@@ -232,7 +238,8 @@ impl<E: Environment> Runner<E> {
         self.guest.replace_instance(replica);
         self.core().send_withheld();
         self.core().remove_barrier();
-        (self.core().gate, self.baseline) = (Gate::default(), None);
+        let problem = self.core().gate.problem.take();
+        (self.core().gate, self.baseline) = (Gate { problem, ..Gate::default() }, None);
         std::mem::replace(&mut self.plugin, plugin.clone())
     }
 

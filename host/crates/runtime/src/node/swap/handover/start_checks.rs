@@ -58,7 +58,7 @@ impl<E: Environment> Runner<E> {
             Some(reason) if criteria.on_loss == OnLoss::Warn => {
                 Ok(Some(format!("it was forced, although {reason}")))
             }
-            Some(reason) => Err(Refusal { reason, harm: Some(Harm::LostState) }),
+            Some(reason) => Err(Refusal::to_prevent(Harm::LostState, reason)),
             None => Ok(resaved.and_then(|converted| self.emptied_by_conversion(incoming, saved, converted))),
         }
     }

@@ -94,8 +94,8 @@ fn choose_resolution(
     requests: Vec<u64>,
 ) -> Resolution {
     match failure {
-        None => outlook.refuse(Refusal { reason, harm: Some(Harm::AbandonedWork) }),
-        Some(failure) if otherwise == Otherwise::StartCold => {
+        None => outlook.refuse(Refusal::to_prevent(Harm::AbandonedWork, reason)),
+        Some(failure) if otherwise == Otherwise::StartCold && !failure.is_final => {
             Resolution::Install(Transfer::CannotMigrate(failure.reason), Abandoned { cause: None, requests })
         }
         Some(failure @ Refusal { harm: None, .. }) => Resolution::Refuse(failure),
@@ -208,7 +208,7 @@ mod tests {
 
     #[test]
     fn a_swap_stays_pending_only_if_the_new_version_can_take_over() {
-        let failure = |harm| Some(Refusal { reason: "dry run".to_owned(), harm });
+        let failure = |harm| Some(Refusal { harm, ..Refusal::failure("dry run") });
         for (failure, otherwise, outlook, expected) in [
             (None, Otherwise::Refuse, Outlook::SwapsLater, "pending: work"),
             (None, Otherwise::StartCold, Outlook::Final, "final: work"),

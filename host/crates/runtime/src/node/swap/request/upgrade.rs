@@ -54,7 +54,7 @@ fn replace_guest<E: Environment>(
         Transfer::Saved(saved) => {
             let initial = InitialState::Saved(Arc::new(saved));
             match dispatch::hand_over(node, plugin, initial, direction, on_loss) {
-                Err(refusal) if refusal.harm == Some(Harm::AbandonedWork) => Err(refusal),
+                Err(refusal) if refusal.is_final || refusal.harm == Some(Harm::AbandonedWork) => Err(refusal),
                 Err(refusal) if otherwise == Otherwise::StartCold => {
                     start_cold(node, plugin, &refusal.reason)
                 }
@@ -71,6 +71,7 @@ pub(in crate::node::swap) fn start_cold<E: Environment>(
     reason: &str,
 ) -> Result<Installation, Refusal> {
     debug_assert!(!matches!(node.phase, Phase::Waiting(_)), "only an initialised node has a state");
+    node.runner.check_restart(plugin)?;
     node.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
     dispatch::hand_over(node, plugin, InitialState::Fresh, Direction::Forward, OnLoss::Refuse)
 }

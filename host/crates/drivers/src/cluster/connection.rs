@@ -1,0 +1,121 @@
+//! The connection of `host cluster upgrade`. It outlasts a restart of a NATS server, as the nodes do.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use async_nats::Client;
+use async_nats::connection::State;
+use tokio::time::{Instant, sleep};
+
+use super::access::{Access, Handshake};
+use super::names::Names;
+use super::status::{self, Report};
+use super::upgrade::{Action, Outcome, request_with_inbox};
+
+/// How long the command waits for a server to return.
+const MAX_OUTAGE: Duration = Duration::from_secs(30);
+
+/// How long the command waits for a node, which may be reconnecting to another server.
+const MAX_ABSENCE: Duration = Duration::from_secs(10);
+
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+
+/// A client of one cluster that reconnects.
+pub struct Connection {
+    client: Client,
+    names: Names,
+    /// The URLs of the servers, without credentials.
+    servers: String,
+}
+
+/// The nodes' replies to a status request.
+pub(super) struct Poll {
+    pub reports: Vec<Report>,
+    /// Whether the command had to wait for a server or a node.
+    pub was_interrupted: bool,
+}
+
+impl Connection {
+    /// Connects, or fails at once if no server is reachable.
+    pub async fn open(access: &Access, handshake: Handshake, names: Names) -> Result<Connection> {
+        let client = access.connect_with(access.options(handshake)?.max_reconnects(None)).await?;
+        Ok(Connection { client, names, servers: access.redacted_urls() })
+    }
+
+    /// See [`status::reports_with_files`]. It does not wait for a server or a node to return.
+    pub async fn reports_with_files(&self) -> Result<Vec<Report>> {
+        status::reports_with_files(&self.client, &self.names).await
+    }
+
+    /// Waits until the client is connected, and returns whether it had to wait.
+    async fn await_server(&self) -> Result<bool> {
+        let (began, mut has_waited) = (Instant::now(), false);
+        while self.client.connection_state() != State::Connected {
+            ensure!(
+                began.elapsed() < MAX_OUTAGE,
+                "lost the connection to the NATS server {}, and could not reconnect for {MAX_OUTAGE:?}; \
+                 run this command again when the server is back",
+                self.servers
+            );
+            sleep(RETRY_INTERVAL).await;
+            has_waited = true;
+        }
+        Ok(has_waited)
+    }
+
+    /// Asks for the status of all nodes, and repeats that for a while if one of `expected` is missing.
+    pub(super) async fn poll(&self, expected: &[Report]) -> Result<Poll> {
+        let (mut connected_at, mut was_interrupted) = (Instant::now(), false);
+        loop {
+            if self.await_server().await? {
+                (connected_at, was_interrupted) = (Instant::now(), true);
+            }
+            let is_last = connected_at.elapsed() >= MAX_ABSENCE;
+            let reports = status::reports(&self.client, &self.names).await?;
+            if is_last || expected.iter().all(|node| is_among(node, &reports)) {
+                return Ok(Poll { reports, was_interrupted });
+            }
+            was_interrupted = true;
+            sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    /// Sends an upgrade request to the node of this report, and waits for the outcome.
+    pub async fn request(&self, node: &Report, action: Action) -> Result<Outcome> {
+        let outcome = self.request_with_retries(node, action).await;
+        outcome.with_context(|| format!("cannot upgrade {}", node.status.node))
+    }
+
+    /// Repeats a request whose outcome may have been lost: once, and again after each reconnection.
+    async fn request_with_retries(&self, node: &Report, action: Action) -> Result<Outcome> {
+        let (inbox, mut retried_on) = (self.client.new_inbox(), None);
+        loop {
+            self.await_server().await?;
+            let outcome =
+                request_with_inbox(&self.client, &self.names, &node.status.node, action, inbox.clone()).await;
+            if outcome.is_ok() || !is_among(node, &self.poll(std::slice::from_ref(node)).await?.reports) {
+                return outcome;
+            }
+            // An older host would carry out the request twice, and a second force accepts a loss of state.
+            let is_safe = node.requests.is_some() || action != Action::Force;
+            let connects = self.client.statistics().connects.load(Ordering::Relaxed);
+            if !is_safe || retried_on.replace(connects) == Some(connects) {
+                return outcome;
+            }
+        }
+    }
+
+    /// Why the node's running version could not restart from its disk, if its host can test that.
+    pub async fn failed_restart(&self, node: &Report) -> Result<Option<String>> {
+        if node.requests.is_none() {
+            return Ok(None);
+        }
+        let trial = self.request(node, Action::Trial).await?.swap;
+        Ok((trial.outcome != "checked").then_some(trial.text))
+    }
+}
+
+fn is_among(node: &Report, reports: &[Report]) -> bool {
+    reports.iter().any(|report| report.status.node == node.status.node)
+}

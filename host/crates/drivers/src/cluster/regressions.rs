@@ -1,0 +1,156 @@
+//! Decides from the counters of all nodes whether an upgrade has stopped a type of request from working.
+//!
+//! A type **works** on a node if its last request before the first swap succeeded, or if one has succeeded
+//! since. It has **regressed** if it then fails, and does not succeed again within [`GRACE`]. The caller supplies
+//! the time, which stands still while the cluster is out of reach.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::counters::Counters;
+use super::outcomes::MIN_FAILURES;
+use super::status::Report;
+
+/// How long a type of request may take to work again. It allows for an election and a request timeout.
+pub(super) const GRACE: Duration = Duration::from_secs(10);
+
+/// How many failures in a row show a regression if the plugin gave the same error before the upgrade.
+const MIN_USUAL_ERRORS: u64 = 10;
+
+/// The record of each type of request on each node, by their names.
+pub(super) struct Regressions(BTreeMap<(String, String), Record>);
+
+#[derive(Default)]
+struct Record {
+    /// The counters before the first swap.
+    baseline: Counters,
+    /// The counters before the latest swap of any node.
+    at_swap: Counters,
+    now: Counters,
+    works: bool,
+    /// Since when a failed or open request has been waiting for a success of its type.
+    doubted_since: Option<Duration>,
+}
+
+/// Whether the time for which the operator wants to watch the cluster has passed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Period {
+    Running,
+    /// Only earlier doubts are pursued, because a busy cluster always has an open request.
+    Over,
+}
+
+fn counters(report: &Report) -> impl Iterator<Item = ((String, String), &Counters)> {
+    let types = report.requests.iter().flatten();
+    types.map(|(name, counters)| ((report.status.node.clone(), name.clone()), counters))
+}
+
+impl Regressions {
+    /// Takes the baseline. In a cluster that is failing, an old success does not show that a type still works.
+    pub fn new(reports: &[Report]) -> Regressions {
+        let is_healthy = reports.iter().all(|report| report.failures.is_empty());
+        let record = |now: &Counters| Record {
+            baseline: now.clone(),
+            at_swap: now.clone(),
+            now: now.clone(),
+            works: is_healthy && now.failed_in_a_row == 0,
+            doubted_since: None,
+        };
+        Regressions(reports.iter().flat_map(counters).map(|(key, now)| (key, record(now))).collect())
+    }
+
+    pub fn do_all_work(&self) -> bool {
+        self.0.values().all(|record| record.works)
+    }
+
+    /// Disregards the failures so far, at a swap or after the cluster was out of reach.
+    pub fn restart(&mut self) {
+        for record in self.0.values_mut() {
+            (record.at_swap, record.doubted_since) = (record.now.clone(), None);
+        }
+    }
+
+    /// Takes a node's new counters. With `may_fail`, its failures have a cause that preceded the upgrade.
+    pub fn update(&mut self, report: &Report, may_fail: bool, time: Duration, period: Period) {
+        for (key, now) in counters(report) {
+            self.0.entry(key).or_default().update(now, may_fail, time, period);
+        }
+    }
+
+    /// Whether further requests may yet show a regression.
+    pub fn is_undecided(&self, time: Duration) -> bool {
+        self.0.values().any(|record| {
+            // A client that waits for timeouts needs a second period to fail twice.
+            let patience = if record.has_failed() { 2 * GRACE } else { GRACE };
+            record.doubted_since.is_some_and(|since| time < since + patience)
+        })
+    }
+
+    /// The node and a sentence for each type that has regressed.
+    pub fn found(&self, time: Duration) -> impl Iterator<Item = (&String, String)> {
+        self.describe("worked before the upgrade, and now only fail", move |record| {
+            record.has_regressed(time)
+        })
+    }
+
+    /// The node and a sentence for each type that has kept failing since before the upgrade.
+    pub fn unrecovered(&self) -> impl Iterator<Item = (&String, String)> {
+        self.describe("keep failing", |record| {
+            !record.works && record.has_failed() && record.now.failed_in_a_row >= MIN_FAILURES
+        })
+    }
+
+    fn describe(
+        &self,
+        predicate: &'static str,
+        is_chosen: impl Fn(&Record) -> bool,
+    ) -> impl Iterator<Item = (&String, String)> {
+        self.0.iter().filter(move |(_, record)| is_chosen(record)).filter_map(
+            move |((node, name), record)| {
+                let (count, error) = (record.now.failed_in_a_row, record.now.last_error()?);
+                Some((
+                    node,
+                    format!(
+                        "requests of type {name:?} {predicate} ({count} in a row), most recently with {error}"
+                    ),
+                ))
+            },
+        )
+    }
+}
+
+impl Record {
+    fn update(&mut self, now: &Counters, may_fail: bool, time: Duration, period: Period) {
+        let had_failed = self.has_failed();
+        if std::mem::replace(&mut self.now, now.clone()).ok != now.ok {
+            (self.works, self.doubted_since) = (true, None);
+        }
+        self.works &= !(may_fail && now.failed_in_a_row > 0);
+        self.doubted_since = match self.doubted_since {
+            _ if !self.works || !self.has_failed() && now.open == 0 => None,
+            None => (period == Period::Running).then_some(time),
+            // The grace period counts from the first failure.
+            Some(_) if self.has_failed() && !had_failed => Some(time),
+            earlier => earlier,
+        };
+    }
+
+    /// Whether the last request ended after the latest swap, and failed.
+    fn has_failed(&self) -> bool {
+        self.now.failed_in_a_row > 0 && self.now.failed > self.at_swap.failed
+    }
+
+    fn has_regressed(&self, time: Duration) -> bool {
+        let Some(error) = self.now.last_error().filter(|_| self.has_failed()) else { return false };
+        let needed = match (self.baseline.is_usual(&error), self.now.ok == self.at_swap.ok) {
+            (true, _) => MIN_USUAL_ERRORS,
+            (false, true) => 1,
+            // The type has worked since the swap, so a single failure may be chance.
+            (false, false) => 2,
+        };
+        self.now.failed_in_a_row >= needed && self.doubted_since.is_some_and(|since| time >= since + GRACE)
+    }
+}

@@ -1,0 +1,75 @@
+//! Watches one type of request on one node, in virtual time.
+
+use glomers_protocol::ErrorCode;
+use serde_json::json;
+
+use super::super::outcomes::ErrorReply;
+use super::*;
+
+/// Applies one second's event: `+` succeeds, `x` fails with error 13, `d` is declined with error 12, `o` has an open
+/// request, and anything else has no request.
+fn report(counters: &mut Counters, event: char) -> Report {
+    let error = |code| ErrorReply { code: ErrorCode(code), text: String::new() };
+    counters.open = u64::from(event == 'o');
+    match event {
+        '+' => counters.add_success(),
+        'x' => counters.add_failure(&error(13)),
+        'd' => counters.add_failure(&error(12)),
+        _ => {}
+    }
+    let fields = json!({
+        "node": "n1", "nodes": [], "plugin": "p", "version": "v", "up": 1, "server": "s",
+        "messages": [0, 0, 0], "memory": 0, "requests": {"write": counters},
+    });
+    Report::parse(fields.to_string().as_bytes()).unwrap()
+}
+
+/// Takes the events before the upgrade, those of the watched time, and those that repeat afterwards.
+fn is_regression(before: &str, watched: &str, later: &str, may_fail: bool) -> bool {
+    let mut counters = Counters::default();
+    before.chars().for_each(|event| drop(report(&mut counters, event)));
+    let mut regressions = Regressions::new(&[report(&mut counters, '.')]);
+    for (second, event) in watched.chars().chain(later.chars().cycle().take(60)).enumerate() {
+        let time = Duration::from_secs(second as u64);
+        let period = if second < watched.len() { Period::Running } else { Period::Over };
+        regressions.update(&report(&mut counters, event), may_fail, time, period);
+        let is_found = regressions.found(time).next().is_some();
+        if is_found || second + 1 >= watched.len() && !regressions.is_undecided(time) {
+            return is_found;
+        }
+    }
+    panic!("the watch never ends");
+}
+
+#[test]
+fn a_type_that_worked_and_now_only_fails_is_found() {
+    for row @ (before, watched, later) in [
+        ("+", "x", "x"),
+        ("+", "d", "."),
+        ("+", "++++d", "d"),
+        ("+", "+++o", "oooox.........."),
+        ("+d+d+", "+d", "d"),
+        ("+xxxx", "+d", "d"),
+    ] {
+        assert!(is_regression(before, watched, later, false), "{row:?}");
+        assert!(!is_regression(before, watched, later, true), "{row:?}");
+    }
+}
+
+#[test]
+fn elections_declined_requests_and_earlier_failures_are_no_regression() {
+    for row @ (before, watched, later) in [
+        ("+", "....", "."),
+        ("+", "xxx", "xxxxxx+"),
+        ("+", "o", "ooooxxxxxxxx+"),
+        ("+", "o", "+o"),
+        ("+", "o", "o"),
+        ("+", "+x", "."),
+        ("+", "d+d", "d+"),
+        ("+d+", "d", "...d"),
+        ("+ddd", "ddd", "d"),
+        ("+xxx", "xxx", "x"),
+    ] {
+        assert!(!is_regression(before, watched, later, false), "{row:?}");
+    }
+}
