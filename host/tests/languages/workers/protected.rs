@@ -42,8 +42,7 @@ pub fn assert_guarantee(versions: &Versions, seeds: Range<u64>) {
     println!(
         "{designs} designs, {swapped_despite_faults} swapped despite faults, {rolled_back} rolled back; slow: {slow:#?}"
     );
-    // This bounds the measured share of 1.3%. The aim is 1%; all slow designs have overlapping heartbeats.
-    assert!(slow.len() * 1000 <= designs * 13);
+    assert!(slow.len() * 100 <= designs);
     // A host that never swaps or rolls back would lose nothing either.
     assert!(swapped_despite_faults * 100 >= designs * 90 && rolled_back * 400 >= designs * 90);
 }

@@ -134,6 +134,10 @@ impl Drain {
         self.completed_holds
     }
 
+    pub fn is_contended(&self) -> bool {
+        self.is_contended
+    }
+
     pub fn note_held_peer(&mut self) {
         self.is_contended = true;
     }

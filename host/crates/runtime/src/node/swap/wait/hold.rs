@@ -131,8 +131,12 @@ fn begin_if_due<E: Environment>(
 ///
 /// The next window withholds calls if loops keep opening new ones. It also does so if all open calls go to
 /// lossy peers, because a new call could be lost before the old ones become overdue.
+///
+/// A peer that swaps at the same time keeps old calls open, which hides such loops. A plugin with protected jobs
+/// therefore withholds whenever it has held a peer's request. Other plugins keep their released timing.
 fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     let awaits_lossy = node.runner.rules.awaits_lossy_calls;
+    let may_await_peer = node.runner.plugin.has_jobs && node.swapper.wait().drain.is_contended();
     let (core, drain) = (node.runner.core(), &node.swapper.wait().drain);
     let oldest = core.calls.oldest_awaited(core.now_ns, false);
     let are_all_new = oldest.is_some_and(|(_, opened_ns)| drain.is_in_window(opened_ns));
@@ -143,7 +147,8 @@ fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tra
     core.send_withheld();
     // The guest's own timers stay deferred while the peers are served, if the next window withholds too.
     core.gate.deferral = deferral;
-    let withholds = (are_all_new || are_all_lossy) && may_withhold(node)?;
+    let withholds =
+        (are_all_new || are_all_lossy || may_await_peer && oldest.is_some()) && may_withhold(node)?;
     node.core().gate.deferral.take_if(|_| !withholds);
     release_peers(node)?;
     if withholds && node.swapper.is_holding() {
