@@ -26,6 +26,9 @@ fn assert_generated_upgrade(program: Found, seed: u64) {
         let (_, problem) = text.split_once("the upgrade failed: ").unwrap();
         let is_named = victims.contains(&problem[..2]) && problem.contains(r#"requests of type "relay""#);
         assert!(is_named && text.contains(&format!("{broken} runs")), "{flags}, {broken}: {text}");
+        if seed < 7 {
+            assert!(cluster.upgrade("--watch-for 5s", 1).contains(r#"requests of type "relay""#), "{flags}");
+        }
     });
 }
 

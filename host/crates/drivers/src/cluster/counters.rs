@@ -20,6 +20,9 @@ pub(super) struct Counters {
     pub errors: BTreeMap<u32, u64>,
     /// The failures since the last success.
     pub failed_in_a_row: u64,
+    /// The time since the first of those.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failing_for_ms: Option<u64>,
     /// The code and the text of the last of those.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_error: Option<(u32, String)>,

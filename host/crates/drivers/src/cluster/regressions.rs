@@ -20,6 +20,9 @@ pub(super) const GRACE: Duration = Duration::from_secs(10);
 /// How many failures in a row show a regression if the plugin gave the same error before the upgrade.
 const MIN_USUAL_ERRORS: u64 = 10;
 
+/// The nodes measure their ages at slightly different times.
+const SKEW_MS: u64 = 500;
+
 /// The record of each type of request on each node, by their names.
 pub(super) struct Regressions(BTreeMap<(String, String), Record>);
 
@@ -31,6 +34,8 @@ struct Record {
     at_swap: Counters,
     now: Counters,
     works: bool,
+    /// Whether it began to fail during an earlier run of this upgrade, which must not excuse it now.
+    broke_in_earlier_run: bool,
     /// Since when a failed or open request has been waiting for a success of its type.
     doubted_since: Option<Duration>,
 }
@@ -48,15 +53,31 @@ fn counters(report: &Report) -> impl Iterator<Item = ((String, String), &Counter
     types.map(|(name, counters)| ((report.status.node.clone(), name.clone()), counters))
 }
 
+/// The time since the first swap of this upgrade, if an earlier run of the command has made it. That is so if the
+/// cluster's latest changes of version were all to the version in the files.
+fn age_of_upgrade_ms(reports: &[Report]) -> Option<u64> {
+    let runs_file =
+        |it: &Report| it.file.as_ref().is_some_and(|file| file.version.as_ref() == Some(&it.status.version));
+    let mut changes: Vec<_> =
+        reports.iter().filter_map(|it| Some((it.version_age_ms?, runs_file(it)))).collect();
+    changes.sort_unstable();
+    changes.into_iter().take_while(|(_, runs_file)| *runs_file).last().map(|(age_ms, _)| age_ms)
+}
+
 impl Regressions {
     /// Takes the baseline. In a cluster that is failing, an old success does not show that a type still works.
     pub fn new(reports: &[Report]) -> Regressions {
         let is_healthy = reports.iter().all(|report| report.failures.is_empty());
+        let began_ms_ago = age_of_upgrade_ms(reports);
         let record = |now: &Counters| Record {
             baseline: now.clone(),
             at_swap: now.clone(),
             now: now.clone(),
             works: is_healthy && now.failed_in_a_row == 0,
+            broke_in_earlier_run: now
+                .failing_for_ms
+                .zip(began_ms_ago)
+                .is_some_and(|(failing, began)| failing <= began + SKEW_MS),
             doubted_since: None,
         };
         Regressions(reports.iter().flat_map(counters).map(|(key, now)| (key, record(now))).collect())
@@ -126,9 +147,9 @@ impl Record {
     fn update(&mut self, now: &Counters, may_fail: bool, time: Duration, period: Period) {
         let had_failed = self.has_failed();
         if std::mem::replace(&mut self.now, now.clone()).ok != now.ok {
-            (self.works, self.doubted_since) = (true, None);
+            (self.works, self.broke_in_earlier_run, self.doubted_since) = (true, false, None);
         }
-        self.works &= !(may_fail && now.failed_in_a_row > 0);
+        self.works = self.broke_in_earlier_run || self.works && !(may_fail && now.failed_in_a_row > 0);
         self.doubted_since = match self.doubted_since {
             _ if !self.works || !self.has_failed() && now.open == 0 => None,
             None => (period == Period::Running).then_some(time),

@@ -51,9 +51,10 @@ struct History {
     /// The hashed shapes of the requests that have succeeded, most recent first.
     shapes: VecDeque<u64>,
     counters: Counters,
+    failing_since: Option<Instant>,
     failures: Option<Failures>,
     /// The counters at this node's last swap, if the type worked then. The status keys `regressions` and
-    /// `awaits_evidence` compare with them.
+    /// `awaits_evidence`, which only older commands read, compare with them.
     at_swap: Option<Counters>,
 }
 
@@ -108,7 +109,7 @@ impl RequestTypes {
 
     fn record_success(&mut self, now: Instant, request: Request) {
         let history = self.types.entry(request.name).or_default();
-        (history.used, history.failures) = (Some(now), None);
+        (history.used, history.failures, history.failing_since) = (Some(now), None, None);
         history.counters.add_success();
         history.shapes.retain(|known| *known != request.shape);
         history.shapes.push_front(request.shape);
@@ -137,9 +138,14 @@ impl RequestTypes {
     }
 
     /// The counters of each type that has worked.
-    pub fn counters(&self) -> BTreeMap<String, Counters> {
+    pub fn counters(&self, now: Instant) -> BTreeMap<String, Counters> {
+        let current = |history: &History| {
+            let mut counters = history.counters.clone();
+            counters.failing_for_ms = history.failing_since.map(|since| (now - since).as_millis() as u64);
+            counters
+        };
         let mut all: BTreeMap<_, _> =
-            self.types.iter().map(|(name, it)| (name.clone(), it.counters.clone())).collect();
+            self.types.iter().map(|(name, it)| (name.clone(), current(it))).collect();
         for (name, _) in self.open_with_known_shape() {
             all.get_mut(name).expect("the type is known").open += 1;
         }
@@ -191,6 +197,7 @@ impl History {
     fn record_error(&mut self, now: Instant, error: &ErrorReply) {
         self.used = Some(now);
         self.counters.add_failure(error);
+        self.failing_since.get_or_insert(now);
         if error.is_failure() {
             self.failures = Some(Failures::extend(self.failures.as_ref(), now, error.clone()));
         } else if !matches!(error.code, ErrorCode::NOT_SUPPORTED | ErrorCode::MALFORMED_REQUEST) {

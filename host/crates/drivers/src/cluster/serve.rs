@@ -120,6 +120,7 @@ pub(super) async fn serve(
         plugin: options.plugin,
         bundled: deployment.is_bundled.then(|| plugin.version().into()),
         last_swap: None,
+        version_changed: None,
         upgrade_request: None,
         last_outcome: None,
         began: Instant::now(),
@@ -190,6 +191,7 @@ struct Server {
     /// For a bundled plugin, the hash of the version that each start unpacks to the plugin's file.
     bundled: Option<blake3::Hash>,
     last_swap: Option<LastSwap>,
+    version_changed: Option<Instant>,
     upgrade_request: Option<OpenUpgrade>,
     /// The subject and the outcome of the last upgrade request, which the command may repeat.
     last_outcome: Option<(String, LastSwap)>,

@@ -70,6 +70,9 @@ pub struct Report {
     /// The outcome of the last hot swap, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) last_swap: Option<LastSwap>,
+    /// The time since a swap or a rollback last changed the version, if one has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) version_age_ms: Option<u64>,
     /// Whether a crash of the running version would be rolled back.
     pub(super) on_probation: bool,
     /// The version that crashed: the running one if the node is degraded or about to roll back, or else the
@@ -182,6 +185,7 @@ impl Report {
         struct Additions {
             problems: Vec<String>,
             last_swap: Option<LastSwap>,
+            version_age_ms: Option<u64>,
             on_probation: bool,
             crashed_version: Option<String>,
             failures: Vec<String>,
@@ -196,6 +200,7 @@ impl Report {
             status: serde_json::from_slice(payload)?,
             problems: more.problems,
             last_swap: more.last_swap,
+            version_age_ms: more.version_age_ms,
             on_probation: more.on_probation,
             crashed_version: more.crashed_version,
             failures: more.failures,

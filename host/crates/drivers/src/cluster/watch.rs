@@ -120,8 +120,7 @@ impl Watch {
             let reported = self.reported_regressions();
             reported_since = (!reported.is_empty()).then(|| reported_since.unwrap_or(time));
             let is_undecided = self.regressions.is_undecided(time)
-                || self.upgraded_reports().any(|it| it.awaits_evidence)
-                    && time < period.saturating_add(GRACE);
+                || self.older_hosts().any(|it| it.awaits_evidence) && time < period.saturating_add(GRACE);
             if reported_since.map_or(is_last && !is_undecided, |since| time >= since + GRACE) {
                 return Ok(reported);
             }
@@ -167,14 +166,16 @@ impl Watch {
             && (!self.failing.is_empty() || self.faulty_versions.contains(&status.version))
     }
 
-    fn upgraded_reports(&self) -> impl Iterator<Item = &Report> {
-        self.reports.iter().filter(|report| self.upgraded.contains_key(&report.status.node))
+    /// The upgraded nodes whose hosts report no counters.
+    fn older_hosts(&self) -> impl Iterator<Item = &Report> {
+        self.reports
+            .iter()
+            .filter(|report| report.requests.is_none() && self.upgraded.contains_key(&report.status.node))
     }
 
-    /// What the upgraded nodes have seen since their own swaps. An older host reports nothing else, and this
-    /// also stops a failed upgrade that is merely run again.
+    /// What those nodes have seen since their own swaps.
     fn reported_regressions(&self) -> Vec<String> {
-        let reports = self.upgraded_reports();
+        let reports = self.older_hosts();
         reports.flat_map(|it| it.regressions.iter().map(|text| self.about(&it.status.node, text))).collect()
     }
 

@@ -73,3 +73,20 @@ fn elections_declined_requests_and_earlier_failures_are_no_regression() {
         assert!(!is_regression(before, watched, later, false), "{row:?}");
     }
 }
+
+#[test]
+fn only_the_latest_changes_to_the_version_in_the_files_belong_to_this_upgrade() {
+    let node = |&(age_ms, file): &(Option<u64>, &str)| Report {
+        version_age_ms: age_ms,
+        file: serde_json::from_value(json!({"version": file})).ok(),
+        ..report(&mut Counters::default(), '.')
+    };
+    for (case, nodes, expected) in [
+        ("new", [(Some(9), "w"), (None, "w"), (None, "w")], None),
+        ("repeated", [(Some(5), "v"), (Some(3), "v"), (Some(9), "w")], Some(5)),
+        ("a return to the old file", [(Some(3), "w"), (Some(9), "v"), (None, "v")], None),
+        ("a repeated return", [(Some(1), "v"), (Some(3), "w"), (Some(9), "v")], Some(1)),
+    ] {
+        assert_eq!(age_of_upgrade_ms(&nodes.each_ref().map(node)), expected, "{case}");
+    }
+}

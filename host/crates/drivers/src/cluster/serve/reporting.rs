@@ -92,7 +92,7 @@ impl Server {
             let types = &health.request_types;
             (health.problems(now), health.failures(now), types.regressions(), types.awaits_evidence())
         };
-        let requests = Some(self.health.lock().request_types.counters());
+        let requests = Some(self.health.lock().request_types.counters(Instant::now()));
         let mut report = Report {
             status,
             problems,
@@ -101,6 +101,7 @@ impl Server {
             crashed_version: self.crashed_version(),
             failures,
             requests,
+            version_age_ms: self.version_changed.map(|at| at.elapsed().as_millis() as u64),
             regressions,
             awaits_evidence,
             file: (request.payload == WITH_FILE).then(|| self.plugin_file()),

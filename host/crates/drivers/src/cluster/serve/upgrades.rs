@@ -77,8 +77,11 @@ impl Server {
         let mut outcome: Option<LastSwap> = None;
         while let Some(event) = self.node.take_swap_event() {
             let is_check = matches!(event, SwapEvent::Checked { .. });
+            let is_same_version = self.plugin.version == version_of(self.node.running_version().into());
+            if !is_same_version {
+                self.version_changed = Some(Instant::now());
+            }
             if matches!(event, SwapEvent::Swapped { .. }) {
-                let is_same_version = self.plugin.version == version_of(self.node.running_version().into());
                 self.health.lock().record_swap(Instant::now(), is_same_version);
             }
             let swap = LastSwap::of(event);
