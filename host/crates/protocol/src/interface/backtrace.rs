@@ -17,12 +17,23 @@ const MAX_OUTER_FRAMES: usize = 2;
 const MAX_NAME: usize = 160;
 
 /// The author's own functions of a backtrace, innermost first, each once. `None` stands for a function
-/// without a name.
+/// without a name. A guest without an SDK keeps all functions if none looks like its author's.
 pub fn own<'n>(names: impl IntoIterator<Item = Option<&'n str>>) -> Vec<String> {
     let names: Vec<&str> =
         names.into_iter().flatten().filter(|name| !runtime_frames::is_adapter(name)).collect();
     let language = Language::of(&names);
-    condense(names.into_iter().filter_map(|name| language.own(name)))
+    let own = condense(names.iter().filter_map(|name| language.own(name)));
+    let has_sdk = || names.iter().any(|name| runtime_frames::is_sdk(name));
+    if !own.is_empty() || language == Language::Interpreter || has_sdk() {
+        return own;
+    }
+    let plain = |name: &&str| short_cpp_name(&format!("{:#}", rustc_demangle::demangle(name)));
+    condense(
+        names
+            .iter()
+            .filter(|name| !runtime_frames::is_export(name))
+            .map(|name| excerpt(&plain(name), MAX_NAME)),
+    )
 }
 
 /// Merges repeated frames into one with a count, so that a recursion stays short, and omits the middle of a
@@ -184,6 +195,13 @@ mod tests {
             user_frames(&names),
             ["parrot::lookup", "<parrot::State as guest_sdk::handler::Handler>::handle::{{closure}}"]
         );
+    }
+
+    #[test]
+    fn only_a_guest_without_an_sdk_keeps_frames_that_look_like_a_library() {
+        assert_eq!(user_frames(&["undefined_weak:main", "__main_void", "_start"]), ["undefined_weak:main"]);
+        assert_eq!(user_frames(&["abort", "__my_init", "_start"]), ["abort", "__my_init"]);
+        assert_eq!(user_frames(&["abort", "glomers_reply"]), [""; 0]);
     }
 
     #[test]

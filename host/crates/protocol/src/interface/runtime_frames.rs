@@ -17,6 +17,12 @@ pub(super) fn is_export(name: &str) -> bool {
         || has_any_prefix(name, "glomers: glomers_node_ cabi_ wasi: wit-component: _initialize _start")
 }
 
+/// Whether `name`, which may be mangled, shows that the guest uses one of the SDKs.
+pub(super) fn is_sdk(name: &str) -> bool {
+    name.contains("guest_sdk")
+        || has_any_prefix(name, "glomers. glomers:: glomers_ contract_ contract. start.")
+}
+
 /// Whether `name` belongs to the adapter from WASI preview 1 to 0.2, which a component in any language can
 /// contain.
 pub(super) fn is_adapter(name: &str) -> bool {
@@ -112,8 +118,7 @@ const C: &str = "abort exit exit_exit raise malloc calloc realloc free dlmalloc 
     fputs puts fwrite writev sbrk unreachable";
 
 /// Prefixes of C's reserved names, and of the functions of the C and C++ SDKs and their libraries.
-const C_PREFIXES: &str =
-    "__ _Exit _exit glomers_ contract_ cJSON_ glomers:: std:: nlohmann:: undefined_weak: signature_mismatch:";
+const C_PREFIXES: &str = "__ _Exit _exit glomers_ contract_ cJSON_ glomers:: std:: nlohmann::";
 
 /// Whether a C or C++ function belongs to a library or an SDK. Names with dots are checked as Zig names,
 /// because part of the toolchain's C library is written in Zig.
