@@ -21,7 +21,7 @@ pub(super) const JOBS: &str = "jobs";
 pub(super) const UNINTERRUPTED: &str = "uninterrupted";
 
 /// The optional interfaces, each with the world that adds it.
-const OPTIONAL: [(&str, &str); 8] = [
+const OPTIONAL: [(&str, &str); 9] = [
     (JOBS, "job-protection"),
     ("batch", "batching"),
     ("expiry", "expirable"),
@@ -30,6 +30,7 @@ const OPTIONAL: [(&str, &str); 8] = [
     ("tasks", "task-listing"),
     ("handover", "swappable"),
     ("timers", "timer-deferral"),
+    ("variables", "variable-listing"),
 ];
 
 /// The world that [`with_whole_world`] adds.

@@ -24,6 +24,7 @@ pub(super) struct Exports {
     pub tasks: Option<String>,
     pub handover: Option<String>,
     pub timers: Option<String>,
+    pub variables: Option<String>,
 }
 
 impl From<BTreeMap<String, String>> for Exports {
@@ -38,6 +39,7 @@ impl From<BTreeMap<String, String>> for Exports {
             tasks: names.remove("tasks"),
             handover: names.remove("handover"),
             timers: names.remove("timers"),
+            variables: names.remove("variables"),
         }
     }
 }
@@ -75,6 +77,9 @@ pub(super) fn check_exports<T: 'static>(pre: &InstancePre<T>, exports: &Exports)
         CONTRACT.check_export::<T, (&Saved,), Started>(pre, handover, "restore")?;
         CONTRACT.check_export::<T, (), Started>(pre, handover, "start")?;
         CONTRACT.check_export::<T, (bool,), ()>(pre, handover, "set-probation")?;
+    }
+    if let Some(variables) = &exports.variables {
+        CONTRACT.check_export::<T, (), (String,)>(pre, variables, "report")?;
     }
     if let Some(timers) = &exports.timers {
         CONTRACT.check_export::<T, (), ()>(pre, timers, "defer")?;

@@ -43,6 +43,7 @@ struct Functions {
     tasks: Option<TypedFunc<(), (Vec<Task>,)>>,
     handover: Option<Handover>,
     defer_timers: Option<TypedFunc<(), ()>>,
+    variables: Option<TypedFunc<(), (String,)>>,
 }
 
 type OnMessages = TypedFunc<(&'static str, &'static [Entry]), (Answers,)>;
@@ -223,6 +224,11 @@ impl<H: Host> Guest<H> {
         self.enter(|store| on_timer.call(store, (timer,)))
     }
 
+    /// `variables.report`, if the guest exports `variables`.
+    pub(crate) fn variables(&mut self) -> Result<Option<String>, Trap> {
+        self.functions.variables.map(|report| self.call_with_headroom(report)).transpose()
+    }
+
     /// `timers.defer`. Does nothing if the guest does not export `timers`.
     pub(crate) fn defer_timers(&mut self) -> Result<(), Trap> {
         let Some(defer) = self.functions.defer_timers else { return Ok(()) };
@@ -308,6 +314,11 @@ impl Functions {
             on_expired,
             state,
             migrate,
+            variables: exports
+                .variables
+                .as_ref()
+                .map(|name| function(instance, store, name, "report"))
+                .transpose()?,
             defer_timers: exports
                 .timers
                 .as_ref()

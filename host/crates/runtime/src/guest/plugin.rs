@@ -18,7 +18,7 @@ pub(super) type Code = Arc<Tiers<InstancePre<State<dyn Host>>>>;
 #[derive(Clone)]
 pub struct Plugin {
     pub(super) code: Code,
-    pub(super) exports: Exports,
+    pub(super) exports: Arc<Exports>,
     /// The hash of the file, which identifies a version.
     pub(crate) digest: blake3::Hash,
     pub(crate) toolchain: Toolchain,
@@ -32,7 +32,7 @@ impl Plugin {
     pub fn load(sandbox: &Sandbox, cache: &Cache, wasm: &[u8]) -> Result<Plugin, Rejected> {
         let (engine, bytes) = (sandbox.engine(), module::to_component(wasm)?);
         let component = CONTRACT.compile(sandbox, cache, &bytes)?;
-        let exports = Exports::from(CONTRACT.exports(engine, &component, "node")?);
+        let exports = Arc::new(Exports::from(CONTRACT.exports(engine, &component, "node")?));
         let mut linker = Linker::new(engine);
         let pre = imports::link(&mut linker, engine, &component)
             .and_then(|()| crate::coverage::link_component(&mut linker))
@@ -63,6 +63,10 @@ impl Plugin {
     /// does.
     pub(crate) fn polls_timers(&self) -> bool {
         self.toolchain == Toolchain::Go
+    }
+
+    pub(crate) fn lists_variables(&self) -> bool {
+        self.exports.variables.is_some()
     }
 
     pub(crate) fn can_defer_timers(&self) -> bool {

@@ -29,6 +29,7 @@ pub(super) enum Event<'a> {
     ListTasks,
     Snapshot,
     ListWork,
+    ListVariables,
     Probation(bool),
     DeferTimers,
 }
@@ -53,6 +54,7 @@ impl Event<'_> {
             Event::Save => guest.save_with_headroom().map(drop),
             Event::ListTasks => guest.tasks().map(drop),
             Event::Snapshot => guest.snapshot().map(drop),
+            Event::ListVariables => guest.variables().map(drop),
             Event::ListWork => guest.work().map(drop),
             Event::Probation(is_on) => guest.set_probation(*is_on),
             Event::DeferTimers => guest.defer_timers(),
@@ -103,6 +105,7 @@ impl Event<'_> {
             Event::Save => Event::Save,
             Event::ListTasks => Event::ListTasks,
             Event::Snapshot => Event::Snapshot,
+            Event::ListVariables => Event::ListVariables,
             Event::ListWork => Event::ListWork,
             Event::Probation(is_on) => Event::Probation(is_on),
             Event::DeferTimers => Event::DeferTimers,

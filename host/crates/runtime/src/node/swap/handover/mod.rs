@@ -7,6 +7,7 @@ pub(super) mod recorded_outcomes;
 pub(super) mod restart;
 mod start_checks;
 pub(super) mod startup;
+pub(super) mod variables;
 pub(super) mod verification;
 
 use std::sync::Arc;
@@ -136,9 +137,13 @@ impl<E: Environment> Runner<E> {
             let mut startup = Startup::new(remark.is_none() && plugin.has_handover());
             startup.is_on_probation =
                 matches!(criteria.direction, Direction::Forward | Direction::Check) && !self.runs(plugin);
+            let mut variables = None;
             let resaved = self
                 .restore(&mut successor, saved, &mut startup)
                 .and_then(|()| self.start(&mut successor, saved, &mut startup))
+                .and_then(|()| {
+                    variables::report(&mut successor, &mut startup).map(|report| variables = report)
+                })
                 .and_then(|()| save_again(&mut successor, Guest::snapshot));
             // Return the host to the old guest, because the checks below borrow it from there for their
             // temporary instances.
@@ -173,6 +178,10 @@ impl<E: Environment> Runner<E> {
                     "a key-value write that the node made when it started was not repeated",
                 );
             }
+            let reset = variables
+                .filter(|_| criteria.direction == Direction::Forward)
+                .and_then(|it| self.reset_variables(&it));
+            let warning = warning.into_iter().chain(reset).reduce(|one, other| format!("{one}; {other}"));
             startup.steps.push(Step::Event(Event::Snapshot));
             let state =
                 self.install(plugin, successor, &checkpoint, initial, startup.steps, resaved.as_ref());

@@ -29,7 +29,11 @@ pub(in crate::node::swap) fn snapshot<E: Environment>(instance: &mut Instance<E>
 
 impl<E: Environment> Runner<E> {
     /// Runs `body` with an empty outbox, and then restores everything that a guest can change.
-    fn isolated<T>(&mut self, world: VirtualWorld, body: impl FnOnce(&mut Self) -> T) -> T {
+    pub(in crate::node::swap) fn isolated<T>(
+        &mut self,
+        world: VirtualWorld,
+        body: impl FnOnce(&mut Self) -> T,
+    ) -> T {
         let Recorder { core, tape } = self.guest.host();
         let open = Gate { withheld: core.gate.withheld.clone(), ..Gate::default() };
         let (outbox, gate) = (std::mem::take(&mut core.outbox), std::mem::replace(&mut core.gate, open));

@@ -5,7 +5,7 @@ pub(super) mod upgrade;
 
 use self::overdue::{Abandoned, Resolution};
 use super::attempt::Attempt;
-use super::handover::{Installation, Refusal};
+use super::handover::{Installation, Refusal, variables};
 use super::instances::saving;
 use super::instances::saving::Transfer;
 use super::outcome::Otherwise;
@@ -16,7 +16,7 @@ use super::wait::obstacle::Obstacle;
 use super::wait::readiness::Assessment;
 use super::wait::{hold, readiness};
 use super::{dispatch, recovery, reports};
-use crate::guest::Trap;
+use crate::guest::{Level, Trap};
 use crate::node::Node;
 use crate::node::environment::Environment;
 
@@ -117,6 +117,11 @@ fn complete<E: Environment>(
         cause = Some("has a task that crashed".to_owned());
     }
     let work = if cause.is_some() { saving::list_work(node)? } else { Vec::new() };
+    if request.options.is_check
+        && let Some(text) = variables::foresee(node, &request.plugin, &transfer)?
+    {
+        node.swapper.add_caveat(Level::Warn, text);
+    }
     let mut installed = upgrade::install(node, request, transfer);
     if let (Ok(installation), Some(cause)) = (&mut installed, cause) {
         let more = installation.warning.take().map(|warning| format!("; {warning}")).unwrap_or_default();

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::guest::Trap;
 use crate::node::Node;
 use crate::node::environment::Environment;
-use crate::node::swap::handover::{Direction, Harm, InitialState, OnLoss, Refusal};
+use crate::node::swap::handover::{Direction, Harm, InitialState, OnLoss, Refusal, variables};
 use crate::node::swap::instances::saving;
 use crate::node::swap::instances::saving::Transfer;
 use crate::node::swap::outcome::{Otherwise, SwapOptions};
@@ -125,7 +125,13 @@ pub(in crate::node::swap) fn resolve<E: Environment>(
     }
     let outlook = outlook(obstacle, request.options, node.swapper.crashed_tasks().len());
     let suffix = if outlook == Outlook::SwapsLater { ". The node swaps when that has ended" } else { "" };
-    let reason = format!("the running plugin {cause}{}{suffix}", obstacle.remedy());
+    let mut reason = format!("the running plugin {cause}{}{suffix}", obstacle.remedy());
+    // A loop that sends a forgotten variable looks like lost work.
+    if matches!(obstacle, Obstacle::Lost(..)) && !may_abandon {
+        reason.extend(
+            variables::foresee(node, &request.plugin, &transfer)?.map(|text| format!(". Also, {text}")),
+        );
+    }
     let initial = match transfer {
         Transfer::Busy => return Ok(outlook.refuse(Refusal::failure(reason))),
         Transfer::Saved(saved) if !may_abandon => InitialState::Saved(Arc::new(saved)),

@@ -1,0 +1,129 @@
+//! Names the top-level variables that a swap resets (`variables` in `wit/node.wit`).
+//!
+//! The host compares values and reads no source. A constant, a lock that is free, and a variable that `load` or
+//! the start hook rebuilds therefore cause no warning.
+
+use glomers_protocol::excerpt;
+use serde::Deserialize;
+
+use super::startup::{Startup, Step};
+use crate::guest::{Plugin, Trap};
+use crate::node::Node;
+use crate::node::environment::Environment;
+use crate::node::event::Event;
+use crate::node::swap::instances::copies::Instance;
+use crate::node::swap::instances::saving::{self, Transfer};
+use crate::node::swap::runner::Runner;
+
+/// The longest list of names in a warning.
+const MAX_LIST_CHARS: usize = 600;
+
+/// The number of variables that are compared, since the comparison takes quadratic time.
+const MAX_VARIABLES: usize = 2000;
+
+#[derive(Deserialize)]
+struct Variable {
+    name: String,
+    file: String,
+    line: u32,
+    prepared: Option<String>,
+    restored: Option<String>,
+    started: Option<String>,
+    now: String,
+}
+
+/// Asks a successor that has just started for its variables, if it lists any.
+pub(super) fn report<E: Environment>(
+    successor: &mut Instance<E>,
+    startup: &mut Startup,
+) -> Result<Option<String>, String> {
+    let report =
+        successor.variables().map_err(|trap| format!("the new plugin crashed while taking over: {trap}"))?;
+    Ok(report
+        .inspect(|_| startup.steps.push(Step::Event(Event::ListVariables)))
+        .filter(|report| report != "[]"))
+}
+
+impl<E: Environment> Runner<E> {
+    /// Compares the running guest's variables with a successor's report. Call it only when the swap is certain,
+    /// because the guest's answer is not recorded, and may trap.
+    pub(super) fn reset_variables(&mut self, successor: &str) -> Option<String> {
+        let world = self.core().present();
+        let old = self.isolated(world, |runner| runner.guest.variables()).ok()??;
+        Some(format!("the swap reset {}", describe(&old, successor)?))
+    }
+}
+
+/// Names the variables that a swap to `plugin` would reset, for a check or a refusal. The guest keeps running.
+pub(in crate::node::swap) fn foresee<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    transfer: &Transfer,
+) -> Result<Option<String>, Trap> {
+    let (Transfer::Saved(saved), true) = (transfer, node.runner.plugin.lists_variables()) else {
+        return Ok(None);
+    };
+    let old =
+        saving::list(node, Event::ListVariables, |guest| guest.variables().map(Vec::from_iter))?.concat();
+    if parse(&old).iter().all(|variable| variable.started.as_ref() == Some(&variable.now)) {
+        return Ok(None);
+    }
+    let world = node.core().present();
+    let new = node.runner.with_reloaded(plugin, saved, world, |copy| copy.variables().ok()?).flatten();
+    Ok(new.and_then(|new| describe(&old, &new)).map(|text| format!("the swap would reset {text}")))
+}
+
+fn parse(report: &str) -> Vec<Variable> {
+    let mut variables: Vec<_> = serde_json::from_str(report).unwrap_or_default();
+    variables.truncate(MAX_VARIABLES);
+    variables
+}
+
+/// Whether the old instance has changed a value that neither `load` nor the start hook has brought back.
+fn is_reset(old: &Variable, new: &Variable) -> bool {
+    let differs = |summary: &Option<String>| summary.as_ref().is_some_and(|summary| *summary != old.now);
+    (&old.name, &old.file) == (&new.name, &new.file)
+        && differs(&old.started)
+        && new.prepared == new.restored
+        && differs(&new.restored)
+        && new.now != old.now
+}
+
+fn describe(old: &str, new: &str) -> Option<String> {
+    let [old, new] = [old, new].map(parse);
+    let reset = new.iter().filter(|new| old.iter().any(|old| is_reset(old, new)));
+    let names: Vec<_> =
+        reset.map(|Variable { name, file, line, .. }| format!("`{name}` ({file}:{line})")).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "{}, which the state lacks. Move each such variable into the state, or mark it with the comment \
+             `glomers:cache`",
+            excerpt(&names.join(", "), MAX_LIST_CHARS)
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_changed_value_that_does_not_come_back_is_named() {
+        for (case, [started, changed], [prepared, restored, now], is_named) in [
+            ("forgotten", ["0", "7"], ["0", "0", "0"], true),
+            ("an edited constant", ["0", "0"], ["1", "1", "1"], false),
+            ("loaded, and then drained", ["0", "7"], ["0", "7", "0"], false),
+            ("converted", ["0", "7"], ["0", "70", "70"], false),
+            ("rebuilt by the start hook", ["0", "7"], ["0", "0", "7"], false),
+            ("back at its initial value", ["1", "0"], ["0", "0", "1"], false),
+        ] {
+            let old =
+                json!([{"name": "next", "file": "a.js", "line": 3, "started": started, "now": changed}]);
+            let new = json!([{"name": "next", "file": "a.js", "line": 4, "prepared": prepared, "restored": restored, "now": now}]);
+            let warning = describe(&old.to_string(), &new.to_string());
+            assert_eq!(warning.is_some_and(|text| text.contains("`next` (a.js:4)")), is_named, "{case}");
+        }
+    }
+}
