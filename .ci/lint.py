@@ -127,7 +127,9 @@ def c_family(file: Path) -> bool:
 
 @cache
 def go_vet(package: Path) -> bool:
-    return run("env", "GOOS=wasip1", "GOARCH=wasm", "go", "vet", ".", cwd=package)
+    # The SDK's harness for unit tests is compiled only natively, and with its tag.
+    is_harness_clean = not (package / "harness.go").exists() or run("go", "vet", "-tags=glomers_harness", ".", cwd=package)
+    return run("env", "GOOS=wasip1", "GOARCH=wasm", "go", "vet", ".", cwd=package) and is_harness_clean
 
 
 def go(file: Path) -> bool:
@@ -157,8 +159,8 @@ CHECKS: dict[str, Callable[[Path], bool]] = {
     **dict.fromkeys([".js", ".mjs", ".cjs", ".ts"], javascript),
     **dict.fromkeys([".css", ".html"], web),
     **dict.fromkeys([".yaml", ".yml"], yaml),
+    **dict.fromkeys([".py", ".pyi"], python),
     ".go": go,
-    ".py": python,
     ".sh": shell,
     ".zig": zig,
 }

@@ -1,12 +1,10 @@
-//go:build !wasip1
+//go:build !wasip1 && !glomers_harness
 
 package glomers
 
-import "fmt"
-
 // Outside of a host there is nobody to talk to. This is for editors, go vet, and tests of what needs no node.
 
-const noHost = "glomers: a node runs only in a host; build it with `host build`"
+const noHost = "glomers: a node runs only in a host; build it with `host build`, or test it with package glomerstest"
 
 func contractSend(dest, body string)                                { panic(noHost) }
 func contractReply(request uint64, body string)                     { panic(noHost) }
@@ -30,19 +28,3 @@ func diskWrite(key string, value []byte) error                      { panic(noHo
 func diskWriteAll(changes []diskChange) error                       { panic(noHost) }
 func contractDiskRemove(key string)                                 { panic(noHost) }
 func contractDiskSync() uint64                                      { panic(noHost) }
-
-// Nothing swaps a program's own tests, so a job simply runs.
-
-func contractWaitForJob(within, request uint64) uint64 { return 0 }
-func contractBeginJob(name string) uint64              { return 0 }
-func contractEndJob(job uint64)                        {}
-
-// A broken assertion ends a program's own tests.
-
-func contractDeclare(kind int32, name string) {}
-
-func contractCheck(kind int32, name string, holds bool, details string) {
-	if claim(kind) == unreachable || !holds {
-		panic(fmt.Sprintf("glomers: broken assertion: %s (%s)", name, details))
-	}
-}

@@ -31,6 +31,7 @@ func onInit(id string, idsAt, idCount, settingsAt, settingCount uint32) unsafe.P
 	ids := textsAt(idsAt, idCount)
 	pairs := textsAt(settingsAt, 2*settingCount)
 	clearArena()
+	defer recordVariables(asStarted)
 	return start(id, ids, pairs, func() error { return running.initialise() })
 }
 
@@ -89,20 +90,6 @@ func (n *Node) configure(id string, ids, pairs []string) {
 	if (n.Stdin != nil && n.Stdin != os.Stdin) || (n.Stdout != nil && n.Stdout != os.Stdout) {
 		warnOnce("Node.Stdin and Node.Stdout are ignored, because the host passes the messages")
 	}
-}
-
-// initialise calls the handler for "init", if there is one.
-func (n *Node) initialise() error {
-	handler, ok := n.handlers["init"]
-	if !ok {
-		return nil
-	}
-	body, err := json.Marshal(InitMessageBody{MessageBody{Type: "init"}, n.id, n.nodeIDs})
-	if err != nil {
-		return err
-	}
-	initializing.isActive = true
-	return runHandler("init", handler, Message{Dest: n.id, Body: body})
 }
 
 //go:wasmexport glomers:node/node@0.1.1#on-message

@@ -65,6 +65,8 @@ func onPrepare(id string, idsAt, idCount, settingsAt, settingCount uint32, withI
 func onRestore(version, savedAt, savedLength uint32) unsafe.Pointer {
 	saved := stateAt(savedAt, savedLength)
 	clearArena()
+	recordVariables(asPrepared)
+	defer recordVariables(asRestored)
 	if isExclusive {
 		return stepResult(running.restore(int(version), saved))
 	}
@@ -79,6 +81,7 @@ func onStart() unsafe.Pointer {
 	running.startBackground()
 	endExclusive()
 	settle()
+	recordVariables(asStarted)
 	return stepResult(nil)
 }
 

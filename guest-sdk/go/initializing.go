@@ -4,6 +4,7 @@ package glomers
 // is served earlier. The host may reply at once, so the SDK holds the clients' requests itself.
 
 import (
+	"encoding/json"
 	"strings"
 	"time"
 )
@@ -20,6 +21,20 @@ var initializing struct {
 	hasCalled bool
 	deadline  time.Time
 	extension time.Duration
+}
+
+// initialise calls the handler for "init", if there is one.
+func (n *Node) initialise() error {
+	handler, ok := n.handlers["init"]
+	if !ok {
+		return nil
+	}
+	body, err := json.Marshal(InitMessageBody{MessageBody{Type: "init"}, n.id, n.nodeIDs})
+	if err != nil {
+		return err
+	}
+	initializing.isActive = true
+	return runHandler("init", handler, Message{Dest: n.id, Body: body})
 }
 
 // awaitInit makes the handler of a client's request wait for the handler of "init".

@@ -31,7 +31,9 @@ func (n *Node) Uninterrupted(job func()) {
 	defer setLabel(outer)
 	if setLabel(&label{job: id, origin: outer.withoutJob()}); currentLabel() == nil && id != 0 {
 		unlabelledJobs = append(unlabelledJobs, id)
-		defer func() { unlabelledJobs = slices.DeleteFunc(unlabelledJobs, func(open uint64) bool { return open == id }) }()
+		defer func() {
+			unlabelledJobs = slices.DeleteFunc(unlabelledJobs, func(open uint64) bool { return open == id })
+		}()
 	}
 	job()
 }

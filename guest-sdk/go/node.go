@@ -23,7 +23,7 @@
 //
 // What a node has here besides: [Node.Disk] is what it remembers after a crash. [Node.Migrate] lets the plugin be swapped while
 // the node runs, and shows its state to whoever looks, as does [Node.Inspect]. [Always], [Sometimes] and [Reachable] are
-// assertions that the tests of a whole cluster check.
+// assertions that the tests of a whole cluster check. Package glomerstest runs a plugin in unit tests.
 //
 // What is different:
 //   - Timers have a resolution of one millisecond. That holds for [Node.Sleep], [Node.After] and [Node.AfterFunc], and for
@@ -116,6 +116,9 @@ func (n *Node) NodeIDs() []string { return n.nodeIDs }
 
 // Peers returns the names of all other nodes, in the same order.
 func (n *Node) Peers() []string {
+	if !n.hasBegun && n.id == "" {
+		warnOnce(`Node.Peers is empty before Node.Run; call it in the handler for "init", or in Node.OnStart`)
+	}
 	return slices.DeleteFunc(slices.Clone(n.nodeIDs), func(id string) bool { return id == n.id })
 }
 

@@ -8,7 +8,7 @@ const absent = new Proxy({}, {
   get(_, name) {
     throw new Error(
       isOutsideHost
-        ? `this call (${String(name)}) needs the host; test it with \`host converse\` or \`host test\``
+        ? `this call (${String(name)}) needs the host; test it with \`start\` from glomers/testing.js`
         : `top-level code runs during the build and cannot call the host (${String(name)}); move the call into node.on('init', ...)`,
     );
   },

@@ -16,6 +16,7 @@ import { AWAITED, enter } from './owner.js';
 import { Promise, postponeJobs, resumeJobs, runJobs } from './promise.js';
 import './shapes.js';
 import { fire, pendingTimers, timerTasks } from './timers.js';
+import { recordVariables, reportVariables } from './variables.js';
 
 /** An error that nobody has caught is a defect of the plugin and ends the node. */
 function run(event, first, second) {
@@ -78,6 +79,7 @@ export const node = {
   init(context) {
     connectToHost();
     begin(() => startFresh(context));
+    recordVariables('started');
   },
 
   onMessage(message) {
@@ -145,15 +147,20 @@ export const handover = {
 
   restore(saved) {
     resumeJobs();
+    recordVariables('prepared');
     const result = mayRefuse(() => restore(saved));
     if (typeof result?.then === 'function') begin(() => result);
+    recordVariables('restored');
   },
 
   start() {
     mayRefuse(reportLoss);
     begin(start);
+    recordVariables('started');
   },
 
   // An uncaught error always traps.
   setProbation() {},
 };
+
+export const variables = { report: reportVariables };

@@ -7,7 +7,7 @@
  * The notes follow the JSON text as one line of spaces and tabs, so every other SDK and release reads the state as before.
  */
 
-/** @typedef {[notes: Note[], fields: string[][], hasOnlyDoubles: boolean, initFields?: string[][]]} Attachment */
+/** @typedef {[notes: Note[], fields: string[][], hasOnlyDoubles: boolean, initFields?: string[][], types?: import('./state.js').Types]} Attachment */
 
 /** @typedef {(string | null)[]} Path Names of members. `null` stands for all members or elements. */
 
@@ -114,10 +114,12 @@ function collectNotes(values, path, notes, problems) {
  * @param {string[][]} fields the fields that this version starts with
  * @param {boolean} hasOnlyDoubles
  * @param {string[][]} [initFields] the fields that its `init` adds
+ * @param {import('./state.js').Types} [types] those of a declared state
  * @returns {string}
  */
-export function attach(notes, fields, hasOnlyDoubles, initFields) {
-  const optional = initFields === undefined ? [hasOnlyDoubles].filter(Boolean) : [hasOnlyDoubles, initFields];
+export function attach(notes, fields, hasOnlyDoubles, initFields, types) {
+  const optional = [hasOnlyDoubles, initFields, types];
+  while (optional.length > 0 && !optional.at(-1)) optional.pop();
   if (notes.length === 0 && fields.length === 0 && optional.length === 0) return '';
   const bytes = new TextEncoder().encode(JSON.stringify([LANGUAGE, notes, fields, ...optional]));
   const bits = Array.from(bytes, (byte) => byte.toString(2).padStart(8, '0')).join('');
@@ -133,8 +135,8 @@ export function attachedTo(text) {
   const bits = text.slice(text.trimEnd().length + 1).replaceAll(' ', '0').replaceAll('\t', '1');
   const bytes = Uint8Array.from(bits.match(/[01]{8}/g) ?? [], (byte) => Number.parseInt(byte, 2));
   try {
-    const [language, notes, fields, hasOnlyDoubles = false, initFields] = JSON.parse(new TextDecoder().decode(bytes));
-    return language === LANGUAGE ? [notes, fields, hasOnlyDoubles, initFields] : [[], [], false];
+    const [language, notes, fields, hasOnlyDoubles = false, initFields, types] = JSON.parse(new TextDecoder().decode(bytes));
+    return language === LANGUAGE ? [notes, fields, hasOnlyDoubles, initFields ?? undefined, types] : [[], [], false];
   } catch {
     return [[], [], false];
   }

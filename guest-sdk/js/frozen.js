@@ -48,6 +48,25 @@ export function watchDate() {
   globalThis.Date = WatchedDate;
 }
 
+/**
+ * Records the reads of the node's name, peers and settings, which are empty until the node starts and assigns them.
+ * @param {Record<string, unknown>} node
+ */
+export function watchIdentity(node) {
+  for (const name of ['id', 'nodes', 'peers', 'settings']) {
+    const empty = node[name];
+    Object.defineProperty(node, name, {
+      get() {
+        record(`node.${name}`);
+        return empty;
+      },
+      set(value) {
+        Object.defineProperty(node, name, { value, writable: true });
+      },
+    });
+  }
+}
+
 /** Logs a warning for each recorded line of the author's own files. Packages often draw a harmless number when they load. */
 export function warnOfFrozenValues() {
   if (globalThis.Date === WatchedDate) globalThis.Date = EngineDate;
@@ -57,7 +76,8 @@ export function warnOfFrozenValues() {
     const frame = authored(stack).split('\n').find((line) => !line.includes('node_modules/'));
     const place = /([^(]+:\d+)\)?$/.exec(frame?.replace('    at ', '') ?? '')?.[1];
     if (place === undefined || isLoadingPackage) continue;
-    warnings.add(`${place}: ${name} at the top level ran during the build, so all nodes have the same value; move it into node.on('init', ...)`);
+    const problem = name.startsWith('node.') ? 'is empty, because no node runs yet' : 'ran during the build, so all nodes have the same value';
+    warnings.add(`${place}: ${name} at the top level ${problem}; move it into node.on('init', ...)`);
   }
   for (const warning of warnings) log('warn', warning);
   calls.clear();

@@ -4,36 +4,49 @@
  * Missing: `fetch` and the other network APIs, streams, `Blob`, workers and message channels, `WebAssembly`, `Intl`, `crypto.subtle`,
  * `AsyncDisposableStack`, `require` and the modules of Node.js. `toLocaleString` and `localeCompare` ignore the locale.
  */
-import type * as consoleModule from './console.js';
-import type * as cryptoModule from './crypto.js';
-import type * as encoding from './encoding.js';
-import type * as processModule from './process.js';
-import type * as timers from './timers.js';
-import type * as encodings from './web/encodings.js';
-import type * as query from './web/query.js';
-import type * as targets from './web/targets.js';
-import type * as url from './web/url.js';
+import type { Json } from './index.js';
 
 /** The result of a constructor that TypeScript's library declares and that plugins lack. Any use of it is a type error. */
 type MissingInPlugins = { missingInPlugins: never };
 
-/** TypeScript lets an object literal of a JavaScript file have any property. This type has only the written ones. */
-type Closed<T> = { [Name in keyof T]: T[Name] };
+type Timer = Record<'refresh' | 'ref' | 'unref', () => Timer>;
+type Output = { isTTY: boolean; write(text: unknown): boolean };
+type Listener = ((event: Json) => void) | { handleEvent(event: Json): void } | null;
+type EventOptions = { bubbles?: boolean; cancelable?: boolean; composed?: boolean };
+type LogLevel = 'trace' | 'debug' | 'log' | 'info' | 'warn' | 'error';
+type ConsoleMethod = 'assert' | 'clear' | 'table' | `dir${'' | 'xml'}` | `count${'' | 'Reset'}`;
+type UrlPart = 'href' | 'protocol' | 'username' | 'password' | 'host' | 'hostname' | 'port' | 'pathname' | 'search' | 'hash';
 
 declare global {
-  var console: Closed<typeof consoleModule.console>;
-  var crypto: Closed<typeof cryptoModule.crypto>;
-  var process: Closed<typeof processModule.process>;
-  var performance: Closed<typeof processModule.performance>;
+  var console: Record<LogLevel | ConsoleMethod | `group${'' | 'Collapsed' | 'End'}` | `time${'' | 'Log' | 'End'}`, (...values: unknown[]) => void>;
+  var crypto: { getRandomValues<T extends ArrayBufferView>(array: T): T; randomUUID(): string };
+  var process: {
+    env: Record<string, string | undefined>;
+    argv: string[];
+    version: string;
+    versions: Record<string, string | undefined>;
+    platform: string;
+    browser: boolean;
+    stdout: Output;
+    stderr: Output;
+    pid: number;
+    ppid: number;
+    hrtime: { (earlier?: number[]): [number, number]; bigint(): bigint };
+    nextTick(callback: (...values: Json[]) => void, ...values: unknown[]): void;
+    uptime(): number;
+    cwd(): string;
+    emitWarning(warning: unknown): void;
+  };
+  var performance: { now(): number; readonly timeOrigin: number };
   var global: typeof globalThis;
   var self: typeof globalThis;
 
-  var setTimeout: typeof timers.setTimeout;
-  var setInterval: typeof timers.setInterval;
-  var setImmediate: typeof timers.setImmediate;
-  var clearTimeout: typeof timers.clearTimeout;
-  var clearInterval: typeof timers.clearTimeout;
-  var clearImmediate: typeof timers.clearTimeout;
+  function setTimeout(callback: (...values: Json[]) => void, delayMs?: number, ...values: unknown[]): Timer;
+  var setInterval: typeof setTimeout;
+  function setImmediate(callback: (...values: Json[]) => void, ...values: unknown[]): Timer;
+  function clearTimeout(timer: Timer | null | undefined): void;
+  var clearInterval: typeof clearTimeout;
+  var clearImmediate: typeof clearTimeout;
   function queueMicrotask(callback: () => void): void;
 
   function structuredClone<T>(value: T): T;
@@ -45,24 +58,77 @@ declare global {
   var Buffer: Buffer;
   type DOMException = Error & { code: number };
   var DOMException: new (message?: string, name?: string) => DOMException;
-  type AbortController = targets.AbortController;
-  var AbortController: typeof targets.AbortController;
-  type AbortSignal = targets.AbortSignal;
-  var AbortSignal: typeof targets.AbortSignal;
-  type CustomEvent = targets.CustomEvent;
-  var CustomEvent: typeof targets.CustomEvent;
-  type Event = targets.Event;
-  var Event: typeof targets.Event;
-  type EventTarget = targets.EventTarget;
-  var EventTarget: typeof targets.EventTarget;
-  type TextDecoder = encodings.TextDecoder;
-  var TextDecoder: typeof encodings.TextDecoder;
-  type TextEncoder = encoding.TextEncoder;
-  var TextEncoder: typeof encoding.TextEncoder;
-  type URL = url.URL;
-  var URL: typeof url.URL;
-  type URLSearchParams = query.URLSearchParams;
-  var URLSearchParams: typeof query.URLSearchParams;
+
+  class Event {
+    constructor(type: string, options?: EventOptions);
+    type: string;
+    target: EventTarget | null;
+    currentTarget: EventTarget | null;
+    bubbles: boolean;
+    cancelable: boolean;
+    defaultPrevented: boolean;
+    timeStamp: number;
+    preventDefault(): void;
+    stopPropagation(): void;
+    stopImmediatePropagation(): void;
+    composedPath(): EventTarget[];
+  }
+  class CustomEvent<Detail = Json> extends Event {
+    constructor(type: string, options?: EventOptions & { detail?: Detail });
+    detail: Detail;
+  }
+  class EventTarget {
+    addEventListener(type: string, listener: Listener, options?: boolean | { capture?: boolean; once?: boolean; signal?: AbortSignal }): void;
+    removeEventListener(type: string, listener: Listener, options?: boolean | { capture?: boolean }): void;
+    dispatchEvent(event: Event): boolean;
+  }
+  class AbortSignal extends EventTarget {
+    static abort(reason?: unknown): AbortSignal;
+    static timeout(delayMs: number): AbortSignal;
+    static any(signals: Iterable<AbortSignal>): AbortSignal;
+    readonly aborted: boolean;
+    readonly reason: Json;
+    onabort: Listener;
+    throwIfAborted(): void;
+  }
+  class AbortController {
+    readonly signal: AbortSignal;
+    abort(reason?: unknown): void;
+  }
+
+  class TextDecoder {
+    constructor(label?: string, options?: { fatal?: boolean; ignoreBOM?: boolean });
+    encoding: string;
+    decode(data?: ArrayBufferLike | ArrayBufferView, options?: { stream?: boolean }): string;
+  }
+  class TextEncoder {
+    encoding: string;
+    encode(text?: string): Uint8Array<ArrayBuffer>;
+    encodeInto(text: string, bytes: Uint8Array): { read: number; written: number };
+  }
+
+  type URL = Record<UrlPart, string> & { readonly origin: string; readonly searchParams: URLSearchParams; toJSON(): string };
+  var URL: {
+    new (input: string | URL, base?: string | URL): URL;
+    canParse(input: string | URL, base?: string | URL): boolean;
+    parse(input: string | URL, base?: string | URL): URL | null;
+  };
+  class URLSearchParams {
+    constructor(query?: string | Iterable<unknown[]> | Record<string, unknown>);
+    readonly size: number;
+    append(name: string, value: unknown): void;
+    set(name: string, value: unknown): void;
+    delete(name: string, value?: unknown): void;
+    has(name: string, value?: unknown): boolean;
+    get(name: string): string | null;
+    getAll(name: string): string[];
+    sort(): void;
+    forEach(visit: (value: string, name: string, query: URLSearchParams) => void): void;
+    keys(): IterableIterator<string>;
+    values(): IterableIterator<string>;
+    entries(): IterableIterator<[string, string]>;
+    [Symbol.iterator](): IterableIterator<[string, string]>;
+  }
 
   interface JSON {
     rawJSON(text: string): { rawJSON: string };

@@ -10,8 +10,10 @@
  *       return { type: 'read_ok', value };
  *     });
  *
- * The host delivers one event at a time, and handlers interleave only where they `await`. Variables of a module are the
- * node's state. The top level of a module runs once, while the plugin is built, and what it makes is the same on every node:
+ * The host delivers one event at a time, and handlers interleave only where they `await`. Keep the node's data in one
+ * object, `const state = node.state({ values: new Set() })`, which reports show and a hot swap passes on. `index.d.ts` lists the API.
+ *
+ * The top level of a module runs once, while the plugin is built, and what it makes is the same on every node:
  * whatever depends on this node, the time or random numbers belongs in `node.on('init', ...)`. A node logs a warning with
  * each top-level line that took a random number or the time.
  *
@@ -26,25 +28,21 @@
  * need no Node.js module, network or file.
  *
  * For TypeScript, name the plugin `plugin.ts`. `npm run check` checks the types in either language; `host build` does not.
- * Node.js can load this module for unit tests. A call that needs the host then throws, and so does a broken assertion.
+ * `testing.d.ts` describes the harness for unit tests.
  *
  * What a node must not forget when it crashes belongs on its disk:
  *
- *     node.on('init', () => { value = disk.read('value') ?? 0; });
+ *     node.on('init', () => { state.value = disk.read('value') ?? 0; });
  *
- *     disk.write('value', value); // in a handler
+ *     disk.write('value', state.value); // in a handler
  *     await disk.sync(); // before it answers
  *
- * Three more things help to test a node:
+ * Assertions help to test a node:
  *
  *     always(next >= value, 'the counter never shrinks', { value, next }); // also `unreachable`
  *
  *     const isContended = sometimes('two nodes add at the same time'); // at the top level, also `reachable`
  *     isContended(error.code === ErrorCode.PRECONDITION_FAILED); // in a handler
- *
- *     node.inspect(() => ({ value })); // what `host` shows of the node's state
- *
- *     node.migrate({ version: 1, save: () => ({ value }), load: (saved) => { value = saved.value; } }); // for hot swaps
  *
  * `JSON.parse` rounds integers beyond 2^53. Where they matter, `message.text` has the body as it was written, and so has the
  * outcome of `node.call(dest, body, { asText: true })` and `seqKv.read(key, { asText: true })`:

@@ -5,7 +5,7 @@ import { isWaiting as isCalling } from './calls.js';
 import { withoutConverted } from './conversions.js';
 import { defaultsOf, fill, fillLoaded, isRequiredBy } from './defaults.js';
 import { attach, attachedTo, describeLosses, lostNotes, notesOn, rawValues } from './fidelity.js';
-import { addedByInit, fieldsOf, renameCheck, withoutData } from './fields.js';
+import { addedByInit, fieldsOf, nameOf, renameCheck, valueAt, withoutData } from './fields.js';
 import { LARGE_STATE, parse, parseState, stringify } from './json.js';
 import { afterInit, hasInit, hasStartHook, identify, isHandling, migration, runInit, runStartHooks } from './node.js';
 import { START, runAs } from './owner.js';
@@ -46,7 +46,8 @@ export function snapshot() {
  * @returns {{ version: number, bytes: Uint8Array }}
  */
 function serialize(notedInitFields) {
-  if (migration === undefined) throw new Error('the plugin does not call node.migrate');
+  if (migration === undefined) throw new Error('the plugin does not call node.migrate or node.state');
+  if (migration.declared) return serializeDeclared(notedInitFields);
   const state = migration.save();
   let text;
   try {
@@ -67,6 +68,13 @@ function serialize(notedInitFields) {
   if (notes.some(([, kind, becomes]) => becomes === 'array' && kind !== 'Map' && kind !== 'Set')) text = stringify(state, listed);
   const hasOnlyDoubles = text.length >= LARGE_STATE && rawValues.count === 0;
   return { version: migration.version, bytes: encode(text + attach(notes, fields, hasOnlyDoubles, notedInitFields)) };
+}
+
+/** @type {typeof serialize} */
+function serializeDeclared(notedInitFields) {
+  rawValues.count = 0;
+  const { json, types } = migration.declared.encode();
+  return { version: migration.version, bytes: encode(stringify(json) + attach([], fields, rawValues.count === 0, notedInitFields, types)) };
 }
 
 /** Starts the node without a predecessor. May return a promise. */
@@ -99,13 +107,13 @@ export function resume(context, saved) {
  * @returns {unknown} a promise, if `restore` must wait for `init`
  */
 export function prepare(context, withInit) {
-  if (migration === undefined) throw new Error('it does not call node.migrate');
+  if (migration === undefined) throw new Error('it does not call node.migrate or node.state');
   identify(context);
   const isInitialized = withInit || !hasStartHook() || !hasInit();
   const started = hasStartHook() ? undefined : afterInit(runInit());
   const initial = initialState();
   fields = fieldsOf(initial);
-  prepared = { initial, notes: initialNotes(initial), isInitialized, started };
+  prepared = { initial, notes: migration.declared ? [] : initialNotes(initial), isInitialized, started };
   return withInit && hasStartHook() ? afterInit(runInit()) : undefined;
 }
 
@@ -148,6 +156,7 @@ export function start() {
  */
 function load(saved, initial, withDefaults) {
   const text = decode(saved.bytes);
+  if (migration.declared) return loadDeclared(text, saved.version);
   if (text.length >= LARGE_STATE) loadedText = text;
   const [inheritedNotes, inheritedFields, hasOnlyDoubles, inheritedInitFields] = attachedTo(text);
   const inherited = [...inheritedFields, ...(inheritedInitFields ?? [])];
@@ -177,6 +186,39 @@ function load(saved, initial, withDefaults) {
     prepared.loss = [describeLosses(lost), firstRename?.(loaded)].filter(Boolean).join('; ');
   }
   return result;
+}
+
+/**
+ * Loads a state that `node.state` has declared. It drops the fields that this version no longer has, so the host refuses a rename.
+ * @param {string} text
+ * @param {number} version
+ * @returns {void}
+ */
+function loadDeclared(text, version) {
+  const { root } = migration.declared;
+  const [notes, inheritedFields, hasOnlyDoubles, inheritedInitFields, types] = attachedTo(text);
+  const convert = version === migration.version ? undefined : (state) => current(state, version);
+  migration.declared.load(parseState(text, hasOnlyDoubles), types, convert, (state) => {
+    // Below the top level, `init` may have added data instead of fields.
+    const ofInit = ((initFields && inheritedInitFields) ?? []).filter((field) => field.length === 1);
+    const present = (types ? [] : Object.keys(state)).map((name) => [name]);
+    const inherited = convert ? [...fieldsOf(state), ...inheritedFields.filter((field) => field.length > 1)] : [...inheritedFields, ...ofInit, ...present];
+    const removed = (convert ? inheritedFields.filter((field) => field.length === 1) : inherited).filter((field) => !hasField(root, field));
+    for (const field of removed) Reflect.deleteProperty(Object(valueAt(state, field.slice(0, -1))), field.at(-1));
+    fill(state, defaultsOf(inherited, [...fields, ...Object.keys(root).map((name) => [name])], root));
+  });
+  const lost = convert ? [] : lostNotes(root, notes);
+  if (lost.length > 0) prepared.loss = `${describeLosses(lost)}. With node.state, increase the version, and do that in \`convert\``;
+}
+
+/**
+ * Whether this version has a field. It also counts if `init` has since replaced its parent.
+ * @param {object} root
+ * @param {string[]} field
+ * @returns {boolean}
+ */
+function hasField(root, field) {
+  return fields.some((own) => nameOf(own) === nameOf(field)) || Object.hasOwn(Object(valueAt(root, field.slice(0, -1))), field.at(-1));
 }
 
 /** The state before `load`, if it can be saved then. */

@@ -3,14 +3,16 @@ import { callable, natural, string } from './arguments.js';
 import { declareExpectations } from './assertions.js';
 import { callers, outcomeOf } from './calls.js';
 import { log, picture } from './console.js';
-import { host, oracle } from './contract.js';
+import { host, isConnected, oracle } from './contract.js';
 import { logUnhandled } from './dropped.js';
 import { ErrorCode, RpcError } from './errors.js';
+import { watchIdentity } from './frozen.js';
 import { runJob } from './jobs.js';
 import { MAX_REQUEST_DEPTH, parse, stringifyBody } from './json.js';
 import { RESIDENT, START, enterHandler, owner, rootOf, runAs } from './owner.js';
 import { captureStack, placesIn } from './places.js';
 import { Promise } from './promise.js';
+import { DeclaredState } from './state.js';
 
 /** The last request of a client that the host has forgotten. It forgets them in the order of their numbers. */
 let expiredUntil = 0n;
@@ -86,13 +88,15 @@ const underWay = new Set();
 /** @type {Invocation | undefined} The handler of `init`, while it waits. */
 let waitingInit;
 
-let show = () => null;
+let show = () => migration?.declared?.root;
 
-/** What was given to `node.migrate`. */
+/** What was given to `node.migrate` or `node.state`. */
 export let migration;
 
 /** The functions that were given to `node.onStart`. */
 const startHooks = [];
+
+const ONE_STATE = 'a plugin has one state: call node.state once, at the top level, and do not call node.migrate too';
 
 export const node = {
   /** This node's name. */
@@ -150,6 +154,20 @@ export const node = {
   },
 
   /**
+   * Declares the node's state, and returns it. See `index.d.ts`.
+   * @template {object} T
+   * @param {T} initial
+   * @param {{ version?: number, convert?: (saved: any, version: number) => unknown, classes?: Function[] }} [options]
+   * @returns {T}
+   */
+  state(initial, { version = 1, convert, classes = [] } = {}) {
+    if (isConnected || migration !== undefined) throw new Error(ONE_STATE);
+    natural(version, 'the version of node.state');
+    migration = { version, convert, save: () => initial, declared: new DeclaredState(initial, classes) };
+    return initial;
+  },
+
+  /**
    * Lets the plugin be swapped while the node runs, for another version or another algorithm that understands its state.
    * `save` returns the state, anything that JSON can hold; maps and sets become arrays. The successor runs `init`, then
    * `load`, and then the start hook. `version` counts the forms of the state: increase it when older ones can no
@@ -167,6 +185,7 @@ export const node = {
    *   convert?: (state: any, version: number) => unknown }} how
    */
   migrate(how) {
+    if (migration?.declared) throw new Error(ONE_STATE);
     natural(how.version, 'the version of node.migrate');
     callable(how.save, '`save` of node.migrate');
     callable(how.load, '`load` of node.migrate');
@@ -219,6 +238,8 @@ export const node = {
     return outcomeOf((timeoutMs) => oracle.timestamp(timeoutMs), how);
   },
 };
+
+watchIdentity(node);
 
 // A plugin may wrap `node.call`.
 const callMethod = node.call;

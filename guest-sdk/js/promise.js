@@ -36,6 +36,11 @@ export function runJobs() {
   for (const promise of unhandled) throw promise._value;
 }
 
+/** @returns {boolean} */
+export function hasJobs() {
+  return jobs.length > 0;
+}
+
 function runQueue() {
   // The array grows meanwhile.
   for (let next = 0; next < jobs.length; next++) {

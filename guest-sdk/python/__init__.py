@@ -23,39 +23,32 @@ what needs sockets, threads or processes does not, and `time.sleep` raises an er
 a time. `print` and `logging` go to the node's log; `time` and `random` are the host's, so the same seed gives the same
 run.
 
-Set initial values in `on_init`, and spawn background tasks in `on_start`. A hot swap repeats `on_init` without effects, loads the
-state, and runs `on_start`. Without an `on_init`, it runs `on_start` first.
+Keep the node's data in one dataclass, which reports show and a hot swap passes on. `__init__.pyi` lists the API.
+
+    @dataclass
+    class State:
+        value: int = 0
+
+    state = node.state(State())
+
+Set initial values that depend on the node in `on_init`, and spawn background tasks in `on_start`. A hot swap repeats `on_init`
+without effects, loads the state, and runs `on_start`.
 
 What a node must not forget when it crashes belongs on its disk:
 
     @node.on_init
     def init():
-        global value
-        value = disk.read("value", default=0)
+        state.value = disk.read("value", default=0)
 
-    disk.write("value", value)  # in a handler
+    disk.write("value", state.value)  # in a handler
     await disk.sync()  # before it answers
 
-Three more things help to test a node:
+Assertions help to test a node:
 
     always(new >= value, "the counter never shrinks", new=new, value=value)  # also `unreachable`
     sometimes(len(waiting) > 1, "two requests wait at the same time")  # also `reachable`
 
-    @node.on_inspect  # what `host` shows of the node's state
-    def state():
-        return {"value": value}
-
-    @node.on_save(version=1)  # for swaps while it runs
-    def save():
-        return {"value": value}
-
-    @node.on_load
-    def load(saved):
-        global value
-        value = saved["value"]
-
-Python 3.11 or later can import this package for unit tests. A call that needs the host then raises an error, and so does a broken
-assertion.
+`testing.py` has the harness for unit tests, which needs Python 3.11 or later.
 
 The top level of a module runs when the component is built. An `import` inside a function works too, but each node then compiles that
 module, and a third-party package must also be imported at the top. During the build there is no

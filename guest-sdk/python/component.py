@@ -10,7 +10,7 @@ from wit_world import exports
 from wit_world.exports import handover, migrate, tasks
 from wit_world.imports import types
 
-from . import assertions, building, system
+from . import assertions, building, system, variables
 from .calls import settle
 from .errors import summary
 from .log import logger, printable
@@ -44,6 +44,7 @@ class Node(exports.Node):
         with may_refuse("the node cannot start"):
             node.start_fresh(context)
         loop.turn()
+        variables.record("started")
 
     def on_message(self, message: types.Message) -> None:
         node.spawn(node.handle(message))
@@ -74,7 +75,7 @@ class Inspect(exports.Inspect):
 
     def state(self) -> str:
         try:
-            return node.state()
+            return node.inspected()
         except Exception:
             logger.exception("the state cannot be inspected")
             return "null"
@@ -120,17 +121,27 @@ class Handover(exports.Handover):
         loop.turn()
 
     def restore(self, state: handover.State) -> None:
+        variables.record("prepared")
         with may_refuse("the saved state cannot be loaded"):
             node.restore(state.bytes, state.version)
+        variables.record("restored")
 
     def start(self) -> None:
         probation.is_starting = False
         with may_refuse("the node cannot start"):
             node.run_start_hook()
             loop.turn()
+        variables.record("started")
 
     def set_probation(self, is_on: bool) -> None:
         probation.set(is_on)
+
+
+class Variables(exports.Variables):
+    """Interface `variables`."""
+
+    def report(self) -> str:
+        return variables.report()
 
 
 def read_sources(directory: str) -> None:
@@ -142,6 +153,7 @@ def read_sources(directory: str) -> None:
             # Without a time it is not compared with the file.
             linecache.cache[file] = (size, None, lines, name)
             assertions.find(module, "".join(lines))
+            variables.find(module, file.removeprefix(directory), lines)
 
 
 read_sources(plugin.__file__.removesuffix("plugin.py"))

@@ -26,7 +26,7 @@ class _Placeholder:
         return getattr(self, name)
 
     def __call__(self, *_: object) -> Any:
-        raise NotRunning(f"this call ({self._name}) needs the host; test it with `host converse` or `host test`")
+        raise NotRunning(f"this call ({self._name}) needs the host; test it with `start` from glomers.testing")
 
 
 if IS_COMPONENT:

@@ -35,10 +35,10 @@ class RpcError(Exception):
     @property
     def is_definite(self) -> bool:
         """Whether it is certain that the operation did not happen and never will."""
-        return self.code in ErrorCode and self.code not in (ErrorCode.TIMEOUT, ErrorCode.CRASH)
+        return self.code in list(ErrorCode) and self.code not in (ErrorCode.TIMEOUT, ErrorCode.CRASH)
 
     def __str__(self) -> str:
-        name = ErrorCode(self.code).name.lower().replace("_", "-") if self.code in ErrorCode else "error"
+        name = ErrorCode(self.code).name.lower().replace("_", "-") if self.code in list(ErrorCode) else "error"
         return f"{name} ({self.code}): {self.text}" if self.text else f"{name} ({self.code})"
 
 

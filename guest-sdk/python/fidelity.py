@@ -67,9 +67,9 @@ def notes_on(values: list[Any], path: list[Step]) -> Iterator[Note]:
 def attach(notes: list[Note], fields: list[Field], init_fields: list[Field] | None) -> str:
     """The whitespace that carries notes, and the fields that this version starts with, behind a JSON text. The fields that
     `on_init` adds have a line of their own, because released SDKs require exactly three items in the last line."""
-    last = _line([_LANGUAGE, notes, fields])
+    last = line_of([_LANGUAGE, notes, fields])
     if init_fields is not None:
-        return _line(init_fields) + last
+        return line_of(init_fields) + last
     return last if notes or fields else ""
 
 
@@ -84,7 +84,16 @@ def attached_to(saved: bytes) -> tuple[list[Note], list[Field], list[Field] | No
     return [], [], None
 
 
-def _line(value: Any) -> str:
+def last_line_of(saved: bytes) -> Any:
+    """The value of the last line from `line_of` behind a saved state, or `None`."""
+    try:
+        return _value_of(saved[saved.rindex(b"\n") + 1 :])
+    except (ValueError, OverflowError):
+        return None
+
+
+def line_of(value: Any) -> str:
+    """A line of whitespace that carries a value."""
     data = json.dumps(value, separators=(",", ":")).encode()
     return "\n" + f"{int.from_bytes(data):0{8 * len(data)}b}".translate(_TO_BLANKS)
 

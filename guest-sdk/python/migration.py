@@ -39,7 +39,7 @@ class Migration:
     def saved(self, *, with_init_fields: bool) -> bytes:
         """The state as it is handed over."""
         if self.save is None:
-            raise Refused("the plugin has no node.on_save")
+            raise Refused("the plugin has no node.on_save or node.state")
         state = self.save()
         if state is None:
             raise Refused(f"{self.save.__name__} returned None")
@@ -58,7 +58,7 @@ class Migration:
     def prepare(self) -> Any:
         """Records a successor's fields and types before `on_init`, and returns its state."""
         if self.load is None:
-            raise Refused("it has no node.on_load")
+            raise Refused("it has no node.on_load or node.state")
         initial = self.record_fields()
         self.initial_notes = self._initial_notes(initial)
         return initial

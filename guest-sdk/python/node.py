@@ -15,6 +15,7 @@ from .assertions import declare
 from .body import MAX_DEPTH, MAX_STORED_DEPTH, Body, decode, encode_body, picture
 from .calls import DEFAULT_TIMEOUT, outcome
 from .contract import IS_COMPONENT, NotRunning, host, oracle, types
+from .declared import DeclaredState
 from .dropped import log_unhandled
 from .errors import ErrorCode, RpcError, place_of, summary
 from .job import protected
@@ -47,6 +48,8 @@ class Message:
 
 Handler = Callable[[Message], Awaitable[dict[str, Any] | None]]
 
+_ONE_STATE = "a plugin has one state: call node.state once, at the top level, and use neither on_save nor on_load with it"
+
 
 class Node:
     """This node. There is one, `glomers.node`."""
@@ -69,7 +72,30 @@ class Node:
         # The host forgets clients' requests in the order of their numbers.
         self.expired_until = -1
 
+    def __getattr__(self, name: str) -> Any:
+        if name in ("id", "ids", "peers", "settings"):
+            raise AttributeError(f"node.{name} is not known at the top level, where no node runs yet; read it in `node.on_init`")
+        raise AttributeError(f"'Node' object has no attribute {name!r}", name=name, obj=self)
+
     # ---- What a plugin defines ----
+
+    def state(self, initial: Any = None, *, version: int = 1) -> Any:
+        """Declares a dataclass as the node's state, and returns the instance. See `__init__.pyi`. The form without an argument
+        is deprecated, and returns `inspected()`."""
+        if initial is None:
+            return self.inspected()
+        if self._migration.save is not None or self._migration.load is not None or hasattr(self, "id"):
+            raise ValueError(_ONE_STATE)
+        root = initial() if isinstance(initial, type) else initial
+        self._migration = DeclaredState(root, version, self._migration.convert)
+        # With an `on_init`, the start hook runs after the state is loaded.
+        self._init = self._init or (lambda: None)
+        return root
+
+    def _explicit(self) -> Migration:
+        if isinstance(self._migration, DeclaredState):
+            raise ValueError(_ONE_STATE)
+        return self._migration
 
     def handler(self, type: str) -> Callable[[Handler], Handler]:
         """Makes a coroutine the handler of messages of a type. It returns the body of the answer."""
@@ -99,7 +125,7 @@ class Node:
         """Makes a function the start hook, which spawns the background work. It runs after `on_init`, and again in the new
         version after `on_load`, so it must not reset the state. If it raises, the node does not start.
 
-        In a plugin without `on_init`, it runs before `on_load`, and may set initial values."""
+        In a plugin with neither `on_init` nor `node.state`, it runs before `on_load`, and may set initial values."""
         self._start = at_once("on_start", start, "; `node.spawn` runs a coroutine")
         return start
 
@@ -120,7 +146,7 @@ class Node:
         The swap waits for unanswered requests, and for tasks and timers that the state and `on_start` would not bring back."""
 
         def register(save: Save) -> Save:
-            self._migration.version, self._migration.save = version, at_once("on_save", save)
+            self._explicit().version, self._migration.save = version, at_once("on_save", save)
             return save
 
         return register
@@ -128,7 +154,7 @@ class Node:
     def on_load(self, load: Load) -> Load:
         """Makes a function take over the state that a predecessor saved. It runs after `on_init`. A field that the predecessor
         did not have keeps its initial value, unless the function gives it another. If it raises, the old plugin keeps running."""
-        self._migration.load = at_once("on_load", load, "; `node.spawn` runs a coroutine")
+        self._explicit().load = at_once("on_load", load, "; `node.spawn` runs a coroutine")
         return load
 
     def on_convert(self, convert: Convert) -> Convert:
@@ -163,9 +189,9 @@ class Node:
     def spawn(self, coroutine: Coroutine[Any, Any, None], *, resident: bool = False) -> asyncio.Task[None]:
         """Runs a coroutine alongside the handlers. Nobody has to wait for it; an exception in it is logged. `resident` marks
         one that `on_start` or `on_load` starts again. Only swap models 1 to 3 need that mark, to not wait for it."""
-        if not IS_COMPONENT:
+        if not IS_COMPONENT and asyncio._get_running_loop() is not loop:
             coroutine.close()
-            raise NotRunning("node.spawn needs the host; test it with `host converse` or `host test`")
+            raise NotRunning("node.spawn needs the host; test it with `start` from glomers.testing")
         if resident and owner.get() is Owner.AWAITED:
             context = copy_context()
             context.run(owner.set, Owner.RESIDENT)
@@ -255,8 +281,10 @@ class Node:
         frames = {task: _handler_frame(task) for task in loop.tasks()}
         return list(pending({task: frame.f_locals["message"].request for task, frame in frames.items() if frame}))
 
-    def state(self) -> str:
+    def inspected(self) -> str:
         """What it shows of its state."""
+        if self._state is None and isinstance(self._migration, DeclaredState):
+            return self._migration.picture()
         return "null" if self._state is None else picture(self._state())
 
     def expire(self, request: int) -> None:

@@ -32,11 +32,15 @@ func main() {
 
 	// Add one handler for each message type. Calls, the key-value services and n.Sleep block only their goroutine.
 	n.Handle("echo", func(msg glomers.Message) error {
-		reply, err := echo(msg)
-		if err != nil {
+		var body struct{ Echo json.RawMessage }
+		if err := msg.Decode(&body); err != nil {
 			return err
 		}
-		return n.Reply(msg, reply)
+		if body.Echo == nil {
+			return glomers.NewRPCError(glomers.MalformedRequest, "missing field `echo`")
+		}
+		heardAgain.Check(atomic.AddInt64(&state.Heard, 1) > 1)
+		return n.Reply(msg, map[string]any{"type": "echo_ok", "echo": body.Echo})
 	})
 
 	n.Handle("count", func(msg glomers.Message) error {
@@ -46,17 +50,4 @@ func main() {
 	if err := n.Run(); err != nil {
 		log.Fatal(err)
 	}
-}
-
-// echo does not call the host, so plugin_test.go can test it.
-func echo(msg glomers.Message) (map[string]any, error) {
-	var body struct{ Echo json.RawMessage }
-	if err := msg.Decode(&body); err != nil {
-		return nil, err
-	}
-	if body.Echo == nil {
-		return nil, glomers.NewRPCError(glomers.MalformedRequest, "missing field `echo`")
-	}
-	heardAgain.Check(atomic.AddInt64(&state.Heard, 1) > 1)
-	return map[string]any{"type": "echo_ok", "echo": body.Echo}, nil
 }

@@ -1,19 +1,18 @@
-// `go test` runs this file. A handler that calls the host needs `host converse` or `host test` instead.
+// `go test` runs this file. `go doc -all glomers/glomerstest` documents the harness.
 package main
 
 import (
-	"encoding/json"
 	"testing"
 
-	"glomers"
+	"glomers/glomerstest"
 )
 
 func TestEchoReturnsTheValueAndRefusesARequestWithoutOne(t *testing.T) {
-	reply, err := echo(glomers.Message{Body: []byte(`{"echo":"hello"}`)})
-	if text, _ := json.Marshal(reply); err != nil || string(text) != `{"echo":"hello","type":"echo_ok"}` {
-		t.Errorf("the reply is %s, with error %v", text, err)
+	node := glomerstest.Start(t, glomerstest.Options{})
+	if reply := node.Request(`{"type": "echo", "echo": "hello"}`); reply["echo"] != "hello" {
+		t.Errorf("the reply is %v", reply)
 	}
-	if _, err := echo(glomers.Message{Body: []byte(`{}`)}); glomers.ErrorCode(err) != glomers.MalformedRequest {
-		t.Errorf("a request without a value gave error %v", err)
+	if reply := node.Request(`{"type": "echo"}`); reply["type"] != "error" {
+		t.Errorf("the reply to a request without a value is %v", reply)
 	}
 }

@@ -1,10 +1,12 @@
-// `npm test` runs this file in Node.js. A handler that calls the host needs `host converse` or `host test` instead.
+// `npm test` runs this file. ./glomers/testing.d.ts documents the harness.
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ErrorCode } from 'glomers';
-import { echo } from './plugin.js';
+import { start } from 'glomers/testing.js';
 
 test('echo returns the value, and refuses a request without one', () => {
-  assert.deepEqual(echo({ body: { echo: 'hello' } }), { type: 'echo_ok', echo: 'hello' });
-  assert.throws(() => echo({ body: {} }), { code: ErrorCode.MALFORMED_REQUEST });
+  const node = start(new URL('plugin.js', import.meta.url));
+  assert.deepEqual(node.request({ type: 'echo', echo: 'hello' }), { type: 'echo_ok', echo: 'hello' });
+  assert.equal(node.request({ type: 'echo' }).code, ErrorCode.MALFORMED_REQUEST);
+  assert.deepEqual(node.sent(), []);
 });

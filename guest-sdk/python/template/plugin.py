@@ -1,11 +1,20 @@
 """{{name}}: an echo node. Describe your algorithm and its guarantees here."""
 
 import logging
+from dataclasses import dataclass
+from typing import Any
 
 from glomers import Message, node, sometimes
 
-heard = 0
-"""The node's state."""
+
+@dataclass
+class State:
+    """Keep all of the node's data here. Reports show it, and a hot swap passes it to the new plugin."""
+
+    heard: int = 0
+
+
+state = node.state(State())
 
 
 @node.on_init
@@ -20,33 +29,13 @@ def start() -> None:
 
 # Add one coroutine for each message type. It can await calls, timers and the key-value services.
 @node.handler("echo")
-async def echo(message: Message) -> dict:
-    global heard
-    heard += 1
-    sometimes(heard > 1, "a node hears more than one echo")
+async def echo(message: Message) -> dict[str, Any]:
+    state.heard += 1
+    sometimes(state.heard > 1, "a node hears more than one echo")
     return {"type": "echo_ok", "echo": message.body["echo"]}
 
 
 @node.handler("count")
-async def count(message: Message) -> dict:
-    global heard
-    heard += 1
-    return {"type": "count_ok", "count": heard}
-
-
-# The state that reports and invariants see, and the state that a hot swap passes to the new plugin.
-@node.on_inspect
-def state() -> dict:
-    return {"heard": heard}
-
-
-# Save and load every variable that you add. To rename or remove a field, increase the version and add `node.on_convert`.
-@node.on_save(version=1)
-def save() -> dict:
-    return {"heard": heard}
-
-
-@node.on_load
-def load(saved: dict) -> None:
-    global heard
-    heard = saved.get("heard", heard)
+async def count(message: Message) -> dict[str, Any]:
+    state.heard += 1
+    return {"type": "count_ok", "count": state.heard}

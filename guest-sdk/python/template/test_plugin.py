@@ -1,14 +1,14 @@
-"""`python -m unittest` runs this file. A handler that calls the host needs `host converse` or `host test` instead."""
+"""`python -m unittest` runs this file. ./glomers/testing.py documents the harness."""
 
 import unittest
 
-import plugin
-from glomers import Body, Message, RpcError
+from glomers import ErrorCode
+from glomers.testing import start
 
 
-class EchoTest(unittest.IsolatedAsyncioTestCase):
-    async def test_returns_the_value_and_refuses_a_request_without_one(self):
-        reply = await plugin.echo(Message("c1", Body(echo="hello")))
-        self.assertEqual(reply, {"type": "echo_ok", "echo": "hello"})
-        with self.assertRaises(RpcError):
-            await plugin.echo(Message("c1", Body()))
+class EchoTest(unittest.TestCase):
+    def test_returns_the_value_and_refuses_a_request_without_one(self) -> None:
+        node = start()
+        self.assertEqual(node.request({"type": "echo", "echo": "hello"}), {"type": "echo_ok", "echo": "hello"})
+        self.assertEqual(node.request({"type": "echo"})["code"], ErrorCode.MALFORMED_REQUEST)
+        self.assertEqual(node.sent(), [])

@@ -10,29 +10,29 @@ useExactNumbers();
 
 const isToldAgain = reachable('a neighbour does not acknowledge at once');
 
-const values = new Set();
-
-/** What has been sent to whom, `[neighbour, value]`, and not been acknowledged. */
-const untold = new Set();
-
-/** All other nodes until the topology comes. */
-let neighbours = [];
+const state = node.state({
+  values: new Set(),
+  /** All other nodes until the topology comes. */
+  neighbours: [],
+  /** What has been sent to whom, `[neighbour, value]`, and not been acknowledged. */
+  untold: new Set(),
+});
 
 node.on('init', () => {
-  neighbours = node.peers;
+  state.neighbours = node.peers;
 });
 
 node.onStart(() => {
-  for (const pair of untold) tell(pair);
+  for (const pair of state.untold) tell(pair);
 });
 
 async function tell(pair) {
   const [neighbour, value] = pair;
-  untold.add(pair);
-  while (untold.has(pair)) {
+  state.untold.add(pair);
+  while (state.untold.has(pair)) {
     try {
       await node.call(neighbour, { type: 'broadcast', message: value });
-      untold.delete(pair);
+      state.untold.delete(pair);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
       isToldAgain({ neighbour, value });
@@ -41,32 +41,22 @@ async function tell(pair) {
 }
 
 node.on('topology', ({ body }) => {
-  neighbours = body.topology?.[node.id] ?? [];
+  state.neighbours = body.topology?.[node.id] ?? [];
   return { type: 'topology_ok' };
 });
 
 node.on('broadcast', ({ src, body }) => {
   const value = body.message;
   if (!Number.isSafeInteger(value)) throw new RpcError(ErrorCode.MALFORMED_REQUEST, '`message` must be an integer');
-  if (!values.has(value)) {
-    values.add(value);
-    for (const neighbour of neighbours) {
+  if (!state.values.has(value)) {
+    state.values.add(value);
+    for (const neighbour of state.neighbours) {
       if (neighbour !== src) tell([neighbour, value]);
     }
   }
   return { type: 'broadcast_ok' };
 });
 
-node.on('read', () => ({ type: 'read_ok', messages: [...values] }));
+node.on('read', () => ({ type: 'read_ok', messages: [...state.values] }));
 
-node.inspect(() => ({ values: values.size, neighbours, untold: untold.size }));
-
-node.migrate({
-  version: 1,
-  save: () => ({ values, neighbours, untold }),
-  load(saved) {
-    for (const value of saved.values) values.add(value);
-    neighbours = saved.neighbours;
-    for (const pair of saved.untold) untold.add(pair);
-  },
-});
+node.inspect(() => ({ values: state.values.size, neighbours: state.neighbours, untold: state.untold.size }));

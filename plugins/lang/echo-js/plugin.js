@@ -5,13 +5,10 @@ import { ErrorCode, RpcError, node, useExactNumbers } from 'glomers';
 
 useExactNumbers();
 
-let heard = 0;
+const state = node.state({ heard: 0 });
 
 node.on('echo', ({ body }) => {
   if (body.echo === undefined) throw new RpcError(ErrorCode.MALFORMED_REQUEST, 'missing field `echo`');
-  heard++;
+  state.heard++;
   return { type: 'echo_ok', echo: body.echo };
 });
-
-node.inspect(() => ({ heard }));
-node.migrate({ version: 1, save: () => heard, load: (saved) => { heard = saved; } });

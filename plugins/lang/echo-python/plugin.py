@@ -1,33 +1,19 @@
 """echo in Python: sends back what each echo carries."""
 
+from dataclasses import dataclass
+
 from glomers import Message, node
 
-heard = 0
+
+@dataclass
+class State:
+    heard: int = 0
 
 
-@node.on_init
-def init() -> None:
-    """Set initial values here. Without this hook, `on_start` would run before `on_load`."""
+state = node.state(State())
 
 
 @node.handler("echo")
 async def echo(message: Message) -> dict:
-    global heard
-    heard += 1
+    state.heard += 1
     return {"type": "echo_ok", "echo": message.body["echo"]}
-
-
-@node.on_inspect
-def state() -> dict:
-    return {"heard": heard}
-
-
-@node.on_save(version=1)
-def save() -> int:
-    return heard
-
-
-@node.on_load
-def load(saved: int) -> None:
-    global heard
-    heard = saved

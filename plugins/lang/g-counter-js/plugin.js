@@ -57,4 +57,5 @@ node.on('read', async () => {
 
 node.inspect(() => ({ last_known: lastKnown }));
 
+// The g-counters of the other languages save a bare number, which `node.state` cannot do.
 node.migrate({ version: 1, save: () => lastKnown, load: (saved) => { lastKnown = saved; } });

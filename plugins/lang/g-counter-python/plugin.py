@@ -58,6 +58,7 @@ def state() -> dict:
     return {"last_known": last_known}
 
 
+# The g-counters of the other languages save a bare number, which `node.state` cannot do.
 @node.on_save(version=1)
 def save() -> int:
     return last_known

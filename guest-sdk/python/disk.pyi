@@ -1,0 +1,6 @@
+# For `from glomers import disk`, mypy also loads the module of that name. This stub keeps it out of the SDK's source.
+# `__init__.pyi` has the types.
+
+from typing import Any
+
+def __getattr__(name: str) -> Any: ...
