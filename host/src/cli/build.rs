@@ -24,8 +24,8 @@ use super::terminal::{note, print_line, with_spinner};
 pub(super) struct Arguments {
     /// Directories of the plugins to build, or core modules as .wasm or .wat files
     ///
-    /// The default is the working directory if it is a plugin, and otherwise every plugin crate of the Cargo
-    /// workspace.
+    /// The default is the working directory if it is a plugin, and otherwise every plugin below it. In a Cargo
+    /// workspace with crates in plugins/, it is those crates.
     #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
 
@@ -54,6 +54,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         report(glomers_toolchains::one_with(path, None, profile)?)?;
     } else if !arguments.paths.is_empty() {
         arguments.paths.iter().try_for_each(|path| build_at(path, profile))?;
+    } else if let plugins @ [_, ..] = &plugins_of_repository(here)[..] {
+        return build_each(plugins, profile, arguments.all).map(|()| ExitCode::SUCCESS);
     } else if glomers_toolchains::is_plugin(here) && !arguments.all && !glomers_toolchains::has_others(here) {
         build_at(here, profile)?;
     } else {
@@ -63,14 +65,15 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         built.into_iter().try_for_each(report)?;
     }
     if arguments.all {
-        build_other_languages(here, profile)?;
+        let others = glomers_toolchains::other_languages(here)?.into_iter().map(|(dir, _)| dir);
+        build_each(&others.collect::<Vec<_>>(), profile, true)?;
     }
     Ok(ExitCode::SUCCESS)
 }
 
-/// Builds the plugin at `path`, or the plugins of the Go module there.
+/// Builds the plugin at `path`, or else the plugins below it.
 fn build_at(path: &Path, profile: Profile) -> Result<()> {
-    match &glomers_toolchains::go_plugins_below(path)[..] {
+    match &glomers_grading::plugins_below(path)[..] {
         [] => report(build_plugin(path, profile)?),
         plugins => plugins.iter().try_for_each(|plugin| report(build_plugin(plugin, profile)?)),
     }
@@ -88,15 +91,21 @@ fn build_plugin(dir: &Path, profile: Profile) -> Result<Built> {
     with_spinner(&format!("building {}", dir.display()), || glomers_toolchains::one_with(dir, None, profile))
 }
 
-/// Builds the workspace's plugins that are not in Rust, and skips those whose toolchain is not installed.
-fn build_other_languages(here: &Path, profile: Profile) -> Result<()> {
-    for (dir, language) in glomers_toolchains::other_languages(here)? {
-        match build_plugin(&dir, profile) {
+/// The plugins below `dir`, unless Cargo builds them together, as the crates in a workspace's `plugins`.
+fn plugins_of_repository(dir: &Path) -> Vec<PathBuf> {
+    let is_workspace =
+        |root: &Path| root.join("Cargo.toml").is_file() && glomers_toolchains::has_others(root);
+    let is_in_workspace = std::path::absolute(dir).is_ok_and(|dir| dir.ancestors().any(is_workspace));
+    if is_in_workspace { Vec::new() } else { glomers_grading::plugins_below(dir) }
+}
+
+/// With `may_skip`, a plugin whose toolchain is not installed is no error.
+fn build_each(plugins: &[PathBuf], profile: Profile, may_skip: bool) -> Result<()> {
+    for dir in plugins.iter().map(|dir| glomers_toolchains::from_here(dir)) {
+        match build_plugin(Path::new(&dir), profile) {
             Ok(built) => report(built)?,
-            Err(error) if error.is::<Missing>() => {
-                note(format_args!("skipped {}: {error:#}", dir.display()));
-            }
-            Err(error) => return Err(error.context(format!("{} ({})", dir.display(), language.title))),
+            Err(error) if may_skip && error.is::<Missing>() => note(format_args!("skipped {dir}: {error:#}")),
+            Err(error) => return Err(error.context(dir)),
         }
     }
     Ok(())

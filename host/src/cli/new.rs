@@ -24,8 +24,9 @@ use super::terminal::{note, print_line};
 /// The new directory builds as it is. It has handlers to fill in, a README, and a test or a challenge to run.
 /// An existing directory is never replaced.
 ///
-/// In a project, `host new .` updates its copy of the SDK. An SDK file that you have edited stays, or is saved
-/// as FILE.orig if the SDK has changed it too.
+/// The plugins of a repository share one copy of each SDK. In a plugin or in the root, `host new .` updates
+/// that copy. An SDK file that you have edited stays, or is saved as FILE.orig if the SDK has changed it
+/// too.
 ///
 /// Given the directory of an existing Go program, this adds the SDK, updates go.mod, and lists the edits that
 /// make the program a plugin.
@@ -56,7 +57,7 @@ pub(super) struct Arguments {
 
     /// Make the starter a plugin instead of an ordinary program
     ///
-    /// Starters in C, C++ and Zig are always plugins.
+    /// Starters in C, C++, Zig and TypeScript are always plugins.
     #[arg(long, requires = "challenge", conflicts_with = "workload")]
     plugin: bool,
 
@@ -76,7 +77,7 @@ pub(super) struct Arguments {
 
 /// A clap parser that accepts the name of any supported language.
 pub(super) fn languages() -> PossibleValuesParser {
-    PossibleValuesParser::new(LANGUAGES.iter().map(|language| language.name))
+    PossibleValuesParser::new(LANGUAGES.iter().map(|language| language.name).chain(["ts"]))
 }
 
 fn challenges() -> impl TypedValueParser<Value = &'static Challenge> {

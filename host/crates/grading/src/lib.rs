@@ -25,7 +25,7 @@ mod solution;
 mod summary;
 mod toml_update;
 
-pub use self::discovery::foreign_extensions;
+pub use self::discovery::{foreign_extensions, plugins_below};
 pub use self::frontend::Frontend;
 pub use self::invocation::{Code, Invocation};
 pub use self::pipeline::Pipeline;

@@ -12,6 +12,7 @@ pub mod interface;
 pub mod json;
 mod kind;
 mod names;
+pub mod repository;
 pub mod segment;
 pub mod services;
 mod shape;

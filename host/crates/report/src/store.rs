@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use anyhow::ensure;
 use glomers_checker::history::History;
 use glomers_protocol::file_name;
+use glomers_protocol::repository::create_ignored;
 use glomers_simulator::Run;
 use glomers_simulator::results::Results;
 use serde::Serialize;
@@ -112,7 +113,7 @@ pub fn check_whole(file: &str, things: &str, counted: usize, found: usize) -> an
 
 /// Makes sure that runs can be kept in a store, before one takes long.
 pub fn prepare(store: &Path) -> io::Result<()> {
-    fs::create_dir_all(store)?;
+    create_ignored(store, "*")?;
     tempfile::tempfile_in(store).map(drop)
 }
 
@@ -124,6 +125,7 @@ pub fn make_latest(store: &Path, workload: &str, folder: &Path) -> io::Result<()
 
 /// A folder named for this moment, which nobody else has.
 fn create_folder(parent: &Path) -> io::Result<PathBuf> {
+    parent.parent().map_or(Ok(()), |store| create_ignored(store, "*"))?;
     fs::create_dir_all(parent)?;
     let now = jiff::Timestamp::now().strftime(FOLDER_FORMAT).to_string();
     let mut name = now.clone();

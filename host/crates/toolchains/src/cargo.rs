@@ -38,6 +38,16 @@ pub(super) fn lone_plugin(dir: &Path) -> Option<PathBuf> {
     dir.ancestors().find(|root| has_sdk(root) && is_plugin(root)).map(Path::to_owned)
 }
 
+/// Whether a directory is the root of a workspace.
+pub(super) fn is_workspace(dir: &Path) -> bool {
+    manifest(dir).is_ok_and(|manifest| manifest.workspace.is_some())
+}
+
+/// The directory of the SDK, if the crate in `dir` depends on it by a path.
+pub(super) fn sdk_path(dir: &Path) -> Option<PathBuf> {
+    Some(dir.join(manifest(dir).ok()?.dependencies.get("guest-sdk")?.get("path")?.as_str()?))
+}
+
 fn has_sdk(root: &Path) -> bool {
     root.join("guest-sdk/Cargo.toml").is_file()
 }
@@ -60,9 +70,13 @@ fn with_member(manifest: &str, member: &str) -> Option<String> {
     };
     let with = match members(manifest)? {
         None => manifest.replacen("[workspace]", &format!("[workspace]\nmembers = [{member:?}]"), 1),
+        Some(known) if known.iter().filter_map(toml::Value::as_str).any(|it| covers(it, member)) => {
+            return Some(manifest.to_owned());
+        }
         Some(_) => {
             let (before, workspace) = manifest.split_once("[workspace]")?;
-            let list = workspace.find("members")?;
+            let starts_line = |at: &usize| workspace[..*at].trim_end_matches([' ', '\t']).ends_with('\n');
+            let list = workspace.match_indices("members").map(|(at, _)| at).find(starts_line)?;
             let first = list + workspace[list..].find('[')? + 1;
             let (begin, rest) = workspace.split_at(first);
             format!("{before}[workspace]{begin}{member:?}, {rest}")
@@ -70,6 +84,12 @@ fn with_member(manifest: &str, member: &str) -> Option<String> {
     };
     let is_member = members(&with)??.iter().any(|known| known.as_str() == Some(member));
     is_member.then_some(with)
+}
+
+/// Whether an entry of `members`, such as `crates/*`, includes this member.
+fn covers(entry: &str, member: &str) -> bool {
+    let rest = entry.strip_suffix('*').and_then(|prefix| member.strip_prefix(prefix));
+    entry == member || rest.is_some_and(|rest| !rest.contains('/'))
 }
 
 /// Whether a directory is a crate that makes a plugin.
@@ -113,6 +133,9 @@ struct Manifest {
     lib: Lib,
     #[serde(default)]
     profile: toml::Table,
+    #[serde(default)]
+    dependencies: toml::Table,
+    workspace: Option<toml::Value>,
 }
 
 #[derive(Default, Deserialize)]

@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use anyhow::{Context, Result};
 
 /// A file that is to be written.
+#[derive(Clone)]
 pub(super) struct File {
     /// Where it goes, from the project's directory.
     pub path: PathBuf,

@@ -3,6 +3,7 @@
 
 mod settings;
 mod timers;
+mod variables;
 
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
@@ -12,7 +13,7 @@ use anyhow::Result;
 use glomers_protocol::diagnostics;
 
 use super::compiler::run_for_module;
-use super::files::File;
+use super::files::{File, update};
 use super::language::{Language, Packaging, Place, Source};
 use super::subprocess::run;
 use super::tool::{Found, Registry, Tool};
@@ -93,6 +94,22 @@ impl Compiler {
         Ok(compiler)
     }
 
+    /// Writes the patched and the generated files into `scratch`, and returns the file that every build must then
+    /// pass as `-overlay`.
+    pub fn write_overlay(&mut self, scratch: &Path) -> Result<PathBuf> {
+        let files = self.patch_timers(scratch)?.into_iter().chain(variables::files(&self.directory));
+        let mut overlay = serde_json::json!({"Replace": {}});
+        for (number, (path, text)) in files.enumerate() {
+            // Without the usual extension, `go vet ./...` ignores it.
+            let copy = scratch.join(format!("{number}.go.generated"));
+            update(&copy, text.as_bytes())?;
+            overlay["Replace"][&*path.to_string_lossy()] = serde_json::to_value(copy)?;
+        }
+        let index = scratch.join("generated.json");
+        update(&index, overlay.to_string().as_bytes())?;
+        Ok(index)
+    }
+
     /// A call of `go`.
     pub fn command(&self) -> Command {
         let mut command = self.go.command();
@@ -109,7 +126,7 @@ impl Compiler {
 
 fn compile(source: &Source) -> Result<Vec<u8>> {
     let mut go = Compiler::for_plugin(&source.dir)?;
-    let overlay = go.patch_timers(&source.scratch()?)?;
+    let overlay = go.write_overlay(&source.scratch()?)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
     let mut component =
         integrity::guard(&module.with_extension("sum"), std::slice::from_ref(&module), || {

@@ -5,6 +5,7 @@
 pub(super) mod engine;
 mod imports;
 mod interpreter;
+mod variables;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -36,6 +37,10 @@ pub(super) const JS: Language = Language {
     compile,
     template,
 };
+
+/// It differs only in its template. A project that has been created counts as one in JavaScript.
+pub(super) const TYPESCRIPT: Language =
+    Language { name: "ts", title: "TypeScript", template: typescript_template, ..JS };
 
 /// Bundles modules.
 pub(super) const ESBUILD: Tool = Tool {
@@ -150,7 +155,8 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
 /// contract asks for. Also where its lines come from.
 fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places)> {
     let scratch = source.scratch()?;
-    let sdk = vendored_sdk::locate(source, FOLDERS)?;
+    // esbuild resolves the link to a shared SDK in the paths that it reports.
+    let sdk = dunce::canonicalize(vendored_sdk::locate(source, FOLDERS)?)?;
     let plugins = JS.markers_in(&source.dir);
     let plugin = plugins.first().context("the plugin's source file was deleted during the build")?;
     ensure!(
@@ -187,6 +193,7 @@ fn add_places(source: &Source, sdk: &Path, bundle: &Path) -> Result<Places> {
     let is_own = |path: &Path| !path.starts_with(sdk) && !path.starts_with(&scratch);
     let text = read(bundle)?;
     let places = Places::read(&text, &map, &scratch, &source.dir, is_own)?;
+    let text = variables::with_list(&text, &places, &source.dir).unwrap_or(text);
     let text = with_jobs(&text).unwrap_or(text).replace(RETURN_AGAIN, RETURN_ONCE);
     let text = text.replacen(ASYNC_HELPER, &format!("{ASYNC_HELPER}{TRY_SDK_ASYNC}"), 1);
     let text = format!("{text}\nglobalThis.glomersPlaces = {};\n", serde_json::to_string(&places)?);
@@ -250,11 +257,27 @@ fn template(place: &Place) -> Result<Vec<File>> {
     if place.workspace.is_none() {
         // Node.js finds the SDK even before `npm install`, which replaces this package with a link.
         let manifest = "{ \"name\": \"glomers\", \"type\": \"module\", \"main\": \"index.js\" }\n";
-        for (name, text) in
-            [("package.json", manifest), ("index.js", "export * from '../../glomers/index.js';\n")]
-        {
-            files.push(File { path: Path::new("node_modules/glomers").join(name), text: text.to_owned() });
+        let package = Path::new("node_modules/glomers");
+        files.push(File { path: package.join("package.json"), text: manifest.to_owned() });
+        for module in ["index", "testing"] {
+            let text = format!("export * from '../../glomers/{module}.js';\n");
+            files.extend(
+                ["js", "d.ts"]
+                    .map(|kind| File { path: package.join(format!("{module}.{kind}")), text: text.clone() }),
+            );
         }
+    }
+    Ok(files)
+}
+
+/// The JavaScript template is valid TypeScript, so only the names and the strictness change.
+fn typescript_template(place: &Place) -> Result<Vec<File>> {
+    let edits =
+        [("plugin.js", "plugin.ts"), ("jsconfig", "tsconfig"), ("\"strict\": false", "\"strict\": true")];
+    let edited = |text: &str| edits.iter().fold(text.to_owned(), |text, (old, new)| text.replace(old, new));
+    let mut files = template(place)?;
+    for file in files.iter_mut().filter(|file| file.path.iter().count() == 1) {
+        *file = File { path: edited(&file.path.to_string_lossy()).into(), text: edited(&file.text) };
     }
     Ok(files)
 }

@@ -5,13 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use glomers_protocol::diagnostics;
+use glomers_protocol::{diagnostics, repository};
 use glomers_runtime::sandbox::file_lock::FileLock;
 
 use super::inputs::{self, Inputs};
 use super::profile::Profile;
 use super::tool::{Found, Missing, Tool};
-use super::{cargo, files};
+use super::{cargo, files, js};
 
 /// A language, as data.
 pub struct Language {
@@ -71,7 +71,8 @@ pub(super) struct Place {
 impl Language {
     /// Finds a tool that plugins of this language need. The error says how to install it.
     pub fn require(&self, tool: &Tool) -> Result<Found, Missing> {
-        tool.find().ok_or_else(|| Missing::new(tool, self.name, format!("{} plugins need", self.title)))
+        let toolchain = if self.name == js::TYPESCRIPT.name { js::JS.name } else { self.name };
+        tool.find().ok_or_else(|| Missing::new(tool, toolchain, format!("{} plugins need", self.title)))
     }
 
     /// The files that mark a directory as a plugin of this language, if it is one.
@@ -152,7 +153,8 @@ impl Source {
     /// Creates the [directory for intermediate files](scratch_of).
     pub fn scratch(&self) -> Result<PathBuf> {
         let scratch = scratch_of(&self.dir);
-        fs::create_dir_all(&scratch).with_context(|| format!("cannot create {}", scratch.display()))?;
+        repository::create_ignored(&scratch, "*")
+            .with_context(|| format!("cannot create {}", scratch.display()))?;
         Ok(scratch)
     }
 

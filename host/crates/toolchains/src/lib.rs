@@ -36,6 +36,7 @@ mod source_map;
 mod sources;
 pub mod subprocess;
 mod tool;
+mod variables;
 mod vendored_sdk;
 mod wasm32;
 mod zig;
@@ -45,6 +46,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
+use glomers_protocol::repository::create_ignored;
 use glomers_runtime::guest::module::to_component;
 
 pub use self::build::{Build, existing_component, lacks_toolchain};
@@ -74,7 +76,7 @@ pub const WORKLOAD_LANGUAGES: &[&Language] = &[&rust::WORKLOAD, &python::WORKLOA
 impl Language {
     /// The language of this name, as in `--lang`.
     pub fn named(name: &str) -> Option<&'static Language> {
-        LANGUAGES.iter().find(|language| language.name == name).copied()
+        LANGUAGES.iter().copied().chain([&js::TYPESCRIPT]).find(|language| language.name == name)
     }
 
     /// The same for a workload. Fails, in words, if there is no SDK for it.
@@ -142,6 +144,7 @@ pub fn one_with(dir: &Path, place: Option<&Path>, profile: Profile) -> Result<Bu
     let place = place.map_or_else(|| language.place(&dir), |place| Ok(place.to_owned()))?;
     let source = Source { dir, name, profile };
     let wasm = language.compile(&source)?;
+    create_ignored(&place, "*.wasm").with_context(|| format!("cannot create {}", place.display()))?;
     let built = install::install(&install::sandbox()?, &place, &source.name, &wasm)?;
     if is_usual_place {
         last_build::Success::record(&source.dir, &built, began);

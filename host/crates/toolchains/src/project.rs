@@ -4,6 +4,7 @@ mod adoption;
 mod checksums;
 mod go_edits;
 mod go_manifest;
+mod sharing;
 mod update;
 
 use std::fs;
@@ -14,6 +15,7 @@ use glomers_protocol::with_command_name;
 
 pub use self::adoption::{Adoption, adopt};
 pub(crate) use self::checksums::with_checksums;
+pub(crate) use self::update::sdk_of;
 pub use self::update::{Update, update_sdk};
 use super::cargo::{self, workspace_with_sdk};
 use super::files::{self, File};
@@ -95,7 +97,11 @@ fn create_plugin(
     ensure_absent(&place.dir)?;
     let mut files = (language.template)(&place)?;
     adapt(name, &mut files);
-    write_directory(&place.dir, files)?;
+    if place.workspace.is_some() || place.sibling.is_some() {
+        write_directory(&place.dir, files)?;
+    } else {
+        sharing::write(&place.dir, language, files)?;
+    }
     if let Some(sibling) = &place.sibling {
         cargo::add_member(sibling, &format!("plugins/{name}"))?;
     }

@@ -281,6 +281,11 @@ fn manifest(name: &str, features: &[&str]) -> Result<String> {
     ))
 }
 
+/// The part of a new plugin's manifest that a member of a workspace may have.
+pub(super) fn as_member(manifest: &str) -> &str {
+    manifest.split("\n# The profile of").next().unwrap_or(manifest)
+}
+
 /// What every crate of a plugin says of itself.
 fn package(name: &str, sdk: &str, features: &[&str]) -> String {
     let features = if features.is_empty() { String::new() } else { format!(", features = {features:?}") };

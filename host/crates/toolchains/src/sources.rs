@@ -31,13 +31,15 @@ pub fn source_of(wasm: &Path) -> Option<PathBuf> {
     let wasm = std::path::absolute(wasm).ok()?;
     let (name, place) = (wasm.file_stem()?.to_str()?, wasm.parent()?);
     let project = if place.ends_with("plugins") { place.parent()? } else { place };
-    let by_language = subdirectories(place).unwrap_or_default().into_iter().map(|dir| dir.join(name));
+    // The members of a workspace are often in a directory such as `crates`.
+    let parents = [place].into_iter().chain(cargo::is_workspace(project).then_some(project));
+    let nested = parents.flat_map(|dir| subdirectories(dir).unwrap_or_default()).map(|dir| dir.join(name));
     let places = [place.join(name), project.join(name), project.to_owned()];
     let is_source = |dir: &PathBuf| {
         let language = Language::marked(dir).filter(|_| is_plugin(dir));
         language.is_some_and(|language| language.name_of(dir).is_ok_and(|found| found == name))
     };
-    let found = places.iter().cloned().chain(by_language).find(is_source);
+    let found = places.iter().cloned().chain(nested).find(is_source);
     found.or_else(|| places.into_iter().find(|dir| is_broken_source(dir, name)))
 }
 

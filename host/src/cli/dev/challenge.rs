@@ -1,6 +1,6 @@
 //! `host dev 3c`: grades a challenge after each save, as `host challenges 3c` does, and shrinks its failure.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use glomers_campaign::project_file::{self, ProjectFile};
@@ -28,7 +28,12 @@ pub(super) fn requested(arguments: &Arguments) -> Option<Vec<&'static Challenge>
     (!(challenges.is_empty() || has_tests && arguments.path.is_dir())).then_some(challenges)
 }
 
-/// The challenges to grade, and the files of their solutions.
+/// Whether the `host.toml` in a directory lists tests.
+pub(super) fn has_tests(dir: &Path) -> bool {
+    ProjectFile::read(&dir.join(project_file::NAME)).is_ok_and(|file| file.tests.is_some())
+}
+
+/// The challenges to grade, and the files of their solutions. An empty list means all that have a solution.
 pub(super) struct Grading {
     challenges: Vec<&'static Challenge>,
     sources: PathBuf,

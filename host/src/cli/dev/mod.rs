@@ -15,8 +15,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Instant;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use clap::Args;
+use glomers_campaign::project_file;
 use glomers_protocol::HOST;
 use glomers_report::recording::Recording;
 
@@ -43,7 +44,7 @@ const MAX_WARNINGS: usize = 3;
 /// With a `[server]` table in host.toml, it tests that server, and also watches its client and its files.
 ///
 /// `host dev 3c` reruns a Gossip Glomers challenge instead, on the solution that `host challenges` finds
-/// here.
+/// here. In the root of a repository of plugins, `host dev` reruns all their challenges.
 ///
 /// Rust plugins get a quick, lightly optimised build with debug checks. Use `host build --release` for an
 /// optimised one.
@@ -89,7 +90,34 @@ pub(super) struct Arguments {
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     match challenge::requested(arguments) {
         Some(challenges) => watch(arguments, Grading::new(arguments, challenges)?),
-        None => watch(arguments, TestList::find(arguments)?),
+        None => match &plugins_of_repository(arguments)[..] {
+            [] => watch(arguments, TestList::find(&arguments.path, arguments)?),
+            [only] if !arguments.workloads.is_empty() || challenge::has_tests(only) => {
+                watch(arguments, TestList::find(only, arguments)?)
+            }
+            [first, ..] if !arguments.workloads.is_empty() => {
+                bail!(
+                    "there are several plugins here; name one, as in `{HOST} dev {} -w WORKLOAD`",
+                    plugin::from_here(first)
+                )
+            }
+            _ => watch(arguments, Grading::new(arguments, Vec::new())?),
+        },
+    }
+}
+
+/// The plugins below the working directory, unless the user has chosen something else to test.
+fn plugins_of_repository(arguments: &Arguments) -> Vec<PathBuf> {
+    let here = Path::new(".");
+    let is_chosen =
+        arguments.path != here || arguments.program.is_some() || here.join(project_file::NAME).exists();
+    let is_program = || {
+        glomers_toolchains::program::is_program(here) && glomers_toolchains::go_plugins_below(here).is_empty()
+    };
+    if is_chosen || !arguments.workloads.is_empty() && is_program() {
+        Vec::new()
+    } else {
+        glomers_grading::plugins_below(here)
     }
 }
 

@@ -1,6 +1,6 @@
 //! `host dev` without a challenge: builds one subject, runs its list of tests, and prints their table.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
@@ -14,6 +14,8 @@ use super::{Arguments, Round, Task};
 use crate::cli::terminal::{Cell, Table, Tone, print_line, print_table, with_spinner};
 
 pub(super) struct TestList {
+    /// The path from which the subject was found.
+    path: PathBuf,
     /// The directory of `host.toml`.
     dir: PathBuf,
     subject: Subject,
@@ -27,8 +29,7 @@ pub(super) struct Results {
 }
 
 impl TestList {
-    pub fn find(arguments: &Arguments) -> Result<TestList> {
-        let path = &arguments.path;
+    pub fn find(path: &Path, arguments: &Arguments) -> Result<TestList> {
         let dir = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
         let subject = Subject::of(&dir, arguments.program.as_deref())?;
         let dir = match &subject {
@@ -36,7 +37,7 @@ impl TestList {
             _ if is_module(&dir) => project::directory_of_module(&dir)?,
             _ => dir,
         };
-        Ok(TestList { dir, subject })
+        Ok(TestList { path: path.to_owned(), dir, subject })
     }
 
     fn is_server(&self) -> bool {
@@ -50,7 +51,7 @@ impl Task for TestList {
     fn locate(&mut self, arguments: &Arguments) -> (PathBuf, Vec<PathBuf>) {
         // Resolve the path again, since a symbolic link may have changed. If the sources are missing, the
         // build reports that.
-        if let Ok(found) = TestList::find(arguments) {
+        if let Ok(found) = TestList::find(&self.path, arguments) {
             *self = found;
         }
         let files = [

@@ -6,9 +6,10 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use glomers_campaign::trial::spec::shell::quoted_path;
 use glomers_grading::lessons::starter::Surroundings;
+use glomers_grading::plugins_below;
 use glomers_protocol::HOST;
 use glomers_toolchains::program::is_program;
-use glomers_toolchains::{Language, from_here, go_plugins_below, is_plugin, project};
+use glomers_toolchains::{Language, from_here, is_plugin, project};
 
 use super::super::terminal::print_line;
 use super::{Arguments, note_missing_tools};
@@ -22,23 +23,33 @@ const PORTING_TABLES: [(&str, &str); 3] = [
 
 /// Returns `false` if `path` is left to be the name of a new project.
 pub(super) fn handle(path: &Path, arguments: &Arguments) -> Result<bool> {
-    let allows = |name: &str| arguments.lang.as_deref().is_none_or(|lang| lang == name);
+    let allows = |name: &str| {
+        arguments.lang.as_deref().is_none_or(|lang| lang == name || (lang, name) == ("ts", "js"))
+    };
     // Only `.` and `..` update a project, so that creating one twice remains an error.
     let is_unnamed = path.file_name().is_none();
-    let language = Language::marked(path).filter(|language| is_unnamed && allows(language.name));
-    let update = language.map(|language| project::update_sdk(path, language)).transpose()?.flatten();
-    if let Some(update) = &update {
+    let language_of =
+        |dir: &Path| Language::marked(dir).filter(|language| is_unnamed && allows(language.name));
+    let below = if is_unnamed { plugins_below(path) } else { Vec::new() };
+    let mut updates = Vec::<project::Update>::new();
+    for dir in [path].into_iter().chain(below.iter().map(|dir| &**dir)) {
+        let update =
+            language_of(dir).map(|language| project::update_sdk(dir, language)).transpose()?.flatten();
+        let Some(update) = update.filter(|new| updates.iter().all(|done| done.dir != new.dir)) else {
+            continue;
+        };
         let result = if update.is_changed { "updated the SDK" } else { "the SDK is up to date" };
         print_line(&format!("{}: {result}", from_here(&update.dir)))?;
         update.notes.iter().try_for_each(print_line)?;
-        if update.is_changed {
-            print_line(&format!("Next: {HOST} build"))?;
-            return Ok(true);
-        }
-        // The adoption would ask the user to choose one of them.
-        if go_plugins_below(path).len() > 1 {
-            return Ok(true);
-        }
+        updates.push(update);
+    }
+    if updates.iter().any(|update| update.is_changed) {
+        print_line(&format!("Next: {HOST} build"))?;
+        return Ok(true);
+    }
+    // The adoption would ask the user to choose one of them.
+    if !updates.is_empty() && below.len() > 1 {
+        return Ok(true);
     }
     if !arguments.workload
         && allows("go")
@@ -47,10 +58,10 @@ pub(super) fn handle(path: &Path, arguments: &Arguments) -> Result<bool> {
         report_adoption(&adoption)?;
         return Ok(true);
     }
-    if update.is_none() && is_unnamed && path.is_dir() {
-        bail!(advice(path, language.is_some()));
+    if updates.is_empty() && is_unnamed && path.is_dir() {
+        bail!(advice(path, language_of(path).is_some()));
     }
-    Ok(update.is_some())
+    Ok(!updates.is_empty())
 }
 
 /// What to do in a directory that has neither a copy of the SDK nor a Go program.

@@ -127,6 +127,16 @@ impl Discovery {
     }
 }
 
+/// The directories of the plugins that grading finds below `root`. There are none if `root` is itself a plugin, or is too large
+/// to search.
+pub fn plugins_below(root: &Path) -> Vec<PathBuf> {
+    let Some(Ok(Tree { mut plugins, .. })) = (!tree::is_plugin(root)).then(|| Tree::read(root)) else {
+        return Vec::new();
+    };
+    plugins.sort();
+    plugins
+}
+
 /// The variants of the program at `path`, if Cargo features or Go build tags select its challenges.
 pub(super) fn variants_of(path: &Path) -> Option<Vec<Candidate>> {
     let path = dunce::canonicalize(path).ok()?;

@@ -198,7 +198,7 @@ fn skip_of(directory: &Path) -> Option<Skip> {
 
 /// Whether a directory holds the source of a node plugin. Ordinary projects have `go.mod` and `Cargo.toml` too, and a workload
 /// is not a node.
-fn is_plugin(directory: &Path) -> bool {
+pub(super) fn is_plugin(directory: &Path) -> bool {
     let Some(language) = Language::marked(directory).filter(|_| glomers_toolchains::is_plugin(directory))
     else {
         return false;

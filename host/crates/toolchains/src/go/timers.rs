@@ -5,10 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow};
-use serde_json::json;
 
 use super::{Compiler, SDK_TAG};
-use crate::files::update;
 use crate::subprocess::run;
 
 /// The end of the two conditions under which a timer does not run yet: in the heap, and when its channel is read.
@@ -17,22 +15,14 @@ const NOT_DUE_OR_DEFERRED: &str = " t.when > now || t.when <= timersDeferredUnti
 const VARIABLE: &str = "\n//go:linkname timersDeferredUntil\nvar timersDeferredUntil int64\n";
 
 impl Compiler {
-    /// Writes the patch into `directory`, and returns the file that every build must then pass as `-overlay`.
-    /// If the patch does not fit this version of Go, the overlay is empty, and the plugin does not export `timers`.
-    pub fn patch_timers(&mut self, directory: &Path) -> Result<PathBuf> {
+    /// Returns the path and the new text of the file to replace. If the patch does not fit this version of Go,
+    /// the plugin does not export `timers`.
+    pub(super) fn patch_timers(&mut self, directory: &Path) -> Result<Option<(PathBuf, String)>> {
         let original = self.patchable_root(directory)?.map(|root| root.join("src/runtime/time.go"));
         let text = original.as_ref().and_then(|file| patched(&fs::read_to_string(file).ok()?));
-        let mut overlay = json!({"Replace": {}});
-        if let Some((original, text)) = original.zip(text) {
-            // Without the usual extension, `go vet ./...` ignores it.
-            let copy = directory.join("time.go.patched");
-            update(&copy, text.as_bytes())?;
-            overlay["Replace"][&*original.to_string_lossy()] = serde_json::to_value(copy)?;
-            self.variables.push(("GOFLAGS", format!("{SDK_TAG},glomers_timers").into()));
-        }
-        let index = directory.join("timers.json");
-        update(&index, overlay.to_string().as_bytes())?;
-        Ok(index)
+        self.variables
+            .extend(text.is_some().then(|| ("GOFLAGS", format!("{SDK_TAG},glomers_timers").into())));
+        Ok(original.zip(text))
     }
 
     /// Returns `GOROOT`. Go refuses overlays inside its module cache, where it keeps the toolchains that it

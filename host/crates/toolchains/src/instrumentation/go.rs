@@ -65,9 +65,9 @@ struct Block {
 pub(crate) fn plugin(directory: &Path, probes: &mut Probes) -> Result<Vec<u8>> {
     let mut compiler = go::Compiler::for_plugin(directory)?;
     let cache = BuildDirectory::open(&directory.join("coverage"))?;
-    let timers = compiler.patch_timers(&cache.path)?;
+    let generated = compiler.write_overlay(&cache.path)?;
     let command = || compiler.command();
-    let overlay = overlay(&command, &[".".to_owned()], Some(&timers), &cache.path, probes)?;
+    let overlay = overlay(&command, &[".".to_owned()], Some(&generated), &cache.path, probes)?;
     let output = cache.path.join("plugin.wasm");
     run(command().args(go::BUILD).arg("-overlay").arg(overlay).arg("-o").arg(&output).arg("."))?
         .map_err(|error| compile_error(&error))?;

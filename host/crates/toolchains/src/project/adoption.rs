@@ -7,6 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use glomers_protocol::HOST;
 
 use super::go_manifest::{Manifest, append_lines};
+use super::sharing::shared_sdk;
 use super::{ensure_absent, go_edits, with_checksums, write_directory};
 use crate::files::{File, from_here, replace_file, with_extension};
 use crate::program::go::node_source::{NodeSource, SDK, main_files, main_packages};
@@ -42,14 +43,18 @@ pub fn adopt(path: &Path) -> Result<Option<Adoption>> {
     if plan.changes.is_empty() && path.file_name().is_some() && dir.join("plugin.go").is_file() {
         ensure_absent(path)?;
     }
-    for (directory, files) in plan.directories {
-        write_directory(&directory, files)?;
-    }
-    // `go.mod` is last, so another run completes what a failure has interrupted.
-    for File { path, text } in plan.files {
-        replace_file(&path, text.as_bytes())?;
-    }
+    plan.write()?;
     Ok(Some(Adoption { dir, changes: plan.changes, remaining: plan.remaining }))
+}
+
+/// Adds the SDK to the module at `root`, for a new plugin in it. Returns a line for each change and each step that is left.
+pub(super) fn add_sdk(root: &Path) -> Result<Vec<String>> {
+    let mut plan = Plan::default();
+    plan.add_to_module(root, &NodeSource::default())?;
+    plan.write()?;
+    let vendor =
+        root.join("vendor/modules.txt").is_file().then(|| "run `go mod vendor` before `go test`".to_owned());
+    Ok(plan.changes.into_iter().chain(plan.remaining).chain(vendor).collect())
 }
 
 fn is_bare_name(path: &Path) -> bool {
@@ -92,6 +97,12 @@ struct Plan {
 }
 
 impl Plan {
+    fn write(&mut self) -> Result<()> {
+        self.directories.drain(..).try_for_each(|(directory, files)| write_directory(&directory, files))?;
+        // `go.mod` is last, so another run completes what a failure has interrupted.
+        self.files.iter().try_for_each(|File { path, text }| replace_file(path, text.as_bytes()))
+    }
+
     fn add_to_module(&mut self, root: &Path, source: &NodeSource) -> Result<()> {
         let go = Manifest(sdk::text("go/go.mod")?).value("go").context("the SDK names a version of Go")?;
         let (file, mut changes) = (root.join("go.mod"), Vec::new());
@@ -124,6 +135,7 @@ impl Plan {
             Some(place) => place,
             None => {
                 let shared = workspace.as_ref().and_then(Workspace::sdk);
+                let shared = shared.or_else(|| shared_sdk(root, "go").filter(|copy| is_sdk(copy)));
                 let place = relative(&shared.map_or_else(|| place_for_sdk(root), Ok)?, root);
                 let word = if place.contains(' ') { format!("\"{place}\"") } else { place.clone() };
                 changes.push(module.add(&format!("replace {SDK} => {word}")));
@@ -175,7 +187,9 @@ impl Plan {
         }
         let mut files = if is_sdk(copy) { sources_in(copy)? } else { vendored_sdk::embedded(&["go"])? };
         files.retain(|file| {
-            file.path != Path::new("go.mod") && !file.path.to_string_lossy().ends_with("_test.go")
+            file.path.iter().count() == 1
+                && file.path != Path::new("go.mod")
+                && !file.path.to_string_lossy().ends_with("_test.go")
         });
         self.add_directory(package, files);
         append_lines(&mut text, entry);
@@ -254,7 +268,7 @@ fn sources_in(package: &Path) -> Result<Vec<File>> {
 }
 
 /// `target` as a `replace` directive in `root` names it. Both paths are canonical.
-fn relative(target: &Path, root: &Path) -> String {
+pub(super) fn relative(target: &Path, root: &Path) -> String {
     let common = target.iter().zip(root).take_while(|(one, other)| one == other).count();
     let start = match root.iter().count() - common {
         0 => "./".to_owned(),

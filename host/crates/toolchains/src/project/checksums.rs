@@ -20,8 +20,12 @@ pub(super) fn checksum(text: &str) -> String {
     blake3::hash(text.replace("\r\n", "\n").as_bytes()).to_hex()[..12].to_owned()
 }
 
-/// Appends the [`LIST`] to the files of an SDK.
+/// Git hosts leave these files out of a repository's statistics, and collapse their diffs.
+const ATTRIBUTES: &str = "* linguist-vendored linguist-generated\n";
+
+/// Appends the [`LIST`] and the [`ATTRIBUTES`] to the files of an SDK.
 pub(crate) fn with_checksums(mut files: Vec<File>) -> Vec<File> {
+    files.push(File { path: ".gitattributes".into(), text: ATTRIBUTES.to_owned() });
     let mut text =
         "# An update of the SDK uses this list to find the files that you have edited.\n".to_owned();
     for file in &files {

@@ -15,8 +15,8 @@ use crate::files::{File, from_here, replace_file};
 use crate::language::{Language, Packaging};
 use crate::program::enclosing;
 use crate::program::go::node_source::SDK;
-use crate::rust;
 use crate::vendored_sdk::{self, SDK_DIR};
+use crate::{cargo, rust};
 
 /// The result of [`update_sdk`].
 pub struct Update {
@@ -67,7 +67,14 @@ pub fn update_sdk(project: &Path, language: &Language) -> Result<Option<Update>>
 
 /// The directory in which a project's build finds the SDK, unless that is part of the host's own sources.
 fn locate(project: &Path, language: &Language) -> Option<PathBuf> {
+    let is_in_checkout = |dir: &Path| dir.ancestors().take(2).any(|sdk| sdk.join("abi/contract.h").is_file());
+    sdk_of(project, language).filter(|dir| !is_in_checkout(dir))
+}
+
+/// The directory in which a project's build finds the SDK.
+pub(crate) fn sdk_of(project: &Path, language: &Language) -> Option<PathBuf> {
     let dir = match language.name {
+        "rust" if cargo::sdk_path(project).is_some() => cargo::sdk_path(project)?,
         "rust" => {
             let uses_sdk = fs::read_to_string(project.join("Cargo.toml")).ok()?.contains("guest-sdk");
             enclosing(project, "guest-sdk/Cargo.toml")
@@ -80,8 +87,7 @@ fn locate(project: &Path, language: &Language) -> Option<PathBuf> {
         }
         _ => project.join(SDK_DIR),
     };
-    let is_in_checkout = |dir: &Path| dir.ancestors().take(2).any(|sdk| sdk.join("abi/contract.h").is_file());
-    dunce::canonicalize(dir).ok().filter(|dir| !is_in_checkout(dir))
+    dunce::canonicalize(dir).ok()
 }
 
 /// A project's copy of the SDK before the update.

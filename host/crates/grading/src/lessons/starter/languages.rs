@@ -12,6 +12,8 @@ pub(super) struct Skeleton {
     pub language: &'static str,
     /// The handlers of a plugin. They replace those of the SDK's template.
     pub plugin: Source,
+    /// The unit test of a plugin, if it has a file of its own.
+    pub test: Option<Source>,
     pub program: Option<Program>,
     /// The name of a type, in languages whose handlers declare it.
     pub type_of: fn(Shape) -> &'static str,
@@ -71,6 +73,7 @@ const SKELETONS: &[Skeleton] = &[
     Skeleton {
         language: "go",
         plugin: source!("plugin.go", "go/handlers.go.in"),
+        test: Some(source!("plugin_test.go", "go/test.go.in")),
         program: Some(Program {
             handlers: source!("main.go", "go/handlers.go.in"),
             library: &[source!("node.go", "go/node.go")],
@@ -86,6 +89,7 @@ const SKELETONS: &[Skeleton] = &[
     Skeleton {
         language: "rust",
         plugin: source!("src/lib.rs", "rust/lib.rs.in"),
+        test: None,
         program: Some(Program {
             handlers: source!("src/main.rs", "rust/main.rs.in"),
             library: &[source!("src/node.rs", "rust/node.rs"), source!("src/json.rs", "rust/json.rs")],
@@ -101,6 +105,7 @@ const SKELETONS: &[Skeleton] = &[
     Skeleton {
         language: "python",
         plugin: source!("plugin.py", "python/handlers.py.in"),
+        test: Some(source!("test_plugin.py", "python/test.py.in")),
         program: Some(Program {
             handlers: source!("main.py", "python/handlers.py.in"),
             library: &[source!("node.py", "python/node.py")],
@@ -116,6 +121,7 @@ const SKELETONS: &[Skeleton] = &[
     Skeleton {
         language: "js",
         plugin: source!("plugin.js", "js/handlers.js.in"),
+        test: Some(source!("plugin.test.js", "js/test.js.in")),
         program: Some(Program {
             handlers: source!("main.mjs", "js/handlers.js.in"),
             library: &[source!("node.mjs", "js/node.mjs")],
@@ -129,8 +135,18 @@ const SKELETONS: &[Skeleton] = &[
         request_txn: "txn",
     },
     Skeleton {
+        language: "ts",
+        plugin: source!("plugin.ts", "js/handlers.js.in"),
+        test: Some(source!("plugin.test.js", "js/test.js.in")),
+        program: None,
+        type_of: js_type,
+        empty: ["0", "''", "[]", "{}"],
+        request_txn: "txn",
+    },
+    Skeleton {
         language: "c",
         plugin: source!("plugin.c", "plugin.c.in"),
+        test: None,
         program: None,
         type_of: |_| "",
         empty: [
@@ -144,6 +160,7 @@ const SKELETONS: &[Skeleton] = &[
     Skeleton {
         language: "cpp",
         plugin: source!("plugin.cpp", "plugin.cpp.in"),
+        test: None,
         program: None,
         type_of: |_| "",
         empty: ["0", r#""""#, "json::array()", "json::object()"],
@@ -152,6 +169,7 @@ const SKELETONS: &[Skeleton] = &[
     Skeleton {
         language: "zig",
         plugin: source!("plugin.zig", "plugin.zig.in"),
+        test: None,
         program: None,
         type_of: zig_type,
         empty: ["0", r#""""#, "&.{}", ".{}"],

@@ -63,7 +63,8 @@ fn create_plugin(path: &Path, language: &Language, handlers: Source, mut values:
     values["handlers"] = handlers.0.into();
     let mut sources = vec![handlers, README, HOST_TOML];
     // The SDK's manifest has a script for the echo test.
-    sources.extend((language.name == "js").then_some(PACKAGE_JSON));
+    sources.extend(["js", "ts"].contains(&language.name).then_some(PACKAGE_JSON));
+    sources.extend(Skeleton::of(language.name).test);
     let dir = project::create_with(path, language, rendered(&sources, &values))?;
     Ok(Created { dir, handlers: handlers.0, is_plugin: true, needs_go_work_entry: false })
 }
@@ -113,6 +114,7 @@ fn values(challenge: &Challenge, skeleton: &Skeleton, name: &str) -> Value {
     });
     let handlers =
         lesson.requests.iter().enumerate().map(|(index, request)| handler(request, index, skeleton));
+    let first = lesson.requests[0].example().request;
     json!({
         "host": HOST.as_str(),
         "name": name,
@@ -121,6 +123,10 @@ fn values(challenge: &Challenge, skeleton: &Skeleton, name: &str) -> Value {
         "task": wrap(lesson.task),
         "flags": challenge.flags,
         "service": service,
+        "first": {"kind": lesson.requests[0].kind, "request": first, "python": first.replace("null", "None")},
+        "lang": skeleton.language,
+        "js": skeleton.language == "js",
+        "ts": skeleton.language == "ts",
         "requests": Value::from_iter(handlers),
         "plugin": false,
         "program": false,

@@ -23,7 +23,7 @@ const LIBRARY_NAMES: [&str; 4] = ["NewNode", "Node.Handle", "Node.SyncRPC", "Nod
 pub(crate) struct SourceFile {
     pub path: PathBuf,
     pub text: String,
-    outline: Outline,
+    pub outline: Outline,
 }
 
 /// The user's code of one node.

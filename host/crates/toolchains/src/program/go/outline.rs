@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 /// What a file declares and uses.
 #[derive(Default)]
-pub(super) struct Outline {
+pub(crate) struct Outline {
     pub package: String,
     pub imports: Vec<String>,
     /// Its top-level names, apart from `init` and `_`. A method is `Type.Name`.
     pub declarations: BTreeSet<String>,
+    /// Its top-level variables, each with the offset of its name in the text.
+    pub variables: Vec<(String, usize)>,
     pub has_init: bool,
     /// Every identifier outside comments and strings.
     pub words: BTreeSet<String>,
@@ -30,13 +32,13 @@ impl Outline {
                     depth = depth.saturating_sub(1);
                     group = group.filter(|_| depth > 0);
                 }
-                (_, Some(keyword)) if is_first && depth == 1 => outline.add(keyword, &tokens[at..]),
+                (_, Some(keyword)) if is_first && depth == 1 => outline.add(text, keyword, &tokens[at..]),
                 ("import" | "type" | "var" | "const", None)
                     if depth == 0 && tokens.get(at + 1) == Some(&"(") =>
                 {
                     group = Some(*token)
                 }
-                (keyword, None) if is_first && depth == 0 => outline.add(keyword, &tokens[at + 1..]),
+                (keyword, None) if is_first && depth == 0 => outline.add(text, keyword, &tokens[at + 1..]),
                 _ => {}
             }
         }
@@ -44,8 +46,8 @@ impl Outline {
         outline
     }
 
-    /// Adds the declaration whose tokens follow `keyword`.
-    fn add(&mut self, keyword: &str, rest: &[&str]) {
+    /// Adds the declaration whose tokens follow `keyword` in `text`.
+    fn add(&mut self, text: &str, keyword: &str, rest: &[&str]) {
         match (keyword, rest) {
             ("package", [name, ..]) => self.package = (*name).to_owned(),
             ("import", _) => {
@@ -65,7 +67,12 @@ impl Outline {
             }
             ("func" | "type" | "var" | "const", [name, rest @ ..]) if is_word(name) => {
                 let others = rest.chunks_exact(2).take_while(|pair| pair[0] == ",").map(|pair| pair[1]);
-                self.declarations.extend(others.chain([*name]).map(str::to_owned));
+                for name in [*name].into_iter().chain(others) {
+                    self.declarations.insert(name.to_owned());
+                    if keyword == "var" && name != "_" && is_word(name) {
+                        self.variables.push((name.to_owned(), name.as_ptr().addr() - text.as_ptr().addr()));
+                    }
+                }
             }
             _ => {}
         }

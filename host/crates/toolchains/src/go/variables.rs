@@ -1,0 +1,53 @@
+//! Generates the files that pass a plugin's top-level variables to the SDK's `WatchVariable`. They exist only in
+//! the build's overlay.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::json;
+
+use crate::program::enclosing;
+use crate::program::go::node_source::{NodeSource, SDK, SourceFile};
+use crate::project::sdk_of;
+use crate::variables::is_cache;
+
+/// The path and the text of each generated file. There are none if the project's SDK is too old to use them.
+pub(super) fn files(directory: &Path) -> Vec<(PathBuf, String)> {
+    let Some(module) = enclosing(directory, "go.mod") else { return Vec::new() };
+    let vendored =
+        directory.ancestors().map(|above| above.join("vendor").join(SDK)).find(|copy| copy.is_dir());
+    if !vendored
+        .or_else(|| sdk_of(directory, &super::GO))
+        .is_some_and(|sdk| sdk.join("variables.go").is_file())
+    {
+        return Vec::new();
+    }
+    // Another module may be unable to import the SDK.
+    let is_own =
+        |file: &&SourceFile| file.path.parent().and_then(|dir| enclosing(dir, "go.mod")) == Some(module);
+    let generate = |file: &SourceFile| {
+        let shown = file.path.strip_prefix(directory).or(file.path.strip_prefix(module)).ok()?;
+        // The name keeps a suffix such as `_linux`, so that a build has both files or neither.
+        let name = format!("zz-glomers-{}", file.path.file_name()?.to_str()?);
+        Some((file.path.with_file_name(name), registration(file, shown.to_str()?)?))
+    };
+    NodeSource::read(directory).files.iter().filter(is_own).filter_map(generate).collect()
+}
+
+fn registration(SourceFile { text, outline, .. }: &SourceFile, file: &str) -> Option<String> {
+    let calls = outline.variables.iter().filter_map(|(name, offset)| {
+        let line = 1 + text[..*offset].matches('\n').count();
+        (!is_cache(text, line))
+            .then(|| format!("\t_glomers.WatchVariable(\"{name}\", {}, {line}, &{name})\n", json!(file)))
+    });
+    let (calls, package): (String, _) = (calls.collect(), &outline.package);
+    let mut header =
+        text.trim_start_matches('\u{feff}').lines().take_while(|line| !line.starts_with("package "));
+    let constraint = header
+        .find(|line| line.starts_with("//go:build") || line.starts_with("// +build"))
+        .unwrap_or_default();
+    (!calls.is_empty() && !package.is_empty() && !outline.imports.iter().any(|path| path == "C")).then(|| {
+        format!(
+            "{constraint}\n\npackage {package}\n\nimport _glomers \"{SDK}\"\n\nfunc init() {{\n{calls}}}\n"
+        )
+    })
+}

@@ -1,0 +1,165 @@
+//! Fits a new plugin into its repository: it uses the repository's one copy of the SDK, and joins the Go module or
+//! the Cargo workspace around it.
+//!
+//! Go and Rust name the copy in their manifests. In the other languages, the plugin's `glomers` is a symbolic
+//! link to it, so that compilers, editors and test runners need no configuration.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use glomers_protocol::{HOST, diagnostics, repository};
+
+use super::adoption::{self, relative};
+use super::checksums::LIST;
+use super::go_manifest::append_lines;
+use super::{sdk_of, write_directory};
+use crate::files::{self, File, from_here};
+use crate::language::{Language, Packaging};
+use crate::vendored_sdk::SDK_DIR;
+use crate::{cargo, rust};
+
+/// The directory in a repository's root that has one SDK for each language. Go, linters and the search for
+/// solutions skip it, because it is hidden.
+const SHARED: &str = ".glomers";
+
+/// The place of the SDK from this folder of `guest-sdk`, if `dir` is in a repository.
+pub(super) fn shared_sdk(dir: &Path, folder: &str) -> Option<PathBuf> {
+    Some(repository::root_of(dir)?.join(SHARED).join(folder))
+}
+
+/// A plugin that has not been written yet.
+struct Project {
+    /// Its directory, without links.
+    dir: PathBuf,
+    files: Vec<File>,
+    /// The files of the SDK, by their paths in a copy.
+    sdk: Vec<File>,
+}
+
+/// Writes a plugin whose `files` include a copy of the SDK. It keeps that copy only if it stands alone.
+pub(super) fn write(dir: &Path, language: &Language, mut files: Vec<File>) -> Result<()> {
+    let own_copy = if language.packaging == Packaging::Crate { "guest-sdk" } else { SDK_DIR };
+    let sdk = files.extract_if(.., |file| file.path.starts_with(own_copy));
+    let sdk = sdk.map(|file| File { path: file.path.iter().skip(1).collect(), ..file }).collect();
+    let mut project = Project { dir: resolved(dir)?, files, sdk };
+    let folder = language.sdk_folders.last().context("a language has an SDK")?;
+    let shared = shared_sdk(&project.dir, folder);
+    if language.name == "go"
+        && let Some(module) = project.root_with(|dir| dir.join("go.mod").is_file())
+    {
+        match project.join_module(&module, language, shared.as_deref()) {
+            Ok(()) => return write_directory(dir, project.files),
+            Err(error) => {
+                diagnostics::note(format_args!("note: the plugin gets a module of its own: {error:#}"))
+            }
+        }
+    }
+    if language.name == "rust"
+        && let Some(workspace) = project.root_with(cargo::is_workspace)
+    {
+        let copy = sdk_of(&workspace, language).or(shared).unwrap_or(workspace.join(SHARED).join(folder));
+        return project.join_workspace(&workspace, &copy);
+    }
+    match (shared, language.name) {
+        (Some(copy), "go") => project.write_with_path("go.mod", "./glomers/", &copy),
+        (Some(copy), "rust") => project.write_with_path("Cargo.toml", "\"guest-sdk\"", &copy),
+        (Some(copy), _) => project.write_with_link(&copy),
+        (None, _) => {
+            let sdk = project
+                .sdk
+                .into_iter()
+                .map(|file| File { path: Path::new(own_copy).join(file.path), ..file });
+            write_directory(dir, project.files.into_iter().chain(sdk).collect())
+        }
+    }
+}
+
+/// The absolute path of a directory that does not exist yet, without links.
+fn resolved(dir: &Path) -> Result<PathBuf> {
+    let dir = std::path::absolute(dir).context("cannot read the working directory")?;
+    let resolve = |above: &Path| Some(dunce::canonicalize(above).ok()?.join(dir.strip_prefix(above).ok()?));
+    dir.ancestors().find_map(resolve).with_context(|| format!("cannot create {}", dir.display()))
+}
+
+impl Project {
+    /// The nearest directory of this kind above the plugin, within its repository.
+    fn root_with(&self, is_root: impl Fn(&Path) -> bool) -> Option<PathBuf> {
+        let repository = repository::root_of(&self.dir).unwrap_or_default();
+        self.dir.ancestors().find(|dir| dir.starts_with(&repository) && is_root(dir)).map(Path::to_owned)
+    }
+
+    /// Creates the copy of the SDK unless it exists. Other plugins use an existing one, so it is not updated.
+    fn provide_sdk(&self, copy: &Path) -> Result<()> {
+        if !copy.exists() {
+            let ignored = File { path: ".gitignore".into(), text: "__pycache__/\n/target\n".to_owned() };
+            write_directory(copy, self.sdk.iter().cloned().chain([ignored]).collect())?;
+            diagnostics::note(format_args!(
+                "{}: added the SDK, which later plugins here share; commit it",
+                from_here(copy)
+            ));
+        }
+        let listed = fs::read_to_string(copy.join(LIST)).unwrap_or_default();
+        if !self.sdk.iter().any(|file| file.path == Path::new(LIST) && file.text.lines().eq(listed.lines())) {
+            diagnostics::note(format_args!(
+                "note: the SDK in {} is from another release; to update it, run `{HOST} new .` in the new directory",
+                from_here(copy)
+            ));
+        }
+        Ok(())
+    }
+
+    fn edit(&mut self, name: &str, edit: impl Fn(&str) -> String) {
+        self.files
+            .iter_mut()
+            .filter(|file| file.path == Path::new(name))
+            .for_each(|file| file.text = edit(&file.text));
+    }
+
+    fn write_with_path(mut self, manifest: &str, own_path: &str, copy: &Path) -> Result<()> {
+        self.provide_sdk(copy)?;
+        let path = relative(copy, &self.dir);
+        let path = if own_path.starts_with('"') { format!("{path:?}") } else { path };
+        self.edit(manifest, |text| text.replace(own_path, &path));
+        write_directory(&self.dir, self.files)
+    }
+
+    fn write_with_link(mut self, copy: &Path) -> Result<()> {
+        let link = self.dir.join(SDK_DIR);
+        if cfg!(unix) {
+            self.provide_sdk(copy)?;
+        }
+        write_directory(&self.dir, std::mem::take(&mut self.files))?;
+        #[cfg(unix)]
+        if std::os::unix::fs::symlink(relative(copy, &self.dir), &link).is_ok() {
+            return Ok(());
+        }
+        // Windows and some file systems have no links.
+        write_directory(&link, self.sdk)
+    }
+
+    fn join_module(&mut self, module: &Path, go: &Language, shared: Option<&Path>) -> Result<()> {
+        if let Some(copy) = sdk_of(module, go).as_deref().or(shared) {
+            self.provide_sdk(copy)?;
+        }
+        adoption::add_sdk(module)?.iter().for_each(|line| diagnostics::note(format_args!("{line}")));
+        self.files.retain(|file| file.path != Path::new("go.mod"));
+        Ok(())
+    }
+
+    fn join_workspace(mut self, workspace: &Path, copy: &Path) -> Result<()> {
+        let member = relative(&self.dir, workspace);
+        self.edit("Cargo.toml", |text| rust::as_member(text).to_owned());
+        self.write_with_path("Cargo.toml", "\"guest-sdk\"", copy)?;
+        cargo::add_member(workspace, member.trim_start_matches("./"))?;
+        // The members of a workspace are built in its root.
+        let file = workspace.join(".gitignore");
+        let mut rules = if file.exists() { fs::read_to_string(&file)? } else { String::new() };
+        for rule in ["/target", "/plugins/*.wasm"] {
+            if !rules.lines().any(|line| line.trim_matches('/') == &rule[1..]) {
+                append_lines(&mut rules, &[rule]);
+            }
+        }
+        files::update(&file, rules.as_bytes())
+    }
+}
