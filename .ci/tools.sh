@@ -54,7 +54,14 @@ ci_install_conda_packages() {
 
 ci_install_npm_packages() {
     ci_has asc || npm install --silent --global --prefix "$ci_programs" assemblyscript@0.28.20 || return
-    ci_has tsc || npm install --silent --global --prefix "$ci_programs" typescript@5.9.3
+    ci_has tsc || npm install --silent --global --prefix "$ci_programs" typescript@5.9.3 || return
+    ci_has pyright || npm install --silent --global --prefix "$ci_programs" pyright@1.1.407
+}
+
+ci_install_python_packages() {
+    [ ! -x "$ci_programs/bin/mypy" ] || return 0
+    python3 -m venv "$ci_programs/mypy" && "$ci_programs/mypy/bin/pip" install --quiet mypy==2.3.0 &&
+        mkdir -p "$ci_programs/bin" && ln -sf ../mypy/bin/mypy "$ci_programs/bin/mypy"
 }
 
 # These are pinned to Debian 14, but not to versions, because its archive keeps only the current ones.
@@ -70,4 +77,5 @@ ci_unpack_debian_packages() {
     ci_has nats-server || install -D "$sources/usr/sbin/nats-server" "$ci_programs/usr/sbin/nats-server"
 }
 
-ci_install_system_packages && ci_install_conda_packages && ci_install_npm_packages && ci_unpack_debian_packages "$@"
+ci_install_system_packages && ci_install_conda_packages && ci_install_npm_packages && ci_install_python_packages &&
+    ci_unpack_debian_packages "$@"

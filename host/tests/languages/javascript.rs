@@ -204,7 +204,7 @@ fn a_plugin_may_be_written_in_typescript() {
         let dir = new_project(place.path(), "typed", "js");
         let text = fs::read_to_string(dir.join("plugin.js")).unwrap();
         fs::remove_file(dir.join("plugin.js")).unwrap();
-        fs::write(dir.join("plugin.ts"), text.replace("let heard = 0", "let heard: number = 0")).unwrap();
+        fs::write(dir.join("plugin.ts"), text.replace("heard: 0", "heard: 0 as number")).unwrap();
         assert!(host_ok(&dir, &["build"]).starts_with("plugins/typed.wasm ("));
         host_ok(&dir, &["converse", "conversation.txt", "--plugin", "typed"]);
 

@@ -34,7 +34,7 @@ fn check(language: &Language) {
     assert_swaps(&plugin, documented_mib(language), Limits::default().memory_bytes);
     if language.name == "go" {
         // This exceeds the buffer through which the SDK receives other data.
-        assert_swaps(&plugin, 70, 1 << 30);
+        assert_swaps(&plugin, 70, 512 << 20);
     }
 }
 

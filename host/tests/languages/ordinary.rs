@@ -2,6 +2,8 @@
 
 mod dependencies;
 mod libraries;
+mod repositories;
+mod unit_tests;
 
 use std::fs;
 use std::path::Path;
@@ -73,8 +75,14 @@ fn check_unit_test(language: &str, command: &str, (file, anchor): (&str, &str), 
 fn npm_test_runs_without_the_host() {
     tools::with_program("node", &["--version"], "install Node.js", || {
         tools::with_program("npm", &["--version"], "install Node.js", || {
-            let mistakes = [("body.echo = 1", "echo: 1"), ("node.send('n2', {})", "needs the host")];
-            check_unit_test("js", "npm test", ("plugin.js", "heard++"), &mistakes);
+            let mistakes = [
+                ("body.echo = 1", "echo: 1"),
+                ("node.send('n2', {})", "dest: 'n2'"),
+                ("return", "no reply to"),
+                ("body.no.field", "plugin.js:"),
+                ("(async () => body.no.field)()", "the plugin crashed"),
+            ];
+            check_unit_test("js", "npm test", ("plugin.js", "state.heard++"), &mistakes);
         });
     });
 }
@@ -84,10 +92,12 @@ fn npm_test_runs_without_the_host() {
 fn unittest_runs_without_the_host() {
     let mistakes = [
         ("message.body['echo'] = 1", "'echo': 1"),
-        ("await node.call('n2', {})", "needs the host"),
+        ("await node.call('n2', {})", "no answer from n2"),
+        ("return None", "no reply to"),
+        ("__import__('time').sleep(1)", "asyncio.sleep"),
         ("__import__('glomers').always(False, 'order')", "broken assertion: order"),
     ];
-    check_unit_test("python", "python3 -m unittest", ("plugin.py", "heard += 1"), &mistakes);
+    check_unit_test("python", "python3 -m unittest", ("plugin.py", "state.heard += 1"), &mistakes);
 }
 
 #[test]
@@ -95,9 +105,13 @@ fn unittest_runs_without_the_host() {
 fn go_test_runs_without_the_host() {
     check_unit_test(
         "go",
-        "go test",
+        "go test .",
         ("plugin.go", "heardAgain.Check"),
-        &[("body.Echo = nil", r#""echo":null"#)],
+        &[
+            ("body.Echo = nil", r#""echo":null"#),
+            ("if true { return nil }", "no reply to"),
+            (r#"glomers.Always(false, "order")"#, "broken assertion: order"),
+        ],
     );
 }
 

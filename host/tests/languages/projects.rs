@@ -112,9 +112,9 @@ fn inside_the_workspace_the_sdk_is_where_a_new_plugin_says_it_is() {
     let root = fs::canonicalize(place.path()).unwrap();
     for (language, file, named) in [
         ("go", "go.mod", "go/\n"),
-        ("js", "jsconfig.json", "js/index.js\""),
-        ("js", "README.md", "js/index.js`"),
-        ("python", "README.md", "python/__init__.py`"),
+        ("js", "jsconfig.json", "js/index.d.ts\""),
+        ("js", "README.md", "js/index.d.ts`"),
+        ("python", "README.md", "python/__init__.pyi`"),
     ] {
         for (path, dir, sdk) in [
             ("beside", "plugins/lang/beside", "../../../guest-sdk"),
