@@ -62,6 +62,8 @@ func (a *activity) end() {
 		newestActivity = a.older
 	}
 	a.older, a.newer = nil, nil
+	// A handler's goroutines keep this alive. A short string can share its allocation with a mutex, and so hide a leak.
+	a.messageType = ""
 }
 
 // expectCallback records that fn waits for an event.
