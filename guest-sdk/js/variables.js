@@ -45,10 +45,10 @@ function summarize(value, budget) {
   return contents && `[${contents}]`;
 }
 
-/** @type {(read: () => unknown) => string} */
+/** @type {(read: () => unknown) => string | undefined} The state itself has none. */
 function summaryOf(read) {
   try {
-    return summarize(read(), BUDGET).toWellFormed();
+    return migration.declared && read() === migration.declared.root ? undefined : summarize(read(), BUDGET).toWellFormed();
   } catch {
     // A proxy or an unusual container must not prevent a swap.
     return '';
@@ -64,5 +64,6 @@ export function recordVariables(moment) {
 
 /** @returns {string} */
 export function reportVariables() {
-  return JSON.stringify(variables().map(([place, read], index) => ({ ...place, ...summaries[index], now: summaryOf(read) })));
+  const all = variables().map(([place, read], index) => ({ ...place, ...summaries[index], now: summaryOf(read) }));
+  return JSON.stringify(all.filter(({ now }) => now !== undefined));
 }

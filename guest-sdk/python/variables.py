@@ -102,4 +102,5 @@ def record(moment: str) -> None:
 def report() -> str:
     """The variables with their summaries, as JSON."""
     record("now")
-    return json.dumps([entry for _, entry in _variables])
+    state = getattr(node._migration, "root", node)
+    return json.dumps([entry for module, entry in _variables if vars(module).get(entry["name"]) is not state])
