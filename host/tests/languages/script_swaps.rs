@@ -62,7 +62,10 @@ fn work_that_comes_back_does_not_block_a_swap(versions: &Versions) {
     ] {
         let mut rig = start(&versions.old, design);
         assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
-        assert_eq!(rig.take_warnings(), "");
+        // The peer is down, so the swap may have to give up a poll.
+        let warnings = rig.take_warnings();
+        let has_given_up = design == "polling" && warnings.contains("gave up an overdue call to n2");
+        assert!(warnings.is_empty() || has_given_up && !warnings.contains("; but "), "{warnings}");
         rig.sent.clear();
         rig.pass_ms(2500);
         assert!(!rig.sent_to("n2").is_empty(), "the work continues");
@@ -206,10 +209,13 @@ fn the_build_warns_of_a_start_hook_that_precedes_load() {
     with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let project = new_project(place.path(), "early", "python");
-        let template = fs::read_to_string(project.join("plugin.py")).unwrap();
-        let early = template.replace("@node.on_init", "");
+        let declared = fs::read_to_string(project.join("plugin.py")).unwrap().replace("@node.on_init", "");
+        let explicit = include_str!("../../benches/swap/python-explicit.txt").to_owned();
+        let early = explicit.replace("@node.on_init", "");
         let without_load = early.replace("@node.on_load", "");
-        for (source, warns) in [(&template, false), (&early, true), (&early, true), (&without_load, false)] {
+        for (source, warns) in
+            [(&declared, false), (&explicit, false), (&early, true), (&early, true), (&without_load, false)]
+        {
             fs::write(project.join("plugin.py"), source).unwrap();
             let output = host(&project, &["build"]);
             let text = String::from_utf8_lossy(&output.stderr);
