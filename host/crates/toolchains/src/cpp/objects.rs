@@ -103,8 +103,10 @@ impl<'a> Compiler<'a> {
         let embedded = vendored_sdk::embedded(FOLDERS)?;
         let is_intact =
             |file: &File| fs::read_to_string(sdk.join(&file.path)).is_ok_and(|text| text == file.text);
-        // A project's copy also has a text file with its checksums.
-        let code = files::source_entries(sdk).filter(|path| path.extension().is_none_or(|it| it != "txt"));
+        // A project's copy also has a text file with its checksums, and attributes for Git.
+        let code = files::source_entries(sdk).filter(|path| {
+            path.extension().is_none_or(|it| it != "txt") && !path.ends_with(".gitattributes")
+        });
         if code.count() != embedded.len() || !embedded.iter().all(is_intact) {
             return Ok(None);
         }
