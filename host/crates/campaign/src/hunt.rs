@@ -1,29 +1,29 @@
 //! A whole hunt: replays the corpus, searches, and stores and shrinks each finding.
 
+mod evidence;
+
 use std::mem;
 use std::path::PathBuf;
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use glomers_checker::checker::{Problem, Valid};
 use glomers_search::MAX_EVENTS;
 use glomers_search::hunt::{Combination, Found, Hunt, Shard, Tally, Wanted};
+use glomers_simulator::Test;
 use glomers_simulator::random::Seed;
-use glomers_simulator::{Test, livelock};
 
+use self::evidence::Evidence;
 use super::corpus::Corpus;
 use super::deadline::Deadline;
 use super::shrink::unshrunk;
 use super::{Campaign, Event, FIRST_SEED, Loader, Plan};
 use crate::counterexample::{Counterexample, Replay};
-use crate::hunt_defaults::has_service_calls;
 use crate::preparation::Preparation;
 use crate::trial::Outcome;
 use crate::trial::rerun::fingerprint;
-use crate::verdict::{Verdict, is_limitation};
+use crate::verdict::Verdict;
 
 /// The time limit for shrinking one finding.
 const SHRINK_TIME_PER_FINDING: Duration = Duration::from_secs(20);
@@ -65,6 +65,7 @@ impl Default for HuntOptions {
 }
 
 /// The result of a hunt.
+#[derive(Default)]
 #[non_exhaustive]
 pub struct HuntSummary {
     /// The totals, including those of earlier hunts with the same corpus.
@@ -111,19 +112,9 @@ impl HuntSummary {
 impl Campaign<'_> {
     /// Hunts until a limit is reached. `loader` loads what the scenarios of the corpus name.
     pub fn hunt(&self, options: &HuntOptions, loader: &dyn Loader) -> Result<HuntSummary> {
-        let Preparation { elapsed, obstacle, doubt } = &self.plan.preparation;
+        let Preparation { elapsed, obstacle, .. } = &self.plan.preparation;
         if obstacle.is_some() {
-            let (tally, search_time, findings) = Default::default();
-            return Ok(HuntSummary {
-                tally,
-                runs: 0,
-                search_time,
-                findings,
-                inconclusive: obstacle.clone(),
-                doubt: None,
-                unreached: Vec::new(),
-                calls_services: false,
-            });
+            return Ok(HuntSummary { inconclusive: obstacle.clone(), ..HuntSummary::default() });
         }
         let deadline = Deadline::new(options.budget.saturating_sub(*elapsed), &self.interrupt);
         let _limit = self.plan.trial.subject.limit_optimization(deadline.remaining());
@@ -141,36 +132,55 @@ impl Campaign<'_> {
             corpus = Some(opened);
         }
         self.emit(Event::SearchStarted)?;
-        let (runs_before, events_before) = (tally.runs, tally.events);
-        let listener_error = OnceLock::new();
-        let emit = |event: Event<'_>| drop(self.emit(event).map_err(|error| listener_error.set(error)));
-        // The lowest seed that reached a limitation of the simulator, and the reason.
-        let limitation = Mutex::new(None::<(u64, String)>);
-        let doubts = Mutex::new(Doubts::default());
-        // The fingerprints of the current batch's failing runs, if their nodes have states to capture.
-        let failures = Mutex::new(Vec::new());
-        let calls_services = AtomicBool::new(false);
-        let observer = |test: &Test, outcome: &Outcome| {
-            calls_services.fetch_or(has_service_calls(&outcome.run), Relaxed);
-            let is_failure =
-                outcome.results.gravest().is_some_and(|finding| !finding.kind.is_mere_unavailability());
-            if is_failure && self.plan.trial.has_states(&outcome.run) && !test.inspection.looks() {
-                let hash = fingerprint(outcome);
-                failures.lock().unwrap_or_else(PoisonError::into_inner).push(hash);
-            }
-            doubts.lock().unwrap_or_else(PoisonError::into_inner).add(test, outcome);
-            if is_limitation(&outcome.results) {
-                let mut lowest = limitation.lock().unwrap_or_else(PoisonError::into_inner);
-                keep_lowest(&mut lowest, test.seed, outcome.results.reason());
-            }
-            emit(Event::RunFinished(test, outcome));
-        };
+        let evidence = Mutex::default();
+        let observer = |test: &Test, outcome: &Outcome| self.observe(test, outcome, &evidence);
         let mut hunt = Hunt::new(&self.plan.trial, tally).sharded(options.shard);
         hunt.postpone(&self.plan.trial.expensive_seeds(first), first);
         hunt.observe(&observer);
         hunt.cancelled = deadline.cancelled.clone();
+        let mut summary = self.search(&mut hunt, options, &mut corpus, &deadline, &evidence)?;
+        if let Some(corpus) = &corpus {
+            corpus.save(&summary.tally)?;
+        }
+        let Evidence { limitation, doubts, calls_services, listener_error, .. } =
+            mem::take(&mut *lock(&evidence));
+        listener_error.map_or(Ok(()), Err)?;
+        let limitation = limitation.map(|(seed, reason)| format!("seed {seed} has no verdict: {reason}"));
+        summary.inconclusive =
+            self.why_inconclusive(&summary, without_verdict.or(limitation), Seed(first), &deadline);
+        self.shrink_others(mem::take(&mut hunt.wanted), &mut corpus, &deadline)?;
+        Ok(HuntSummary { doubt: doubts.of_hunt(), calls_services, ..summary })
+    }
+
+    /// Records a finished run, on the thread that ran it.
+    fn observe(&self, test: &Test, outcome: &Outcome, evidence: &Mutex<Evidence>) {
+        let is_failure =
+            outcome.results.gravest().is_some_and(|finding| !finding.kind.is_mere_unavailability());
+        let needs_states = is_failure && self.plan.trial.has_states(&outcome.run) && !test.inspection.looks();
+        let fingerprint = needs_states.then(|| fingerprint(outcome));
+        lock(evidence).add(test, outcome, fingerprint);
+        self.emit_from_callback(Event::RunFinished(test, outcome), evidence);
+    }
+
+    /// Emits an event where an error cannot be returned, and keeps the first error.
+    fn emit_from_callback(&self, event: Event<'_>, evidence: &Mutex<Evidence>) {
+        if let Err(error) = self.emit(event) {
+            lock(evidence).listener_error.get_or_insert(error);
+        }
+    }
+
+    /// Runs batches until a limit is reached, and handles their findings. The summary has only totals and findings.
+    fn search(
+        &self,
+        hunt: &mut Hunt<'_>,
+        options: &HuntOptions,
+        corpus: &mut Option<Corpus>,
+        deadline: &Deadline,
+        evidence: &Mutex<Evidence>,
+    ) -> Result<HuntSummary> {
+        let (runs_before, events_before) = (hunt.tally.runs, hunt.tally.events);
         let (mut findings, mut search_time) = (Vec::new(), Duration::ZERO);
-        while listener_error.get().is_none() {
+        while lock(evidence).listener_error.is_none() {
             // Runs that wait to be shrunk need some of the time.
             let has_waiting_runs = hunt.wanted.iter().any(|wanted| !wanted.others.is_empty());
             let reserve = if has_waiting_runs {
@@ -189,62 +199,64 @@ impl Campaign<'_> {
             // A batch ends at its first finding, so that the remaining runs do not delay it.
             let began = Instant::now();
             let found = hunt.go_on(runs_left, true, &is_over, |seed, assertions, warnings| {
-                emit(Event::RunCounted(seed, assertions, warnings));
+                self.emit_from_callback(Event::RunCounted(seed, assertions, warnings), evidence);
             });
             search_time += began.elapsed();
             // A test that cannot start, or a subject for another workload: more runs will not help.
             if is_futile(&hunt.tally) {
                 break;
             }
-            let failures = mem::take(&mut *failures.lock().unwrap_or_else(PoisonError::into_inner));
+            let failures = mem::take(&mut lock(evidence).failures);
             for found in found {
                 let shrinks = !options.stops_at_first && findings.len() < MAX_SHRUNK;
-                hunt.wanted.extend(self.handle_finding(
-                    &found,
-                    &failures,
-                    shrinks,
-                    &mut corpus,
-                    &deadline,
-                )?);
+                hunt.wanted.extend(self.handle_finding(&found, &failures, shrinks, corpus, deadline)?);
                 findings.push(found);
             }
             self.emit(Event::HuntProgress(&hunt.tally, findings.len()))?;
         }
-        let (tally, wanted) = (mem::take(&mut hunt.tally), mem::take(&mut hunt.wanted));
-        let unreached = hunt.unreached.iter().copied().collect();
-        if let Some(corpus) = &corpus {
-            corpus.save(&tally)?;
-        }
-        listener_error.into_inner().map_or(Ok(()), Err)?;
+        let (tally, unreached) = (mem::take(&mut hunt.tally), hunt.unreached.iter().copied().collect());
         let runs = tally.runs - runs_before;
-        let inconclusive = if is_futile(&tally) {
+        Ok(HuntSummary { tally, runs, search_time, findings, unreached, ..HuntSummary::default() })
+    }
+
+    /// Why the hunt cannot pass. `without_verdict` describes a run or a scenario that had no verdict.
+    fn why_inconclusive(
+        &self,
+        HuntSummary { tally, runs, .. }: &HuntSummary,
+        without_verdict: Option<String>,
+        first: Seed,
+        deadline: &Deadline,
+    ) -> Option<Inconclusive> {
+        if is_futile(tally) {
             let reason =
                 format!("every run was inconclusive: {}", tally.why_futile.clone().unwrap_or_default());
-            Some(Inconclusive { reason, causes: self.causes(Seed(first), &deadline) })
-        } else {
-            let no_run = (runs == 0 && deadline.is_over())
-                .then(|| "the hunt ended before its first run did; raise --for".to_owned());
-            let limitation = limitation.lock().unwrap_or_else(PoisonError::into_inner).take();
-            let limitation = limitation.map(|(seed, reason)| format!("seed {seed} has no verdict: {reason}"));
-            no_run
-                .or(without_verdict)
-                .or(limitation)
-                .map(|reason| Inconclusive { reason, causes: Vec::new() })
-                .or_else(|| doubt.clone().filter(|_| tally.known.is_empty()))
-        };
+            return Some(Inconclusive { reason, causes: self.causes(first, deadline) });
+        }
+        (*runs == 0 && deadline.is_over())
+            .then(|| "the hunt ended before its first run did; raise --for".to_owned())
+            .or(without_verdict)
+            .map(|reason| Inconclusive { reason, causes: Vec::new() })
+            .or_else(|| self.plan.preparation.doubt.clone().filter(|_| tally.known.is_empty()))
+    }
+
+    /// Shrinks further runs of the findings whose first run stayed large.
+    fn shrink_others(
+        &self,
+        wanted: Vec<Wanted>,
+        corpus: &mut Option<Corpus>,
+        deadline: &Deadline,
+    ) -> Result<()> {
         for Wanted { problem, known, others } in wanted {
             if others.is_empty() || deadline.is_over() {
                 continue;
             }
             self.emit(Event::ShrinkingOthers(&problem))?;
-            match self.shrink_best(others, &problem, self.shrink_time(&deadline), known.entries())? {
-                Some(smaller) => keep(&mut corpus, &problem, &smaller)?,
+            match self.shrink_best(others, &problem, self.shrink_time(deadline), known.entries())? {
+                Some(smaller) => keep(corpus, &problem, &smaller)?,
                 None => self.emit(Event::NoneSmaller)?,
             }
         }
-        let doubt = doubts.lock().unwrap_or_else(PoisonError::into_inner).of_hunt();
-        let calls_services = calls_services.load(Relaxed);
-        Ok(HuntSummary { tally, runs, search_time, findings, inconclusive, doubt, unreached, calls_services })
+        Ok(())
     }
 
     /// Reports and stores a finding, and only then shrinks it. Returns a request for more runs if the result is still large.
@@ -299,50 +311,8 @@ impl Campaign<'_> {
     }
 }
 
-/// The unproven runs of a hunt, each as its seed and its doubt. The lowest seed is kept.
-#[derive(Default)]
-struct Doubts {
-    first: Option<(u64, String)>,
-    /// The first that neither a short load nor heavy faults explain, which a hunt has in many runs.
-    first_unexplained: Option<(u64, String)>,
-    /// The first that a message loop or the limit on events has ended.
-    first_unfinished: Option<(u64, String)>,
-    has_valid_run: bool,
-}
-
-impl Doubts {
-    /// Faults do not explain a doubt if this share of the operations succeeded.
-    const MIN_AVAILABILITY: f64 = 0.9;
-
-    fn add(&mut self, test: &Test, Outcome { run, results, .. }: &Outcome) {
-        if let Some(reason) = livelock::why_unfinished(test, run) {
-            let branches = test.variation.branches.iter();
-            let flags: String =
-                branches.map(|branch| format!(" --branch {}={}", branch.at_ns, branch.seed)).collect();
-            let reason = if flags.is_empty() { reason } else { format!("continued by{flags}, {reason}") };
-            return keep_lowest(&mut self.first_unfinished, test.seed, reason);
-        }
-        self.has_valid_run |= Verdict::of(results) == Verdict::Valid;
-        // A seed does not repeat a continuation.
-        let Some(doubt) = results.doubt.as_ref().filter(|_| test.variation.branches.is_empty()) else {
-            return;
-        };
-        keep_lowest(&mut self.first, test.seed, doubt.clone());
-        let is_checked = !results.warnings.iter().any(|warning| warning.says_that_nothing_was_judged());
-        if is_checked && results.availability.ok_fraction >= Self::MIN_AVAILABILITY {
-            keep_lowest(&mut self.first_unexplained, test.seed, doubt.clone());
-        }
-    }
-
-    fn of_hunt(&self) -> Option<(u64, String)> {
-        let of_all_runs = self.first.as_ref().filter(|_| !self.has_valid_run);
-        self.first_unfinished.as_ref().or(self.first_unexplained.as_ref()).or(of_all_runs).cloned()
-    }
-}
-
-/// Keeps the reason with the lowest seed, so that the order in which runs finish does not matter.
-fn keep_lowest(lowest: &mut Option<(u64, String)>, seed: Seed, reason: String) {
-    *lowest = lowest.take().into_iter().chain([(seed.0, reason)]).min();
+fn lock(evidence: &Mutex<Evidence>) -> MutexGuard<'_, Evidence> {
+    evidence.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn keep(corpus: &mut Option<Corpus>, problem: &Problem, run: &Counterexample) -> Result<()> {

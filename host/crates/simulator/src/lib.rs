@@ -19,6 +19,7 @@ pub mod nemesis;
 pub mod network;
 pub mod offence;
 pub mod operator;
+mod outcome;
 pub mod payload;
 #[cfg(feature = "wasm")]
 pub mod programs;
@@ -63,6 +64,7 @@ use self::nemesis::{Episode, Faults};
 use self::network::Latency;
 use self::offence::Offence;
 use self::operator::Declaration;
+use self::outcome::{Limitation, LocalRefusal};
 use self::random::Seed;
 use self::schedule::{Entry, Operation, Scripted};
 use self::strategies::{MessageLoops, Strategies, Variation};
@@ -263,7 +265,7 @@ pub struct Run {
 impl Run {
     /// The first crash with this cause.
     pub fn crash_by(&self, cause: TrapCause) -> Option<&Crash> {
-        self.crashes.get(self.journal.crash_causes.iter().position(|other| *other == Some(cause))?)
+        self.crashes.get(self.observed().crash_causes.iter().position(|other| *other == Some(cause))?)
     }
 
     /// Takes away the verdict of a run that has failed, if a limitation of the simulator may be the cause.
@@ -273,22 +275,28 @@ impl Run {
         // A cluster that has served does not depend on an absent local service.
         let has_served =
             self.history.completed().any(|(_, end)| end.kind == glomers_checker::history::Kind::Ok);
-        let mut refusal = self.journal.local_refusal.take_if(|_| !has_served);
+        let mut refusal = self.observed_mut().local_refusal.take_if(|_| !has_served);
+        let is_misconfigured = self.observed().is_misconfigured;
         // A refused connection is only a guess. It must not replace a cause that the run has established.
         let has_refusal = refusal.is_some();
         if let Some(aborted) = &mut self.aborted
-            && (self.journal.is_misconfigured
+            && (is_misconfigured
                 || matches!(
                     aborted.failure,
                     readiness::Failure::Unsupported { .. } | readiness::Failure::Workload { .. }
                 ))
         {
-            aborted.details.extend(refusal.take().map(|(node, clause, _)| format!("{node} also {clause}")));
+            aborted
+                .details
+                .extend(refusal.take().map(|refusal| format!("{} also {}", refusal.node, refusal.reason)));
         }
-        let refusal = refusal.map(|(node, clause, advice)| {
-            (node, format!("{clause}. The run then failed, which that may explain. {advice}"))
+        let refusal = refusal.map(|LocalRefusal { node, reason, advice }| Limitation {
+            node,
+            reason: format!("{reason}. The run then failed, which that may explain. {advice}"),
         });
-        let Some((node, reason)) = self.journal.limitation.take().or(refusal) else { return has_refusal };
+        let Some(Limitation { node, reason }) = self.observed_mut().limitation.take().or(refusal) else {
+            return has_refusal;
+        };
         let earlier = self.aborted.as_ref().map(|aborted| (aborted.reason(), &aborted.details));
         let crash = self
             .crashes
@@ -327,7 +335,7 @@ impl Run {
         });
         let mut next_fault = faults.next();
         // Final reads that were repeated have lost their mark, but do not belong to the load.
-        let end = self.journal.repetition.map_or(usize::MAX, |repetition| repetition.first_final);
+        let end = self.observed().repetition.map_or(usize::MAX, |repetition| repetition.first_final);
         let mut operations =
             self.history.requests().filter(move |op| !op.is_final && op.index < end).peekable();
         let middle = std::iter::from_fn(move || {

@@ -9,7 +9,7 @@ use crate::{Run, Test};
 
 /// Whether long chains were slowed down, so that the run's schedule needs `--message-loops slow`.
 pub fn was_slowed(run: &Run) -> bool {
-    run.journal.delayed > 0
+    run.observed().delayed > 0
 }
 
 /// The test with the rule for loops that a replay of `run` needs.
@@ -27,9 +27,10 @@ pub fn why_unfinished(test: &Test, run: &Run) -> Option<String> {
         Some(aborted) if matches!(aborted.failure, Failure::Storm { .. }) => {
             (aborted.sentence(), aborted.details.first())
         }
-        _ if run.events >= test.max_events => {
-            (format!("the run reached the limit of {} events", test.max_events), run.journal.cycle.as_ref())
-        }
+        _ if run.events >= test.max_events => (
+            format!("the run reached the limit of {} events", test.max_events),
+            run.observed().cycle.as_ref(),
+        ),
         _ => return None,
     };
     Some(detail.iter().fold(reason, |reason, detail| format!("{reason}; {detail}")))
@@ -38,11 +39,11 @@ pub fn why_unfinished(test: &Test, run: &Run) -> Option<String> {
 /// The warning about chains that were slowed down.
 pub(crate) fn warning(run: &Run) -> Option<Finding> {
     was_slowed(run).then(|| {
-        let cycle = run.journal.cycle.as_ref().map(|cycle| format!("; {cycle}")).unwrap_or_default();
+        let cycle = run.observed().cycle.as_ref().map(|cycle| format!("; {cycle}")).unwrap_or_default();
         let text = format!(
             "messages kept causing each other without a timer, as in a livelock{cycle}. The simulator delayed {} of them; \
              `--message-loops allow` turns that off",
-            run.journal.delayed
+            run.observed().delayed
         );
         Finding::overall(Anomaly::Flood, text)
     })

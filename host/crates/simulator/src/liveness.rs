@@ -86,7 +86,7 @@ pub(crate) struct Repetition {
 
 /// The warning that the final reads were right only when they were repeated.
 pub(crate) fn lateness(run: &Run) -> Option<Finding> {
-    let repetition = run.journal.repetition.filter(|repetition| repetition.accepted.is_some())?;
+    let repetition = run.observed().repetition.filter(|repetition| repetition.accepted.is_some())?;
     let (first, last) =
         (run.history.op(repetition.first_final)?, run.history.outline(run.history.len() - 1)?);
     let text = format!(

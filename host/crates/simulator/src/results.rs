@@ -2,6 +2,7 @@
 //! findings.
 
 pub(crate) mod causes;
+mod checks;
 mod doubt;
 mod fault_coverage;
 mod inside;
@@ -22,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use glomers_checker::checker::availability::AvailabilityResult;
 use glomers_checker::checker::quantiles::{USUAL, quantile};
 use glomers_checker::checker::stats::StatsResult;
-use glomers_checker::checker::verdict::{Explain, Finding, NO_CLIENTS, seconds};
+use glomers_checker::checker::verdict::{Explain, Finding, seconds};
 use glomers_checker::checker::{Anomaly, Checked, Problem, Valid};
 use glomers_checker::history::{History, Kind};
 use glomers_protocol::{ErrorCode, is_client, quote, without_numbers};
@@ -32,18 +33,13 @@ use serde::Serialize;
 use super::journal::NetStats;
 use super::liveness::LivenessResult;
 use super::{Aborted, Run, Test};
-use crate::workload::monitor::Watched;
-use crate::workload::{self, Errors, Workload};
+use crate::workload::{Errors, Workload};
 
 pub use self::fault_coverage::is_harmless;
 pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
-use self::nodes::offence_findings;
 pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
 pub use self::unresponsive::unresponsive_node;
 pub use self::verdict::{Conditions, StoredVerdict, Verdict, checker_doubt, is_limitation};
-
-/// Next to another violation, an operation that never succeeded is reported only if the load tried it this often.
-const MIN_TRIES: usize = 30;
 
 /// `results.json`.
 #[derive(Debug, Serialize)]
@@ -129,14 +125,13 @@ pub struct Exception {
 impl Results {
     /// Judges a run, or says why there is nothing to be judged.
     pub fn of(test: &Test, workload: &dyn Workload, run: &Run) -> Results {
-        let judged = Results::judged(test, workload, run);
+        let judged = checks::check(test, workload, run);
         let results = match &run.aborted {
             Some(aborted) => judged.without_run(aborted),
-            None => {
-                causes::explain(judged, &test.options.nodes, run).with_failed_calls(run.journal.failed_calls)
-            }
+            None => causes::explain(judged, &test.options.nodes, run)
+                .with_failed_calls(run.observed().failed_calls),
         };
-        results.with_server_evidence(&run.journal.server_evidence)
+        results.with_server_evidence(&run.observed().server_evidence)
     }
 
     /// Notes below the first violation of each kind that the run had a fault which Maelstrom lacks.
@@ -174,139 +169,6 @@ impl Results {
         (self.workload, self.aborted) = (Checked::unknown(), Some(aborted.clone()));
         self.doubt = None;
         self
-    }
-
-    fn judged(test: &Test, workload: &dyn Workload, run: &Run) -> Results {
-        let history = &run.history;
-        let left_out = server::left_out(test, run);
-        let early_end = swaps::ended_early(run);
-        let is_complete = early_end.is_none();
-        let mut stats = workload::stats_without(workload, history, &left_out);
-        let mut availability =
-            workload::availability_without(history, test.availability.filter(|_| is_complete), &left_out);
-        if !is_complete {
-            (stats.total.valid, availability.valid) = (Valid::Unknown, Valid::Unknown);
-        }
-        let rules = protocol::Rules::of(test, workload, run);
-        let mut nodes = Nodes::of(run, &rules);
-        let exceptions = Exceptions::of(run);
-        let (rejected, malformed): (Vec<_>, Vec<_>) =
-            exceptions.findings(run).into_iter().partition(|_| rules.forbid_malformed_replies());
-        nodes.valid = Valid::worst([nodes.valid, Valid::from(rejected.is_empty())]);
-        let mut checked = match early_end {
-            Some(reason) => Checked { unjudged: vec![reason], ..Checked::unknown() },
-            None => workload.check(history),
-        };
-        if run.journal.repetition.is_some() {
-            // A workload may remember a reply to a repeated read that is no longer in the history.
-            for findings in [&mut checked.violations, &mut checked.warnings] {
-                findings.retain(|finding| finding.op_index.is_none_or(|index| index < history.len()));
-            }
-        }
-        let wanted = workload.watches();
-        if is_complete && wanted != Watched::default() {
-            let nodes = &test.options.nodes;
-            let seen = workload.watch(&mut |watcher| watched::tell(run, nodes, wanted, watcher));
-            checked = Checked::all(vec![("clients", checked), ("monitor", seen)]);
-        }
-        if checked.valid == Valid::True && run.aborted.is_none() && history.requests().next().is_none() {
-            checked.warnings.push(Finding::nothing_judged(NO_CLIENTS));
-        }
-        if run.journal.are_final_reads_unfinished {
-            let may_be_late =
-                |finding: &Finding| matches!(finding.kind, Anomaly::LostWrite | Anomaly::NotConverged);
-            checked.withdraw(|finding| {
-                may_be_late(finding).then(|| "the reads could not be repeated".to_owned())
-            });
-        }
-        server::qualify(&mut checked, test, run);
-        if test.strict.is_some() {
-            let checks_replies = is_complete && test.checks_ignored_replies();
-            let check = || if checks_replies { workload.check_ignored_replies(history) } else { Vec::new() };
-            workload::apply_strict_checks(&mut checked, check);
-        }
-        let considers_outages = is_complete && test.variation.model.uses_all_evidence();
-        let outage = if considers_outages { outage::findings(run, &stats) } else { Vec::new() };
-        if !outage.is_empty() {
-            stats.total.valid = Valid::Unknown;
-            checked.withdraw(|finding| {
-                finding.kind.is_mere_unavailability().then(|| "faults may explain that".to_owned())
-            });
-        }
-        let (assertions, invariants) = (Assertions::of(run), Invariants::of(run));
-        let liveness = run.recovery.as_ref().map(LivenessResult::of);
-        let recovered = liveness.as_ref().map_or(Valid::True, |liveness| liveness.valid);
-        let no_swap = swaps::none_succeeded(test, run);
-        let swapped = if no_swap.is_some() { Valid::Unknown } else { Valid::True };
-        let inside = Valid::worst([assertions.valid, invariants.valid, recovered, swapped]);
-        let valid = Valid::worst([stats.total.valid, availability.valid, nodes.valid, checked.valid, inside]);
-        let (misdeeds, oddities): (Vec<_>, Vec<_>) =
-            nodes.offences.iter().partition(|offence| offence.is_violation);
-        // A late reply is more often the effect of another violation than its cause.
-        let (late, misdeeds): (Vec<_>, Vec<_>) =
-            offence_findings(&misdeeds).partition(|finding| finding.kind == Anomaly::TooLate);
-        let mut violations = nodes.deaths();
-        violations.extend(misdeeds.into_iter().chain(rejected));
-        violations.extend(checked.violations.iter().cloned().chain(late));
-        violations.extend(assertions.findings(run).into_iter().chain(invariants.findings(run, false)));
-        violations.extend(liveness.iter().flat_map(|liveness| liveness.violations.clone()));
-        violations.extend_from_slice(availability.violations());
-        let incidental = if violations.is_empty() { Vec::new() } else { rarely_tried(history, &stats) };
-        let is_incidental = |f: &str| incidental.iter().any(|name| name == f);
-        let is_relevant = |finding: &&Finding| {
-            stats.total.valid == Valid::False && !finding.which.as_deref().is_some_and(is_incidental)
-        };
-        violations.extend(stats.violations().iter().filter(is_relevant).cloned());
-        let offences = offence_findings(&oddities)
-            .chain(nodes.refusals())
-            .chain(swaps::unverified(run))
-            .chain(server::local_refusal(run))
-            .chain(crate::livelock::warning(run))
-            .chain(crate::liveness::lateness(run))
-            .chain(fault_coverage::warning(test, run));
-        let mut warnings: Vec<Finding> =
-            offences.chain(malformed).chain(checked.warnings.iter().cloned()).collect();
-        // That a verdict says nothing is what must not be overlooked.
-        warnings.sort_by_key(|warning| !warning.says_that_nothing_was_judged());
-        let mut errors = Errors::of(history, valid, &nodes.reasons());
-        let only_expected: Vec<&String> =
-            incidental.iter().filter(|f| errors.unexpected(f, &stats.by_f[*f]) == 0).collect();
-        errors.findings.retain(|finding| {
-            let op = finding.op_index.and_then(|op| history.outline(op));
-            op.is_none_or(|op| only_expected.iter().all(|f| *f != op.f) && !left_out.contains(&op.f))
-        });
-        let mut required = stats.clone();
-        required.by_f.retain(|f, _| !left_out.contains(&f.as_str()));
-        let doubt =
-            (valid == Valid::True).then(|| doubt::of(test, run, workload, &required, &errors, &warnings));
-        // Beside a violation, it does not matter that an operation never succeeded.
-        let outage = outage.into_iter().filter(|_| violations.is_empty());
-        let unjudged = outage
-            .chain(checked.unjudged.iter().cloned())
-            .chain(invariants.findings(run, true))
-            .chain(no_swap);
-        let unjudged =
-            unjudged.chain(liveness.iter().flat_map(|liveness| liveness.unjudged.clone())).collect();
-        Results {
-            perf: Perf::of(history),
-            exceptions,
-            stats,
-            availability,
-            net: run.journal.net_stats(history.requests().count()),
-            errors,
-            nodes,
-            assertions,
-            invariants,
-            liveness,
-            workload: checked,
-            aborted: None,
-            seed: test.seed.0,
-            valid,
-            doubt: doubt.and_then(|doubt| doubt.or_else(|| rules.doubt())),
-            violations,
-            unjudged,
-            warnings,
-        }
     }
 
     /// Why the run is not valid, or proves little, in a line. If operations merely did not succeed, it adds the errors of the nodes.
@@ -409,17 +271,6 @@ impl Results {
     }
 }
 
-/// The operations that never succeeded, but that the load tried so rarely that this says nothing next to another violation.
-/// Shrinking leaves such operations behind.
-fn rarely_tried(history: &History, stats: &StatsResult) -> Vec<String> {
-    let is_rare = |f: &String| {
-        let tries = history.requests().filter(|op| op.f == *f);
-        let of_load = tries.filter(|op| history.op(op.index).is_some_and(|op| !op.is_final));
-        of_load.take(MIN_TRIES).count() < MIN_TRIES
-    };
-    stats.violations().iter().filter_map(|finding| finding.which.clone()).filter(is_rare).collect()
-}
-
 impl Perf {
     /// The latencies of a history's successful operations.
     pub fn of(history: &History) -> Perf {
@@ -441,7 +292,8 @@ fn quantiles(mut samples_ns: Vec<u64>) -> BTreeMap<&'static str, f64> {
 }
 
 impl Exceptions {
-    fn of(Run { history, journal, .. }: &Run) -> Exceptions {
+    fn of(run: &Run) -> Exceptions {
+        let history = &run.history;
         let mut exceptions: Vec<Exception> = Vec::new();
         let mut places: FxHashMap<String, usize> = FxHashMap::default();
         for (_, end) in history.completed().filter(|(_, end)| end.kind == Kind::Info) {
@@ -453,7 +305,7 @@ impl Exceptions {
                 None => exceptions.push(Exception { count: 1, class: text.to_string(), example: op.index }),
             }
         }
-        Exceptions { exceptions, has_failed_calls: journal.failed_calls > 0, valid: true }
+        Exceptions { exceptions, has_failed_calls: run.observed().failed_calls > 0, valid: true }
     }
 
     /// One finding for each kind, which quotes the first such reply.

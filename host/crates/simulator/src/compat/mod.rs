@@ -4,11 +4,12 @@
 mod action;
 mod carrier;
 mod conversion;
-mod fate;
+mod decision;
 mod fault;
 #[cfg(feature = "wasm")]
 mod machines;
 mod planning;
+mod run;
 mod workloads;
 
 pub use self::action::{Action, Episode};

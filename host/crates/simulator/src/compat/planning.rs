@@ -4,6 +4,7 @@ use super::Action;
 use crate::decisions::Decisions;
 use crate::decisions::adversary::Ambush;
 use crate::nemesis::{FaultAction, Nemesis};
+use crate::schedule::{Decision, Entry};
 
 /// A fault that the adversary has chosen.
 #[derive(Debug)]
@@ -33,6 +34,13 @@ impl Iterator for Nemesis {
 }
 
 impl Decisions {
+    /// The recorded entries, except for operations and faults, and the indices of the scripted entries that had
+    /// no effect.
+    pub fn into_noted(self) -> (Vec<Entry>, Vec<usize>) {
+        let (decisions, idle) = self.finish();
+        (decisions.into_iter().map(Decision::into_released).collect(), idle)
+    }
+
     /// Lets the fork's seed take over from the schedule. The original seed continues the run unchanged, unless the run has
     /// rounds. Otherwise this cancels the `planned` action and returns true, and the caller must ask for the next action again.
     /// `lasting` holds the faults in progress, which still end.

@@ -28,7 +28,7 @@ use super::disks::Kept;
 use super::nemesis::{CallFailure, FaultAction, Nemesis, Outage};
 use super::network::{Chance, Latency, Links, Odds, Passage};
 use super::random::{Probability, Seed};
-use super::schedule::{self, Entry, Flaw, Message, MessageFate, MessageName};
+use super::schedule::{self, Decision, Entry, Flaw, MessageFate, MessageName};
 use crate::workload::{Draws, Invocation};
 
 /// Who answers the questions of a run, and what has been decided so far.
@@ -51,26 +51,7 @@ pub struct Decisions {
     disks: Vec<(u32, u32)>,
     /// The reply that a service is about to give.
     reply: Reply,
-    noted: Vec<Noted>,
-}
-
-/// A decision that the run's schedule will record.
-#[derive(Debug)]
-enum Noted {
-    /// The decisions about a message. The network, a service and the nemesis can each add to them.
-    Message(MessageName, MessageFate),
-    Other(Entry),
-}
-
-impl Noted {
-    /// Returns `None` for a message that was delivered normally, which needs no entry.
-    fn into_entry(self) -> Option<Entry> {
-        match self {
-            Noted::Message(_, fate) if fate == MessageFate::default() => None,
-            Noted::Message(name, fate) => Some(Entry::Message(Message { name, fate: fate.into_released() })),
-            Noted::Other(entry) => Some(entry),
-        }
-    }
+    noted: Vec<Decision>,
 }
 
 /// A reply of a service, and what the service has chosen for it so far.
@@ -194,17 +175,21 @@ impl Decisions {
 
     /// What was decided and is not plain, but for operations and faults; and the entries of the schedule that decided
     /// nothing, by their places.
-    pub fn into_noted(self) -> (Vec<Entry>, Vec<usize>) {
-        let entries = self.noted.into_iter().filter_map(Noted::into_entry).collect();
-        (entries, self.script.map(Script::into_idle).unwrap_or_default())
+    pub(crate) fn finish(mut self) -> (Vec<Decision>, Vec<usize>) {
+        // A message that was delivered normally needs no entry.
+        self.noted
+            .retain(|noted| !matches!(noted, Decision::Message(_, fate) if *fate == MessageFate::default()));
+        (self.noted, self.script.map(Script::into_idle).unwrap_or_default())
     }
 
     /// The recorded fate of the message that was sent last. It is then the last of the noted decisions.
     fn noted_fate(&mut self, name: MessageName) -> &mut MessageFate {
-        if !matches!(self.noted.last(), Some(Noted::Message(last, _)) if *last == name) {
-            self.noted.push(Noted::Message(name, MessageFate::default()));
+        if !matches!(self.noted.last(), Some(Decision::Message(last, _)) if *last == name) {
+            self.noted.push(Decision::Message(name, MessageFate::default()));
         }
-        let Some(Noted::Message(_, fate)) = self.noted.last_mut() else { unreachable!("it is noted by now") };
+        let Some(Decision::Message(_, fate)) = self.noted.last_mut() else {
+            unreachable!("it is noted by now")
+        };
         fate
     }
 
@@ -241,7 +226,7 @@ impl Decisions {
 
     /// Records the latency of a held message, or of the copy of a repeated one.
     pub(crate) fn note_delivery(&mut self, deferral: Deferral, latency_ms: u64) {
-        let Noted::Message(_, fate) = &mut self.noted[deferral.entry] else {
+        let Decision::Message(_, fate) = &mut self.noted[deferral.entry] else {
             unreachable!("a deferral refers to a message")
         };
         let latency = if deferral.is_held { &mut fate.latency_ms } else { &mut fate.again_ms };
@@ -257,7 +242,7 @@ impl Decisions {
             None => self.drawn.start_after_ns(mean_ns),
         };
         if after_ns > 0 {
-            self.noted.push(Noted::Other(Entry::Start { node, after_ns }));
+            self.noted.push(Decision::Other(Entry::Start { node, after_ns }));
         }
         after_ns
     }
@@ -270,7 +255,8 @@ impl Decisions {
             None => (self.drawn.one_way_cuts(nodes, cut), self.drawn.slow_links(nodes, slow)),
         };
         for (links, flaw) in [(&cut, Flaw::Cut), (&slow, Flaw::Slow)] {
-            self.noted.extend(links.pairs().map(|(src, dest)| Noted::Other(Entry::Link { src, dest, flaw })));
+            self.noted
+                .extend(links.pairs().map(|(src, dest)| Decision::Other(Entry::Link { src, dest, flaw })));
         }
         (cut, slow)
     }
@@ -349,7 +335,7 @@ impl Decisions {
         let after_ns =
             self.ask(|drawn| drawn.turn_after_ns(node, mean_ns), |script| script.turn_after_ns(node, nth));
         if after_ns > 0 {
-            self.noted.push(Noted::Other(Entry::Turn { node, nth, after_ns }));
+            self.noted.push(Decision::Other(Entry::Turn { node, nth, after_ns }));
         }
         after_ns
     }
@@ -363,7 +349,7 @@ impl Decisions {
             |script| script.sync_after_ms(node, nth).unwrap_or(plain_ms),
         );
         if after_ms != plain_ms {
-            self.noted.push(Noted::Other(Entry::Sync { node, nth, after_ms }));
+            self.noted.push(Decision::Other(Entry::Sync { node, nth, after_ms }));
         }
         after_ms
     }
@@ -374,7 +360,7 @@ impl Decisions {
         let nth = self.disks[node].1;
         let kept = self.ask(|drawn| drawn.kept(node, unsynced), |script| script.kept(node, nth, unsynced));
         if kept != Kept::default() {
-            self.noted.push(Noted::Other(Entry::Crash { node, nth, kept: kept.clone() }));
+            self.noted.push(Decision::Other(Entry::Crash { node, nth, kept: kept.clone() }));
         }
         kept
     }
@@ -414,11 +400,11 @@ impl Chance for Decisions {
         let nth = self.sent.entry(ends).or_default();
         *nth += 1;
         let name = MessageName { src: ends.0, dest: ends.1, nth: *nth };
-        // Noted here, for a reply to a node that is down has no passage, and the service has chosen all the same.
+        // Decision here, for a reply to a node that is down has no passage, and the service has chosen all the same.
         if self.reply.name == Some(name) {
             let fate = std::mem::take(&mut self.reply).fate;
             if fate != MessageFate::default() {
-                self.noted.push(Noted::Message(name, fate));
+                self.noted.push(Decision::Message(name, fate));
             }
         }
     }

@@ -4,27 +4,24 @@ pub(crate) mod calls;
 mod counts;
 mod note;
 mod page;
-mod waiting;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::io::{self, Write};
 use std::ops::{Deref, Range};
 
 use glomers_checker::history::pages::{Opened, Pages};
 use glomers_checker::history::write_natural;
-use glomers_protocol::interface::TrapCause;
 use glomers_protocol::segment::Segment;
 use glomers_protocol::{Names, is_client, json, kind};
 use smol_str::SmolStr;
 
 use crate::inspection::visits::Visit;
 use crate::network::DropReason;
-use crate::rejection::Rejections;
+use crate::outcome::Observations;
 
 pub use counts::{Counts, NetStats};
 pub use note::Note;
 pub use page::{Happening, Message, Moment, Page};
-pub(crate) use waiting::Waiting;
 
 /// The number of a message in a [`Journal`].
 pub type MessageId = u32;
@@ -47,21 +44,8 @@ pub struct Journal {
     clients: Counts,
     servers: Counts,
     has_segments: bool,
-    // The fields below are here because `Run` cannot gain a field compatibly.
-    /// The cause of each of the run's crashes.
-    pub(super) crash_causes: Vec<Option<TrapCause>>,
-    /// The node, the time and the warning of each swap whose state was not verified. Only swap model 2 has these.
-    pub(super) swap_warnings: Vec<(String, u64, String)>,
-    /// The degraded node whose repeated crashes ended the run early.
-    pub(super) crash_loop: Option<String>,
-    /// What the nodes do not promise, if they are servers.
-    pub(super) server: Option<crate::server_profile::ServerProfile>,
-    /// Whether the run ended while wrong final reads were still to be repeated.
-    pub(super) are_final_reads_unfinished: bool,
-    /// Where the liveness check repeated the final reads, if it did.
-    pub(super) repetition: Option<crate::liveness::Repetition>,
-    /// What Maelstrom would have missed because of output that it rejects.
-    pub(super) rejections: Rejections,
+    /// The run's observations, which `compat::run` stores here. It also fills the released fields below.
+    pub(crate) observed: Observations,
     /// The situations that the run reached during its load, if it measured coverage.
     #[doc(hidden)]
     pub visits: Vec<Visit>,
@@ -71,24 +55,6 @@ pub struct Journal {
     /// The same for each disk sync.
     #[doc(hidden)]
     pub syncs: Vec<(usize, u64)>,
-    /// The node that was refused something which may work natively, and a clause about it. It voids a failure of the run.
-    pub(super) limitation: Option<(String, String)>,
-    /// The node that dialled an absent service on its own machine, a clause about that, and advice.
-    pub(super) local_refusal: Option<(String, String, String)>,
-    /// Whether servers failed to start because of a wrong address or command line.
-    pub(super) is_misconfigured: bool,
-    /// Advice for a node whose timers were so short that their duration probably lacks a unit.
-    pub(super) timer_advice: Option<String>,
-    /// What each live node waited for at the end. It is empty unless a request to a running node timed out.
-    pub(super) waiting: BTreeMap<String, Waiting>,
-    /// The messages of long chains that were delayed.
-    pub(super) delayed: u64,
-    /// The number of service calls that the `service` fault made fail.
-    pub(super) failed_calls: usize,
-    /// The line that names the cycle of those chains, or of a run that exhausted its events.
-    pub(super) cycle: Option<String>,
-    /// The lines that show why servers did not start, or served nothing.
-    pub(super) server_evidence: Vec<String>,
     /// The result of a run that measures its failover time.
     #[doc(hidden)]
     pub failover_ns: u64,

@@ -55,7 +55,7 @@ impl Facts<'_> {
 /// Adds the explanation to a run of servers, if it needs one. `ports` are those at its end.
 pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: Start) {
     if let Some(limitation) = diagnosis::localhost(nodes, ports) {
-        run.journal.limitation = Some(limitation);
+        run.observed_mut().limitation = Some(limitation);
     }
     if start == Start::Complete && !has_served_nothing(run) {
         return;
@@ -64,7 +64,8 @@ pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: S
     let blamed = run.aborted.as_ref().and_then(|aborted| nodes.iter().position(|node| *node == aborted.node));
     let node = blamed.unwrap_or(0);
     let diagnosis = diagnosis::of(&facts, node, run.crashes.first());
-    run.journal.is_misconfigured = diagnosis.is_wrong_address || diagnosis::usage(&facts, node).is_some();
+    run.journal.observed.is_misconfigured =
+        diagnosis.is_wrong_address || diagnosis::usage(&facts, node).is_some();
     let mut details = evidence::of(&facts, node);
     let Some(aborted) = &mut run.aborted else {
         // A client program may answer `init` without asking its server. Faults can explain silence, but not a wrong address.
@@ -78,7 +79,7 @@ pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: S
         } else if !run.faults.is_empty() {
             return;
         }
-        run.journal.server_evidence = details;
+        run.observed_mut().server_evidence = details;
         return;
     };
     match &mut aborted.failure {
@@ -103,7 +104,7 @@ pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: S
     // The evidence has the last log lines, so only a backtrace is kept.
     aborted.details.retain(|line| line.starts_with("at "));
     aborted.details.extend_from_slice(&details);
-    run.journal.server_evidence = details;
+    run.observed_mut().server_evidence = details;
 }
 
 /// Whether operations were tried, none succeeded, and nothing else went wrong.

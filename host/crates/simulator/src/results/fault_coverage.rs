@@ -13,7 +13,7 @@ pub fn is_harmless(test: &Test, run: &Run) -> bool {
 }
 
 fn are_faults_wanted(test: &Test, run: &Run) -> bool {
-    test.faults != Faults::default() && run.aborted.is_none() && run.journal.crash_loop.is_none()
+    test.faults != Faults::default() && run.aborted.is_none() && run.observed().crash_loop.is_none()
 }
 
 pub(super) fn warning(test: &Test, run: &Run) -> Option<Finding> {

@@ -3,13 +3,14 @@
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Checked, Valid};
 
+use crate::outcome::LocalRefusal;
 use crate::server_profile::Refusals;
 use crate::workload::RegisterLevel;
 use crate::workload::probes::Data;
 use crate::{Run, Test};
 
 fn lacking(run: &Run) -> impl Iterator<Item = &str> {
-    run.journal.server.iter().flat_map(|server| &server.lacking).map(String::as_str)
+    run.observed().server.iter().flat_map(|server| &server.lacking).map(String::as_str)
 }
 
 /// The optional operations that the server lacks.
@@ -19,7 +20,7 @@ pub(super) fn left_out<'r>(test: &Test, run: &'r Run) -> Vec<&'r str> {
 
 /// Adds to a checker's result what the server does not promise.
 pub(super) fn qualify(checked: &mut Checked, test: &Test, run: &Run) {
-    let Some(server) = &run.journal.server else { return };
+    let Some(server) = &run.observed().server else { return };
     for f in lacking(run) {
         let answer = "the server or its client does not support it (error 10)";
         if Data::of(test).is_optional(f) {
@@ -44,7 +45,7 @@ pub(super) fn qualify(checked: &mut Checked, test: &Test, run: &Run) {
 
 /// A warning that a node dialled a service which the simulator lacks.
 pub(super) fn local_refusal(run: &Run) -> Option<Finding> {
-    let (node, clause, _) = run.journal.local_refusal.as_ref()?;
+    let LocalRefusal { node, reason: clause, .. } = run.observed().local_refusal.as_ref()?;
     Some(Finding {
         which: Some("localhost".to_owned()),
         ..Finding::overall(Anomaly::ErrorReply, format!("{node} {clause}"))

@@ -100,7 +100,7 @@ fn a_node_whose_late_reply_was_dropped_has_not_stopped() {
     let test = test_of("g-counter", 1, 4);
     let mut run = ring::run(&test, stops_after_two_seconds).0;
     assert!(unresponsive_node(&test, &run).is_some());
-    run.journal.waiting.get_mut("n0").unwrap().has_replied_late = true;
+    run.observed_mut().waiting.get_mut("n0").unwrap().has_replied_late = true;
     assert_eq!(unresponsive_node(&test, &run), None);
 }
 

@@ -21,7 +21,7 @@ pub fn unresponsive_node(test: &Test, run: &Run) -> Option<String> {
     let applies = test.workload.descriptor()?.is_served_by_every_node
         && test.variation.model.uses_all_evidence()
         && run.recovery.is_none()
-        && !run.journal.waiting.is_empty();
+        && !run.observed().waiting.is_empty();
     let settled_ns = applies.then(|| settled_ns(run))??;
     let calls = calls::since(&run.journal, 0);
     let mut unanswered: BTreeMap<(&str, &str), Vec<&Call<'_>>> = BTreeMap::new();
@@ -58,7 +58,7 @@ fn settled_ns(run: &Run) -> Option<u64> {
 /// Whether `requests`, the last ones of a type at one node, would never have got a reply.
 fn has_stopped(requests: &[&Call<'_>], calls: &[Call<'_>], settled_ns: u64, run: &Run) -> bool {
     let (Some(first), Some(last)) = (requests.first(), requests.last()) else { return false };
-    let waiting = &run.journal.waiting;
+    let waiting = &run.observed().waiting;
     if last.sent_ns < settled_ns || waiting.get(first.dest).is_none_or(|node| node.has_replied_late) {
         return false;
     }

@@ -19,7 +19,7 @@ impl Loop<'_> {
         let latency =
             if self.are_machines_calm() { self.test.sync_latency.calmed() } else { self.test.sync_latency };
         let after_ms = self.world.decisions.sync_after_ms(node, latency, slowness);
-        self.world.journal.syncs.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
+        self.world.measured.syncs.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
         let usual_ms = latency.mean_ms * slowness;
         if after_ms != usual_ms {
             self.note(node, |name| {

@@ -9,6 +9,7 @@ use crate::inspection::assertions::Assertions;
 use crate::nemesis::{FaultAction, FaultEpisode, Span, Spans};
 use crate::offence::Offences;
 use crate::operator::Declaration;
+use crate::outcome::SwapWarning;
 use crate::{Aborted, Crash, DiskCrash, Swap};
 
 #[derive(Default)]
@@ -40,7 +41,11 @@ impl Incidents {
         for (node, incident) in incidents {
             let (mut death, cause, sequel) = match incident {
                 SwapIncident::Unverified(text) => {
-                    world.journal.swap_warnings.push((names[node].clone(), world.now_ns, text));
+                    world.observed.swap_warnings.push(SwapWarning {
+                        node: names[node].clone(),
+                        time_ns: world.now_ns,
+                        text,
+                    });
                     continue;
                 }
                 SwapIncident::RolledBack(death, cause) => (death, cause, "rolled back to the old one"),
@@ -49,12 +54,12 @@ impl Incidents {
                     (death, cause, "was stopped while it waited to roll back")
                 }
                 SwapIncident::KeepsCrashing(..) => {
-                    world.journal.crash_loop.get_or_insert_with(|| names[node].clone());
+                    world.observed.crash_loop.get_or_insert_with(|| names[node].clone());
                     continue;
                 }
             };
             death.reason += &format!(" (in the new version; the node {sequel})");
-            world.journal.crash_causes.push(cause);
+            world.observed.crash_causes.push(cause);
             self.crashed(&names[node], world.now_ns, death);
         }
     }

@@ -6,13 +6,14 @@ use glomers_checker::checker::verdict::seconds;
 use glomers_protocol::interface::{DropCause, DroppedReply, Origin, TrapCause};
 use glomers_protocol::{json, quote};
 
+use super::world::World;
 use super::{Event, INIT_TIMEOUT_NS, Life, Loop, NS_PER_MS, Phase, notes};
 use crate::clients::{self, Owner};
 use crate::cluster::{Death, Written};
 use crate::inspection::turns::Cause;
-use crate::journal::{Journal, Waiting};
 use crate::network::{CALM_MS, DropReason};
 use crate::offence::Kind as Offending;
+use crate::outcome::Waiting;
 use crate::readiness::{self, Aborted, Asked, Failure};
 
 /// How long a native process on a busy machine may take to react to a message.
@@ -107,7 +108,7 @@ impl Loop<'_> {
         let limit_ns = if uses_sockets && self.are_machines_calm() { CALM_MS * NS_PER_MS } else { u64::MAX };
         let mean_ns = self.test.scheduling_jitter_ns.min(limit_ns) / 2;
         let wait_ns = self.world.decisions.turn_after_ns(node, mean_ns);
-        self.world.journal.turns.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
+        self.world.measured.turns.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
         if wait_ns > 0 {
             self.note(node, |name| format!("{name} waits {} for a processor", notes::duration(wait_ns)));
         }
@@ -170,7 +171,7 @@ impl Loop<'_> {
             }
             self.fail_to_begin(node, Failure::Died { reason: death.reason.clone() }, details);
         }
-        self.world.journal.crash_causes.push(cause);
+        self.world.observed.crash_causes.push(cause);
         self.incidents.crashed(&self.nodes.names[node], self.world.now_ns, death);
         self.on_machines(|machines| machines.end_process(node));
     }
@@ -215,7 +216,7 @@ impl Loop<'_> {
                 cluster.dropped_reply(node).is_some_and(|reply| reply.cause == DropCause::TooLate);
             let waiting =
                 Waiting { is_idle, has_replied_late, max_delay_ns, tasks: cluster.blocked_tasks(node) };
-            self.world.journal.waiting.insert(self.nodes.names[node].clone(), waiting);
+            self.world.observed.waiting.insert(self.nodes.names[node].clone(), waiting);
         }
     }
 
@@ -256,7 +257,7 @@ impl Loop<'_> {
                 let why = "it wrote output only after its input was closed; flush standard output after each message";
                 (format!("{text}; {why}"), Some(quote(&line)))
             } else {
-                let cause = cause.filter(|cause| !is_refuted(cause, name, &self.world.journal));
+                let cause = cause.filter(|cause| !is_refuted(cause, name, &self.world));
                 (text + &why_mute(cause, &written, self.nodes.cluster.dropped_reply(index)), None)
             };
             self.incidents.offences.note_quoting(name, since_ns, Offending::Mute, || said);
@@ -273,10 +274,10 @@ impl Loop<'_> {
 
 /// Whether the cause would suggest a missing handler, although the node has blocked tasks, or a node has
 /// answered or forwarded such a request.
-fn is_refuted(cause: &readiness::Cause, node: &str, journal: &Journal) -> bool {
+fn is_refuted(cause: &readiness::Cause, node: &str, World { journal, observed, .. }: &World) -> bool {
     let readiness::Cause::Nothing(_, kind) = cause else { return false };
     let mut sent = journal.messages().filter(|message| !glomers_protocol::is_client(journal.src(*message)));
-    journal.waiting.get(node).is_some_and(|waiting| !waiting.tasks.is_empty())
+    observed.waiting.get(node).is_some_and(|waiting| !waiting.tasks.is_empty())
         || sent.any(|message| journal.kind(message).trim_end_matches("_ok") == kind)
 }
 

@@ -171,14 +171,14 @@ impl Loop<'_> {
         if let Some(aborted) = self.incidents.aborted.as_mut().filter(|_| self.loops.has_stopped) {
             aborted.details.push(advice.clone());
         }
-        self.world.journal.timer_advice = Some(advice);
+        self.world.observed.timer_advice = Some(advice);
     }
 
     /// Keeps the cycle of a run that has exhausted its events, or in which the throttle has delayed messages.
     pub(super) fn name_cycle(&mut self) {
-        let is_suspect = self.world.journal.delayed > 0 || self.world.planned() >= self.test.max_events;
-        if is_suspect && self.world.journal.cycle.is_none() && !self.world.journal.is_empty() {
-            self.world.journal.cycle = Finding::at_limit(&self.trace(2)).cycle(&self.world.journal);
+        let is_suspect = self.world.observed.delayed > 0 || self.world.planned() >= self.test.max_events;
+        if is_suspect && self.world.observed.cycle.is_none() && !self.world.journal.is_empty() {
+            self.world.observed.cycle = Finding::at_limit(&self.trace(2)).cycle(&self.world.journal);
         }
     }
 
@@ -192,7 +192,8 @@ impl Loop<'_> {
         let Some(finding) = finding else { return };
         let is_instant = stands_still || finding.is_prompt() && self.test.scheduling_jitter_ns == 0;
         let is_timeless = is_instant && self.test.network.latency.mean_ms == 0;
-        let aborted = finding.aborted(&self.world.journal, self.world.now_ns, is_timeless);
+        let aborted =
+            finding.aborted(&self.world.journal, &self.world.observed, self.world.now_ns, is_timeless);
         self.incidents.aborted.get_or_insert(aborted);
         self.loops.has_stopped = true;
     }
@@ -201,7 +202,7 @@ impl Loop<'_> {
     fn examine(&mut self, [from, to]: [Checkpoint; 2]) -> Option<Finding> {
         let traffic = traffic(&self.world.journal);
         // The replay of a throttled run has no rules.
-        let has_rules = self.test.stops_loops() && self.world.journal.delayed == 0;
+        let has_rules = self.test.stops_loops() && self.world.observed.delayed == 0;
         if traffic < self.loops.next_examination || !has_rules || self.world.has_segments {
             return None;
         }

@@ -123,7 +123,7 @@ impl Loop<'_> {
 
     /// Adds a line to the timeline of any run.
     pub(super) fn add_note(&mut self, text: String) {
-        self.world.journal.notes.push(Note { time_ns: self.world.since_load_ns(), text, message: None });
+        self.world.measured.notes.push(Note { time_ns: self.world.since_load_ns(), text, message: None });
     }
 }
 

@@ -169,7 +169,7 @@ impl Outgoing<'_> {
         }
         let Err(kind) = self.find(dest) else {
             if self.nodes[self.node].is_muted && is_client(dest) {
-                self.world.journal.rejections.unread.push(message);
+                self.world.observed.rejections.unread.push(message);
             }
             self.world.post(src, dest, body);
             return;

@@ -2,6 +2,7 @@
 //! what each of its files knows: the [`world`] between clients and nodes, the [`lives`] of nodes, [`operations`] and
 //! their [`requests`], [`faults`], and the [`incidents`] that are told in the end.
 
+mod conclusion;
 mod connections;
 mod disks;
 mod faults;
@@ -28,8 +29,6 @@ mod world;
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use glomers_checker::history::{Contacts, History};
-
 use self::incidents::Incidents;
 use self::inside::Inside;
 use self::lacking::Support;
@@ -50,7 +49,6 @@ use crate::operator::ADD_NODE;
 use crate::random::Seed;
 use crate::readiness::server::{START_EVENTS_PER_NODE, Start};
 use crate::readiness::{self, Asked, Failure, Request};
-use crate::schedule::Entry;
 use crate::server_profile::{Refusals, ServerProfile};
 use crate::strategies::Branch;
 use crate::workload::Workload;
@@ -214,14 +212,14 @@ impl<'t> Loop<'t> {
         let start = self.outcome_of_start();
         let (mut recovery, mut refusals) = (None, Refusals::of(self.test));
         if self.incidents.aborted.is_none() && self.test.variation.measures_failover {
-            self.world.journal.failover_ns = self.measure_failover();
+            self.world.measured.failover_ns = self.measure_failover();
         } else if self.incidents.aborted.is_none() && self.test.liveness.baselines.is_measuring {
             refusals = self.measure_refusals();
         } else if self.incidents.aborted.is_none() {
             self.world.on_throttle(|throttle| throttle.begin_phase(Some(LOAD_ALLOWANCE)));
             self.load();
             let lasting = self.incidents.faults.lasting();
-            if self.operations.workload.has_final_phase() && self.world.journal.crash_loop.is_none() {
+            if self.operations.workload.has_final_phase() && self.world.observed.crash_loop.is_none() {
                 // Final operations are not repeated, so a delay could make them wrong.
                 self.world.on_throttle(|throttle| throttle.begin_phase(None));
                 self.finish();
@@ -231,69 +229,10 @@ impl<'t> Loop<'t> {
             self.await_joins();
             self.apply_repetition();
         }
-        self.world.journal.server =
+        self.world.observed.server =
             self.world.has_clients.then(|| ServerProfile { lacking: self.support.lacking(), refusals });
-        self.sample_states();
-        if self.world.journal.crash_loop.is_none() {
-            (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
-            self.name_mute_nodes();
-        }
-        let limitation = self.on_machines(|machines| machines.limitation()).flatten();
-        self.world.journal.limitation =
-            limitation.map(|(node, clause)| (self.nodes.names[node].clone(), clause));
-        let refusal = self.on_machines(|machines| machines.local_refusal()).flatten();
-        self.world.journal.local_refusal =
-            refusal.map(|(node, clause, advice)| (self.nodes.names[node].clone(), clause, advice));
-        self.name_short_timers();
-        self.name_cycle();
-        // A run that was cut short after its start may have had no time to serve a request.
-        let is_explained = self.world.has_clients && (start != Start::Complete || !self.is_ended());
-        let ports = is_explained.then(|| self.on_machines(|machines| machines.ports())).flatten();
-        let Loop { test, mut world, nodes, operations, mut incidents, inside, .. } = self;
-        let has_written =
-            (0..nodes.len()).any(|node| nodes.cluster.disk(node).is_some_and(|disk| disk.is_used()));
-        let logs = nodes.cluster.stop().into_iter().map(|log| log.since(world.load_began_ns)).collect();
-        incidents.note_swap_incidents(nodes.cluster.take_swap_incidents(), nodes.names, &mut world);
-        let events = world.planned();
-        let (mut decided, idle) = world.decisions.into_noted();
-        notes::add_decisions(test, &decided, world.load_began_ns, &mut world.journal);
-        let mut exchanges = operations.exchanges;
-        exchanges.sort_unstable();
-        let contacts = Contacts { nodes: nodes.names.to_vec(), workers: test.options.concurrency };
-        let spans = incidents.faults.all().iter().map(|fault| incidents.span(fault, nodes.names)).collect();
-        decided
-            .extend(incidents.faults.into_all().into_iter().map(|fault| Entry::Fault(fault.to_released())));
-        let mut run = Run {
-            history: History::of_run(operations.records)
-                .expect("the run loop records operations in pairs")
-                .between(contacts),
-            exchanges: exchanges.into(),
-            crashes: incidents.crashes,
-            offences: incidents.offences.into_all(),
-            swaps: incidents.swaps,
-            assertions: incidents.assertions,
-            breaches: inside.breaches,
-            turns: inside.turns,
-            coverage: inside.coverage,
-            faults: spans,
-            disks: incidents.disks,
-            has_written,
-            decided,
-            idle,
-            aborted: incidents.aborted,
-            logs,
-            load_began_ns: world.load_began_ns,
-            load_ended_ns: test.time_limit_ns,
-            ended_ns: world.now_ns,
-            events,
-            recovery,
-            declaration: incidents.declaration,
-            journal: world.journal,
-        };
-        if let Some(ports) = ports {
-            readiness::server::explain(&mut run, &test.options.nodes, &ports, start);
-        }
-        run
+        self.record_final_state();
+        self.into_run(start, recovery)
     }
 
     fn outcome_of_start(&self) -> Start {
@@ -409,7 +348,7 @@ impl<'t> Loop<'t> {
         self.world.start_planners();
         self.advance(self.world.now_ns + self.test.time_limit_ns, |_| false);
         self.world.end_rounds();
-        self.world.journal.visits = self.inside.visits.take().map(Visits::into_list).unwrap_or_default();
+        self.world.measured.visits = self.inside.visits.take().map(Visits::into_list).unwrap_or_default();
         self.phase = Phase::Quiet;
         self.advance(u64::MAX, |this| this.operations.are_done());
     }
@@ -485,7 +424,7 @@ impl<'t> Loop<'t> {
         events >= self.test.max_events
             || self.test.variation.budget.is_some_and(|budget| budget.is_spent(events, messages))
             || self.test.ends_at_crash && !self.incidents.crashes.is_empty()
-            || self.world.journal.crash_loop.is_some()
+            || self.world.observed.crash_loop.is_some()
             || self.test.given_up.load(Relaxed)
             || self.is_abandoned
             || matches!(self.incidents.aborted, Some(Aborted { failure: Failure::Unsupported { .. }, .. }))

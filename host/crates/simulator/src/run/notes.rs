@@ -5,7 +5,7 @@ use glomers_checker::checker::verdict::seconds;
 use super::{Loop, NS_PER_MS, Phase};
 use crate::Test;
 use crate::journal::{Journal, Link, Note};
-use crate::schedule::{Entry, Flaw, Message, MessageFate, server};
+use crate::schedule::{Decision, Entry, Flaw, MessageFate, MessageName, server};
 
 /// A schedule with more entries is too long for a timeline.
 const MAX_ENTRIES: usize = 400;
@@ -21,7 +21,7 @@ impl Loop<'_> {
     pub(super) fn note(&mut self, node: usize, text: impl FnOnce(&str) -> String) {
         if has_notes(self.test) {
             let time_ns = if self.phase == Phase::Preparation { 0 } else { self.world.since_load_ns() };
-            self.world.journal.notes.push(Note {
+            self.world.measured.notes.push(Note {
                 time_ns,
                 text: text(&self.nodes.names[node]),
                 message: None,
@@ -30,37 +30,42 @@ impl Loop<'_> {
     }
 }
 
-/// Notes the decisions about starts, links and messages, once the run is over.
-pub(super) fn add_decisions(test: &Test, decided: &[Entry], load_began_ns: u64, journal: &mut Journal) {
+/// The notes on the decisions about starts, links and messages, once the run is over.
+pub(super) fn of_decisions(
+    test: &Test,
+    decisions: &[Decision],
+    load_began_ns: u64,
+    journal: &Journal,
+) -> Vec<Note> {
     if !has_notes(test) {
-        return;
+        return Vec::new();
     }
     let name = |place: usize| server(&test.options.nodes, place);
-    let link = |Message { name: message, .. }: &Message| -> Link {
+    let link = |message: &MessageName| -> Link {
         (name(message.src as usize).into(), name(message.dest as usize).into())
     };
-    let sent = journal.counted(decided.iter().filter_map(|entry| match entry {
-        Entry::Message(message) => Some(link(message)),
+    let sent = journal.counted(decisions.iter().filter_map(|decision| match decision {
+        Decision::Message(message, _) => Some(link(message)),
         _ => None,
     }));
     let at_start = |text| Some(Note { time_ns: 0, text, message: None });
-    journal.notes.extend(decided.iter().filter_map(|entry| match entry {
-        Entry::Start { node, after_ns } => {
+    let note = |decision: &Decision| match decision {
+        Decision::Other(Entry::Start { node, after_ns }) => {
             at_start(format!("before the load, {} starts {} late", name(*node), duration(*after_ns)))
         }
-        Entry::Link { src, dest, flaw } => {
+        Decision::Other(Entry::Link { src, dest, flaw }) => {
             let flaw = if *flaw == Flaw::Cut { "cut" } else { "slow" };
             at_start(format!("the link from {} to {} is {flaw} for the whole run", name(*src), name(*dest)))
         }
-        Entry::Message(message) => {
-            let moment = sent[&link(message)].get((message.name.nth as usize).checked_sub(1)?)?;
+        Decision::Message(message, fate) => {
+            let moment = sent[&link(message)].get((message.nth as usize).checked_sub(1)?)?;
             let time_ns = moment.time_ns.saturating_sub(load_began_ns);
-            let fate = MessageFate::from_released(&message.fate);
-            let text = describe(&fate, time_ns, test.network.latency.mean_ms);
+            let text = describe(fate, time_ns, test.network.latency.mean_ms);
             Some(Note { time_ns, text, message: Some(moment.message) })
         }
         _ => None,
-    }));
+    };
+    decisions.iter().filter_map(note).collect()
 }
 
 /// What happens to a message that is sent at `sent_ns`.

@@ -85,7 +85,7 @@ impl Loop<'_> {
 
     /// Records what a client would lack, if Maelstrom would not have read this reply to it.
     fn note_if_unread(&mut self, reply: MessageId, owner: Owner) {
-        let rejections = &mut self.world.journal.rejections;
+        let rejections = &mut self.world.observed.rejections;
         if rejections.unread.binary_search(&reply).is_err() {
             return;
         }
@@ -178,7 +178,7 @@ impl Loop<'_> {
         match owner {
             Owner::Worker(worker) => {
                 let node = self.node_of(worker);
-                self.world.journal.rejections.unmatched.extend(self.clients.get(client).unmatched);
+                self.world.observed.rejections.unmatched.extend(self.clients.get(client).unmatched);
                 // A node that was down or stopped meanwhile cannot be blamed.
                 if self.nodes.all[node].has_run_since(since_ns) {
                     self.nodes.all[node].answers.missed(client);

@@ -72,7 +72,7 @@ impl World {
     /// Hands a message to the service it is for, and sends the reply. Returns what is wrong with the message, if anything.
     pub(super) fn serve(&mut self, message: MessageId) -> Option<(Offending, String)> {
         let failing = self.outages.as_mut().and_then(|outages| outages.failing.remove(&message));
-        self.journal.failed_calls += usize::from(failing.is_some());
+        self.observed.failed_calls += usize::from(failing.is_some());
         if failing.is_some_and(|call| call.failure == CallFailure::LostRequest) {
             self.lose(message, DropReason::Loss);
             return None;

@@ -16,6 +16,7 @@ use crate::decisions::planner::Observation;
 use crate::inspection::visits::Moment;
 use crate::journal::{Journal, MessageId};
 use crate::network::{DropReason, HeadOfLine, Network, Receiver};
+use crate::outcome::{Measurements, Observations};
 use crate::random::Probability;
 use crate::scheduler::Scheduler;
 
@@ -26,6 +27,8 @@ pub(super) struct World {
     pub decisions: Decisions,
     pub network: Network,
     pub journal: Journal,
+    pub observed: Observations,
+    pub measured: Measurements,
     pub scheduler: Scheduler<Event>,
     /// The load and the deferred messages of rounds, if they are in progress.
     pub director: Option<Director>,
@@ -76,6 +79,8 @@ impl World {
             lost_segments: Vec::new(),
             decisions,
             journal: Journal::default(),
+            observed: Observations::default(),
+            measured: Measurements::default(),
             scheduler: Scheduler::default(),
             forks: 0,
             has_adversary,
@@ -170,7 +175,7 @@ impl World {
     fn delay_ns(&mut self, dest: &str, receiver: Receiver) -> u64 {
         let Some(throttle) = self.throttle.as_mut().filter(|_| !is_client(dest)) else { return 0 };
         let delay_ns = throttle.delay_ns(self.network.latency(receiver).mean_ms);
-        self.journal.delayed += u64::from(delay_ns > 0);
+        self.observed.delayed += u64::from(delay_ns > 0);
         delay_ns
     }
 

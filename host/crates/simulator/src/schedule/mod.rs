@@ -3,10 +3,10 @@
 //! others stay what they are. What a schedule does not say gets the plain answer: the mean latency, no loss, the newest
 //! version, a node that runs at once.
 
-mod fate;
+mod decision;
 mod notation;
 
-pub(crate) use self::fate::MessageFate;
+pub(crate) use self::decision::{Decision, MessageFate};
 pub use self::notation::{Names, complaint};
 use glomers_protocol::services;
 

@@ -9,6 +9,7 @@ use super::routes::Route;
 use crate::Crash;
 use crate::log::Line;
 use crate::machines::Ports;
+use crate::outcome::Limitation;
 
 /// What to do if a node expects its peers on its own machine.
 const LOCALHOST_PEERS: &str = "Each node has a machine of its own, so pass the other nodes' names, as with \
@@ -163,7 +164,7 @@ fn conversation(route: &Route) -> String {
 }
 
 /// A node that expects a server of the cluster on its own machine, and a clause about it that follows its name.
-pub(super) fn localhost(nodes: &[String], ports: &[Ports]) -> Option<(String, String)> {
+pub(super) fn localhost(nodes: &[String], ports: &[Ports]) -> Option<Limitation> {
     let listener = |port: &u16| {
         ports.iter().position(|other| other.listeners.iter().any(|address| address.port() == *port))
     };
@@ -179,7 +180,7 @@ pub(super) fn localhost(nodes: &[String], ports: &[Ports]) -> Option<(String, St
                  `node_id` from `init`, as in {node}:{port}"
             ))
         };
-        Some((node.clone(), of_server.or_else(of_client)?))
+        Some(Limitation { node: node.clone(), reason: of_server.or_else(of_client)? })
     })
 }
 

@@ -12,7 +12,7 @@ const MAX_EXACT: f64 = (1u64 << 53) as f64;
 
 /// The causes that the run supports, for its most serious finding.
 pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Vec<String> {
-    let timer = run.journal.timer_advice.clone();
+    let timer = run.observed().timer_advice.clone();
     let is_stuck = matches!(finding.kind, Anomaly::NoProgress | Anomaly::NotConverged);
     let livelock = crate::livelock::warning(run).filter(|_| is_stuck).map(|warning| warning.text);
     [
@@ -64,7 +64,7 @@ fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) ->
     let is_silent = || {
         journal.messages().all(|message| is_client(journal.src(message)) || is_client(journal.dest(message)))
     };
-    (nodes.len() > 1 && is_wrong_result && !needs_no_messages && journal.server.is_none() && is_silent())
+    (nodes.len() > 1 && is_wrong_result && !needs_no_messages && run.observed().server.is_none() && is_silent())
         .then(|| "no node sent a message to another node or to a service, so each knows only what its own clients told it".to_owned())
 }
 

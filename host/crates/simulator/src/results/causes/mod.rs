@@ -38,7 +38,7 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     // If a node has said why it failed, only a chain of calls adds anything.
     let hang =
         hang::first(run).filter(|hang| hang.messages.len() > 1 || reported.iter().all(Option::is_none));
-    let failing_call = hang.is_none().then(|| service_errors::of_run(&run.journal)).flatten();
+    let failing_call = hang.is_none().then(|| service_errors::of_run(run)).flatten();
     for cause in reported.into_iter().chain([failing_call]).flatten() {
         match results.violations.get_mut(gravest).or(results.unjudged.first_mut()) {
             Some(finding) => finding.details.extend([cause.text].into_iter().chain(cause.details)),

@@ -8,8 +8,10 @@ use glomers_checker::history::Value;
 use glomers_protocol::{ErrorCode, excerpt, json, services};
 
 use super::MAX_TYPE;
+use crate::Run;
 use crate::journal::calls::{self, Call};
 use crate::journal::{Journal, MessageId};
+use crate::outcome::Observations;
 use crate::workload::told_error;
 
 /// The number of failures for one key, without a success of any node, that contention does not explain.
@@ -30,25 +32,31 @@ pub(super) struct FailingCall {
 }
 
 /// The lines about the failing call of a message loop with this service.
-pub(crate) fn of_loop(journal: &Journal, service: &str) -> Vec<String> {
-    FailingCall::find(journal, |call| call.dest == service)
+pub(crate) fn of_loop(journal: &Journal, observed: &Observations, service: &str) -> Vec<String> {
+    FailingCall::find(journal, observed, |call| call.dest == service)
         .map(|call| call.describe(journal))
         .unwrap_or_default()
 }
 
 /// A call that keeps failing in a way that no correct program relies on.
-pub(super) fn of_run(journal: &Journal) -> Option<Finding> {
-    let mut details =
-        FailingCall::find(journal, |_| true).filter(|call| !call.may_be_polling())?.describe(journal);
+pub(super) fn of_run(run: &Run) -> Option<Finding> {
+    let journal = &run.journal;
+    let mut details = FailingCall::find(journal, run.observed(), |_| true)
+        .filter(|call| !call.may_be_polling())?
+        .describe(journal);
     let text = details.remove(0);
     Some(Finding { details, ..Finding::overall(Anomaly::UnhandledException, text) })
 }
 
 impl FailingCall {
     /// The call that failed most often among those that count. An update outranks the read that precedes it.
-    pub fn find(journal: &Journal, counts: impl Fn(&Call<'_>) -> bool) -> Option<FailingCall> {
+    pub fn find(
+        journal: &Journal,
+        observed: &Observations,
+        counts: impl Fn(&Call<'_>) -> bool,
+    ) -> Option<FailingCall> {
         let is_service = |name: &str| services::NAMES.contains(&name);
-        if journal.failed_calls > 0 || !journal.names().iter().any(|name| is_service(name)) {
+        if observed.failed_calls > 0 || !journal.names().iter().any(|name| is_service(name)) {
             return None;
         }
         let mut streaks = BTreeMap::new();

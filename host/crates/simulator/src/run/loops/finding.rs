@@ -8,6 +8,7 @@ use glomers_protocol::{excerpt, services};
 use super::trace::{Hop, Trace};
 use crate::Aborted;
 use crate::journal::{Journal, MessageId};
+use crate::outcome::Observations;
 use crate::readiness::Failure;
 use crate::results::causes::service_errors;
 
@@ -77,7 +78,13 @@ impl Finding {
     }
 
     /// The end of the run.
-    pub fn aborted(&self, journal: &Journal, time_ns: u64, is_timeless: bool) -> Aborted {
+    pub fn aborted(
+        &self,
+        journal: &Journal,
+        observed: &Observations,
+        time_ns: u64,
+        is_timeless: bool,
+    ) -> Aborted {
         let (mut node, mut dest) = (journal.src(self.example), journal.dest(self.example));
         if services::NAMES.contains(&node) {
             // A service only replies.
@@ -88,7 +95,7 @@ impl Finding {
         let escape = (!matches!(self.evidence, Evidence::Limit)).then(|| {
             "if this traffic does end, `host test --message-loops allow` lets the run continue".to_owned()
         });
-        let errors = service_errors::of_loop(journal, dest);
+        let errors = service_errors::of_loop(journal, observed, dest);
         let details =
             cycle.into_iter().chain(errors).chain([self.describe_evidence(journal)]).chain(escape).collect();
         Aborted { node: node.to_owned(), time_ns, failure, details }

@@ -23,7 +23,7 @@ impl Loop<'_> {
         check.needs_all_readers &= !self.has_dead_node();
         let mut first_failure = None;
         let outcome = self.settle(&mut check, &mut first_failure);
-        self.world.journal.are_final_reads_unfinished = outcome.is_err() || self.is_interrupted();
+        self.world.observed.are_final_reads_unfinished = outcome.is_err() || self.is_interrupted();
         first_failure.map_or(outcome, Err)
     }
 

@@ -28,7 +28,7 @@ impl Loop<'_> {
         }
         // Only the workload that ran the load knows its offsets and its awkward values.
         self.swap_with_prober();
-        self.world.journal.repetition = self.repeat_until_right(check);
+        self.world.observed.repetition = self.repeat_until_right(check);
         self.swap_with_prober();
     }
 
@@ -127,7 +127,9 @@ impl Loop<'_> {
 
     /// At the end of the run, makes the accepted repetition the final reads, or removes all repetitions.
     pub(in crate::run) fn apply_repetition(&mut self) {
-        let Some(Repetition { first_repeated, accepted, .. }) = self.world.journal.repetition else { return };
+        let Some(Repetition { first_repeated, accepted, .. }) = self.world.observed.repetition else {
+            return;
+        };
         let records = mem::take(&mut self.operations.records);
         let length = if accepted.is_some() { records.len() } else { first_repeated };
         final_from(&records, accepted.unwrap_or(0))

@@ -31,7 +31,7 @@ const MAX_FRAMES: usize = 3;
 /// The first hang of a run. The finding's messages are the chain.
 pub(super) fn first(run: &Run) -> Option<Finding> {
     // Without a timeout, the run has recorded no waiting node.
-    let max_delay_ns = run.journal.waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
+    let max_delay_ns = run.observed().waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
     let calls = calls::since(&run.journal, 0);
     let chain = Chain::find(&calls, max_delay_ns)?;
     let is_hang = is_blocked_by_dropped_call(&chain, &calls, run)
@@ -85,7 +85,7 @@ fn is_blocked_by_dropped_call(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) 
         && chain.progress == Progress::Stopped
         && run.crashes.is_empty()
         && run.faults.iter().all(|fault| fault.family == "partition" || fault.hits_nobody())
-        && (run.journal.waiting.get(last.src).is_some_and(|it| it.is_idle) || calls.iter().any(is_ignored))
+        && (run.observed().waiting.get(last.src).is_some_and(|it| it.is_idle) || calls.iter().any(is_ignored))
 }
 
 /// Whether no fault was active while the caller waited for its reply.
@@ -100,7 +100,7 @@ fn may_be_slow(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     if last.delivery.is_none() && !last.is_misaddressed {
         return true;
     }
-    if run.journal.waiting.values().all(|waiting| waiting.is_idle) {
+    if run.observed().waiting.values().all(|waiting| waiting.is_idle) {
         return false;
     }
     !is_overdue(chain.links[0], calls::longest_latency_ns(calls), run)
@@ -210,7 +210,7 @@ fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
     }
     let error = chain.last_answered.and_then(|call| error_in(journal, call.reply?));
     if let Some(failed) = chain.last_answered.filter(|_| error.is_some())
-        && let Some(call) = FailingCall::find(journal, |call| {
+        && let Some(call) = FailingCall::find(journal, run.observed(), |call| {
             (call.src, call.dest, &call.kind) == (failed.src, failed.dest, &failed.kind)
         })
     {
@@ -258,7 +258,7 @@ fn stray_reply(call: &Call<'_>, run: &Run) -> Option<String> {
 /// Lists where the tasks of the chain's last node were blocked.
 fn waiting_tasks(chain: &Chain<'_>, run: &Run) -> Option<Vec<String>> {
     let mut delivered = chain.links.iter().rev().filter(|call| !call.is_dropped);
-    let (node, waiting) = delivered.find_map(|call| run.journal.waiting.get_key_value(call.dest))?;
+    let (node, waiting) = delivered.find_map(|call| run.observed().waiting.get_key_value(call.dest))?;
     let mut lines = vec![format!("in {node}, at the end of the run:")];
     for (clause, frames) in waiting.tasks.iter().take(MAX_PLACES) {
         let (innermost, callers) = frames.split_first()?;

@@ -1,11 +1,21 @@
-//! Converts between [`MessageFate`] and the released [`Fate`], which cannot gain a field for the failure of a
-//! service call. Only replies use `Fate::replicas`, so a request stores its failure there, after a marker.
+//! Converts between [`Decision`] and the released [`Entry`]. Its [`Fate`] cannot gain a field for the failure
+//! of a service call. Only replies use `Fate::replicas`, so a request stores its failure there, after a marker.
 
 use crate::nemesis::CallFailure;
-use crate::schedule::{Fate, MessageFate};
+use crate::schedule::{Decision, Entry, Fate, Message, MessageFate};
 
 /// No replica has this index.
 const MARKER: usize = usize::MAX;
+
+impl Decision {
+    pub(crate) fn into_released(self) -> Entry {
+        match self {
+            Decision::Message(name, fate) => Entry::Message(Message { name, fate: fate.into_released() }),
+            Decision::Fault(fault) => Entry::Fault(fault.to_released()),
+            Decision::Other(entry) => entry,
+        }
+    }
+}
 
 impl MessageFate {
     pub(crate) fn from_released(fate: &Fate) -> MessageFate {

@@ -1,0 +1,104 @@
+//! What the event loop learns about a run besides its history and its messages. These types are internal, so
+//! they can gain fields. `compat::run` stores them in the released [`Run`](crate::Run).
+
+use std::collections::BTreeMap;
+
+use glomers_protocol::interface::TrapCause;
+
+use crate::inspection::visits::Visit;
+use crate::journal::Note;
+use crate::liveness::Repetition;
+use crate::rejection::Rejections;
+use crate::schedule::Decision;
+use crate::server_profile::ServerProfile;
+
+/// The results of a run for which the released `Run` has no field, or only a field of a released type.
+pub(crate) struct Outcome {
+    pub observed: Observations,
+    pub measured: Measurements,
+    /// The entries of the run's schedule, except for the operations of the load.
+    pub decisions: Vec<Decision>,
+}
+
+/// The evidence from which a verdict and its causes are derived.
+#[derive(Debug, Default)]
+pub(crate) struct Observations {
+    /// The cause of each of the run's crashes.
+    pub crash_causes: Vec<Option<TrapCause>>,
+    /// The swaps that succeeded with a warning.
+    pub swap_warnings: Vec<SwapWarning>,
+    /// The degraded node whose repeated crashes ended the run early.
+    pub crash_loop: Option<String>,
+    /// The operations that the nodes lack or refuse by design, if they are servers.
+    pub server: Option<ServerProfile>,
+    /// Whether the run ended while wrong final reads were still to be repeated.
+    pub are_final_reads_unfinished: bool,
+    /// Where the liveness check repeated the final reads, if it did.
+    pub repetition: Option<Repetition>,
+    /// The replies that Maelstrom would have missed because of output that it rejects.
+    pub rejections: Rejections,
+    pub limitation: Option<Limitation>,
+    pub local_refusal: Option<LocalRefusal>,
+    /// Whether servers failed to start because of a wrong address or command line.
+    pub is_misconfigured: bool,
+    /// Advice for a node whose timers were so short that their duration probably lacks a unit.
+    pub timer_advice: Option<String>,
+    /// The final state of each live node. It is empty unless a request to a running node timed out.
+    pub waiting: BTreeMap<String, Waiting>,
+    /// The number of messages that were delayed because they belonged to a long chain.
+    pub delayed: u64,
+    /// The number of service calls that the `service` fault made fail.
+    pub failed_calls: usize,
+    /// A description of the message cycle that was delayed, or that exhausted the run's events.
+    pub cycle: Option<String>,
+    /// The lines that show why servers did not start, or served nothing.
+    pub server_evidence: Vec<String>,
+}
+
+/// The data that searches and reports read. The fields of [`Journal`](crate::journal::Journal) with the same
+/// names publish and document them.
+#[derive(Default)]
+pub(crate) struct Measurements {
+    pub visits: Vec<Visit>,
+    pub turns: Vec<(usize, u64)>,
+    pub syncs: Vec<(usize, u64)>,
+    pub failover_ns: u64,
+    pub notes: Vec<Note>,
+}
+
+#[derive(Debug)]
+pub(crate) struct SwapWarning {
+    pub node: String,
+    pub time_ns: u64,
+    pub text: String,
+}
+
+/// The simulator refused a node something that may work natively, so a failure of the run is no verdict.
+#[derive(Debug)]
+pub(crate) struct Limitation {
+    pub node: String,
+    /// A clause whose subject is the node.
+    pub reason: String,
+}
+
+/// A node tried to connect to a service on its own machine, where none listens.
+#[derive(Debug)]
+pub(crate) struct LocalRefusal {
+    pub node: String,
+    /// A clause whose subject is the node.
+    pub reason: String,
+    pub advice: String,
+}
+
+/// The state of a live node at the end of a run in which a request timed out.
+#[derive(Debug)]
+pub(crate) struct Waiting {
+    /// Whether the node is known to have no timer, so that only a message could make it continue.
+    pub is_idle: bool,
+    /// Whether its plugin made a reply that the host dropped, because the request had timed out.
+    pub has_replied_late: bool,
+    /// How long the node may have waited for a processor before it handled a message.
+    pub max_delay_ns: u64,
+    /// The result of [`Cluster::blocked_tasks`](crate::cluster::Cluster::blocked_tasks).
+    pub tasks: Vec<(String, Vec<String>)>,
+}

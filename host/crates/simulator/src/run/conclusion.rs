@@ -1,0 +1,88 @@
+//! Ends a run: examines the nodes for the last time, stops them, and builds the released [`Run`].
+
+use glomers_checker::history::{Contacts, History};
+
+use super::{Loop, notes};
+use crate::liveness::Recovery;
+use crate::outcome::{Limitation, LocalRefusal, Outcome};
+use crate::readiness::server::Start;
+use crate::schedule::Decision;
+use crate::{Run, readiness};
+
+impl Loop<'_> {
+    /// Records the evidence that only running nodes can provide.
+    pub(super) fn record_final_state(&mut self) {
+        self.sample_states();
+        if self.world.observed.crash_loop.is_none() {
+            (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
+            self.name_mute_nodes();
+        }
+        let limitation = self.on_machines(|machines| machines.limitation()).flatten();
+        self.world.observed.limitation =
+            limitation.map(|(node, reason)| Limitation { node: self.nodes.names[node].clone(), reason });
+        let refusal = self.on_machines(|machines| machines.local_refusal()).flatten();
+        self.world.observed.local_refusal = refusal.map(|(node, reason, advice)| LocalRefusal {
+            node: self.nodes.names[node].clone(),
+            reason,
+            advice,
+        });
+        self.name_short_timers();
+        self.name_cycle();
+    }
+
+    pub(super) fn into_run(mut self, start: Start, recovery: Option<Recovery>) -> Run {
+        // A run that was cut short after its start may have had no time to serve a request.
+        let is_explained = self.world.has_clients && (start != Start::Complete || !self.is_ended());
+        let ports = is_explained.then(|| self.on_machines(|machines| machines.ports())).flatten();
+        let Loop { test, mut world, nodes, operations, mut incidents, inside, .. } = self;
+        let has_written =
+            (0..nodes.len()).any(|node| nodes.cluster.disk(node).is_some_and(|disk| disk.is_used()));
+        let logs = nodes.cluster.stop().into_iter().map(|log| log.since(world.load_began_ns)).collect();
+        incidents.note_swap_incidents(nodes.cluster.take_swap_incidents(), nodes.names, &mut world);
+        let events = world.planned();
+        let (mut decisions, idle) = world.decisions.finish();
+        world.measured.notes.extend(notes::of_decisions(
+            test,
+            &decisions,
+            world.load_began_ns,
+            &world.journal,
+        ));
+        let mut exchanges = operations.exchanges;
+        exchanges.sort_unstable();
+        let contacts = Contacts { nodes: nodes.names.to_vec(), workers: test.options.concurrency };
+        let spans = incidents.faults.all().iter().map(|fault| incidents.span(fault, nodes.names)).collect();
+        decisions.extend(incidents.faults.into_all().into_iter().map(Decision::Fault));
+        let mut run = Run {
+            history: History::of_run(operations.records)
+                .expect("the run loop records operations in pairs")
+                .between(contacts),
+            exchanges: exchanges.into(),
+            crashes: incidents.crashes,
+            offences: incidents.offences.into_all(),
+            swaps: incidents.swaps,
+            assertions: incidents.assertions,
+            breaches: inside.breaches,
+            turns: inside.turns,
+            coverage: inside.coverage,
+            faults: spans,
+            disks: incidents.disks,
+            has_written,
+            decided: Vec::new(),
+            idle,
+            aborted: incidents.aborted,
+            logs,
+            load_began_ns: world.load_began_ns,
+            load_ended_ns: test.time_limit_ns,
+            ended_ns: world.now_ns,
+            events,
+            recovery,
+            declaration: incidents.declaration,
+            journal: world.journal,
+        }
+        .with_outcome(Outcome { observed: world.observed, measured: world.measured, decisions });
+        if let Some(ports) = ports {
+            readiness::server::explain(&mut run, &test.options.nodes, &ports, start);
+        }
+        run
+    }
+}
