@@ -120,7 +120,7 @@ impl Run {
             evidence: if verdict > Grade::Missed { evidence(&outcome) } else { Vec::new() },
             misses: misses.filter(|(_, lines)| !lines.is_empty()).collect(),
             is_solitary,
-            has_unresponsive_node: verdict > Grade::Missed && unresponsive_node(test, run).is_some(),
+            has_unresponsive_node: verdict > Grade::Missed && unresponsive_node(run).is_some(),
             has_instant_duplicates,
             wall_seconds: outcome.wall.as_secs_f64(),
             results: outcome.results,

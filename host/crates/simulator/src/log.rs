@@ -62,6 +62,14 @@ impl Log {
         self
     }
 
+    /// Removes the lines after this time. The log of a process has no times, and stays whole.
+    pub(crate) fn until(mut self, last_ns: i64) -> Log {
+        if let Log::Lines(lines) = &mut self {
+            lines.retain(|line| line.time_ns <= last_ns);
+        }
+        self
+    }
+
     /// What a plugin logged.
     fn lines(&self) -> &[Line] {
         match self {

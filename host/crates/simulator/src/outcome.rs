@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use glomers_protocol::interface::TrapCause;
+use smol_str::SmolStr;
 
 use crate::inspection::visits::Visit;
 use crate::journal::Note;
@@ -45,6 +46,7 @@ pub(crate) struct Observations {
     pub timer_advice: Option<String>,
     /// The final state of each live node. It is empty unless a request to a running node timed out.
     pub waiting: BTreeMap<String, Waiting>,
+    pub stopped: Option<StoppedNode>,
     /// The number of messages that were delayed because they belonged to a long chain.
     pub delayed: u64,
     /// The number of service calls that the `service` fault made fail.
@@ -95,10 +97,19 @@ pub(crate) struct LocalRefusal {
 pub(crate) struct Waiting {
     /// Whether the node is known to have no timer, so that only a message could make it continue.
     pub is_idle: bool,
-    /// Whether its plugin made a reply that the host dropped, because the request had timed out.
-    pub has_replied_late: bool,
     /// How long the node may have waited for a processor before it handled a message.
     pub max_delay_ns: u64,
     /// The result of [`Cluster::blocked_tasks`](crate::cluster::Cluster::blocked_tasks).
     pub tasks: Vec<(String, Vec<String>)>,
+}
+
+/// A node that left its last requests of one type unanswered, and two more after the run.
+#[derive(Debug)]
+pub(crate) struct StoppedNode {
+    pub node: String,
+    pub kind: SmolStr,
+    /// When the first of those requests was sent, on the run's clock.
+    pub since_ns: u64,
+    /// How long the simulator waited for a reply after the run.
+    pub waited_ns: u64,
 }

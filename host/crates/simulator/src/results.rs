@@ -14,7 +14,6 @@ mod server;
 mod swaps;
 #[cfg(test)]
 mod tests;
-mod unresponsive;
 mod verdict;
 mod watched;
 
@@ -35,10 +34,10 @@ use super::liveness::LivenessResult;
 use super::{Aborted, Run, Test};
 use crate::workload::{Errors, Workload};
 
+pub use self::doubt::unresponsive_node;
 pub use self::fault_coverage::is_harmless;
 pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
 pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
-pub use self::unresponsive::unresponsive_node;
 pub use self::verdict::{Conditions, StoredVerdict, Verdict, checker_doubt, is_limitation};
 
 /// `results.json`.

@@ -478,7 +478,7 @@ mod tests {
         // It is sent, and never comes to its passage.
         decisions.sent(seq_kv);
         let (noted, _) = decisions.into_noted();
-        let [Entry::Message(Message { name, fate })] = &noted[..] else { panic!("{noted:?}") };
+        let [Entry::Message(schedule::Message { name, fate })] = &noted[..] else { panic!("{noted:?}") };
         assert_eq!((name.src, name.dest, name.nth, fate.versions_back), (2, 0, 1, 1000 - version));
     }
 }

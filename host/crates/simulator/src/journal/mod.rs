@@ -105,6 +105,21 @@ impl Journal {
         message
     }
 
+    /// A journal with the same messages and events.
+    pub(crate) fn copy_messages(&self) -> Journal {
+        let mut copy = Journal::default();
+        for Moment { time_ns, happening, message } in self.moments() {
+            match happening {
+                Happening::Sent => {
+                    _ = copy.send(time_ns, self.src(message), self.dest(message), &self.body(message))
+                }
+                Happening::Received => copy.recv(time_ns, message),
+                Happening::Lost(reason) => copy.drop(time_ns, message, &self.reasons()[reason as usize]),
+            }
+        }
+        copy
+    }
+
     /// Whether any message is a segment of a simulated socket.
     #[doc(hidden)]
     pub fn has_segments(&self) -> bool {

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::stats::StatsResult;
-use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::history::{Kind, Outline};
 
-use super::{checker_doubt, replication, unresponsive_node};
+use super::{checker_doubt, replication};
 use crate::nemesis::Span;
+use crate::outcome::StoppedNode;
 use crate::workload::{Errors, RPC_TIMEOUT_NS, Workload, must_succeed};
 use crate::{Run, Test};
 
@@ -46,10 +47,19 @@ pub(super) fn of(
     let forgets_commits =
         |warning: &&Finding| warning.kind == Anomaly::ImpossibleCommit && warning.which.is_some();
     (descriptor.is_served_by_every_node.then(has_idle_node).flatten())
-        .or_else(|| unresponsive_node(test, run))
+        .or_else(|| unresponsive_node(run))
         .or_else(|| constant_reads(run, descriptor.spread_request?.0))
         .or_else(|| warnings.iter().find(forgets_commits).map(|warning| warning.text.clone()))
         .or_else(|| descriptor.expects_replication.then(|| replication::doubt(run))?)
+}
+
+/// Describes the first node that stopped answering for good, as words that follow "no anomalies found, but".
+pub fn unresponsive_node(run: &Run) -> Option<String> {
+    let StoppedNode { node, kind, since_ns, waited_ns } = run.observed().stopped.as_ref()?;
+    let (time, waited_s) = (seconds(since_ns.saturating_sub(run.load_began_ns)), waited_ns / 1_000_000_000);
+    Some(format!(
+        "{node} stopped answering `{kind}` requests at {time}, and did not answer two more in the {waited_s} s after the run"
+    ))
 }
 
 /// Whether a fault was in effect at some time of this period.

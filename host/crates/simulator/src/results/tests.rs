@@ -40,13 +40,13 @@ fn a_node_that_stops_answering_is_unproven() {
     };
     for (handler, seconds, expected) in [
         (stops_adding, 9, "n0 stopped answering `add` requests at "),
-        (stops_adding, 4, "n0 never answered its last `add` request, sent at "),
-        (stops_after_the_load, 4, "n0 never answered its last `read` request, sent at "),
+        (stops_adding, 4, "n0 stopped answering `add` requests at "),
+        (stops_after_the_load, 4, "n0 stopped answering `read` requests at "),
     ] {
         let test = test_of("g-counter", 1, seconds);
         let (run, results) = ring::run(&test, handler);
         assert_eq!(Verdict::of(&results), Verdict::Unproven);
-        let text = unresponsive_node(&test, &run).unwrap();
+        let text = unresponsive_node(&run).unwrap();
         assert!(text.starts_with(expected), "{text}");
     }
     let mut test = test_of("g-counter", 1, 4);
@@ -73,7 +73,7 @@ fn a_node_that_is_slow_or_recovers_has_not_stopped() {
         let test = test_of("g-counter", 1, seconds);
         let (run, results) = ring::run(&test, handler);
         assert!(results.stats.total.info_count > 0);
-        assert_eq!(unresponsive_node(&test, &run), None, "{seconds} s");
+        assert_eq!(unresponsive_node(&run), None, "{seconds} s");
     }
 }
 
@@ -84,24 +84,70 @@ fn stops_after_two_seconds(node: &mut Node, message: &Message) {
 }
 
 #[test]
-fn partitions_explain_missing_replies_only_for_as_long_as_a_back_off_can_last() {
-    for (seconds, has_stopped) in [(4, true), (30, false)] {
+fn a_node_has_stopped_only_if_it_ignores_further_requests() {
+    let recovers_late: Handler = |node, message| {
+        if !(2 * SECOND_NS..200 * SECOND_NS).contains(&node.now_ns) {
+            counter(node, message);
+        }
+    };
+    for seconds in [4, 30] {
         let mut test = test_of("g-counter", 3, seconds);
         (test.faults, test.nemesis_interval_ns) = ("partition".parse().unwrap(), SECOND_NS);
         test.options.concurrency = 6;
         let run = ring::run(&test, stops_after_two_seconds).0;
-        assert!(!run.faults.is_empty());
-        assert_eq!(unresponsive_node(&test, &run).is_some(), has_stopped, "{seconds} s");
+        assert!(!run.faults.is_empty() && unresponsive_node(&run).is_some(), "{seconds} s");
+        assert_eq!(unresponsive_node(&ring::run(&test, recovers_late).0), None, "{seconds} s");
     }
 }
 
 #[test]
+fn a_node_that_is_silent_for_a_whole_short_load_has_not_stopped() {
+    let (run, results) = ring::run(&test_of("g-counter", 3, 1), |node, message| {
+        if node.now_ns > 2 * SECOND_NS {
+            counter(node, message);
+        }
+    });
+    assert_eq!((results.stats.by_f["add"].ok_count, unresponsive_node(&run)), (0, None));
+}
+
+#[test]
+fn a_node_that_answers_only_known_values_has_stopped() {
+    let (run, _) = ring::run(&test_of("broadcast", 1, 4), |node, message| {
+        let values: Vec<_> = node.open.iter().map(|known| known.body["message"].clone()).collect();
+        match message.kind() {
+            "read" => node.reply_with(message, json!({"messages": values})),
+            "broadcast" if !values.contains(&message.body["message"]) => node.open.push(message.clone()),
+            _ => node.reply_with(message, json!({})),
+        }
+    });
+    assert!(unresponsive_node(&run).unwrap().contains("`broadcast`"));
+}
+
+#[test]
+fn further_requests_leave_no_trace_in_the_run() {
+    let record = |model| {
+        let mut test = test_of("g-counter", 3, 4);
+        (test.variation.model, test.network.latency.mean_ms) = (model, 10);
+        test.network.latency.distribution = crate::network::Distribution::Uniform;
+        let (run, results) = ring::run(&test, |node, message| match message.kind() {
+            "ask" => {}
+            _ if is_request(node, message) => stops_after_two_seconds(node, message),
+            _ => node.ask_next(),
+        });
+        assert_eq!(unresponsive_node(&run).is_some(), model == RunModel::Second);
+        let metrics = json!([results.net, results.stats, results.perf, results.nodes]);
+        (run.journal.hash(), run.decided, run.events, run.ended_ns, metrics)
+    };
+    assert_eq!(record(RunModel::Second), record(RunModel::First));
+}
+
+#[test]
 fn a_node_whose_late_reply_was_dropped_has_not_stopped() {
-    let test = test_of("g-counter", 1, 4);
-    let mut run = ring::run(&test, stops_after_two_seconds).0;
-    assert!(unresponsive_node(&test, &run).is_some());
-    run.observed_mut().waiting.get_mut("n0").unwrap().has_replied_late = true;
-    assert_eq!(unresponsive_node(&test, &run), None);
+    let (run, _) = ring::run(&test_of("g-counter", 1, 4), |node, message| {
+        node.has_replied_late = true;
+        stops_after_two_seconds(node, message);
+    });
+    assert_eq!(unresponsive_node(&run), None);
 }
 
 #[test]

@@ -13,10 +13,6 @@ impl Loop<'_> {
     /// Records the evidence that only running nodes can provide.
     pub(super) fn record_final_state(&mut self) {
         self.sample_states();
-        if self.world.observed.crash_loop.is_none() {
-            (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
-            self.name_mute_nodes();
-        }
         let limitation = self.on_machines(|machines| machines.limitation()).flatten();
         self.world.observed.limitation =
             limitation.map(|(node, reason)| Limitation { node: self.nodes.names[node].clone(), reason });
@@ -28,18 +24,31 @@ impl Loop<'_> {
         });
         self.name_short_timers();
         self.name_cycle();
+        if self.world.observed.crash_loop.is_none() {
+            (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
+            self.record_waiting();
+            self.world.observed.stopped = self.find_stopped_node();
+            // This comes last, because its search for unflushed output ends a node.
+            self.name_mute_nodes();
+        }
     }
 
     pub(super) fn into_run(mut self, start: Start, recovery: Option<Recovery>) -> Run {
         // A run that was cut short after its start may have had no time to serve a request.
         let is_explained = self.world.has_clients && (start != Start::Complete || !self.is_ended());
         let ports = is_explained.then(|| self.on_machines(|machines| machines.ports())).flatten();
-        let Loop { test, mut world, nodes, operations, mut incidents, inside, .. } = self;
+        let Loop { test, mut world, nodes, operations, mut incidents, inside, recorded_events, .. } = self;
         let has_written =
             (0..nodes.len()).any(|node| nodes.cluster.disk(node).is_some_and(|disk| disk.is_used()));
-        let logs = nodes.cluster.stop().into_iter().map(|log| log.since(world.load_began_ns)).collect();
+        let last_ns = if recorded_events.is_some() { world.now_ns as i64 } else { i64::MAX };
+        let logs = nodes
+            .cluster
+            .stop()
+            .into_iter()
+            .map(|log| log.until(last_ns).since(world.load_began_ns))
+            .collect();
         incidents.note_swap_incidents(nodes.cluster.take_swap_incidents(), nodes.names, &mut world);
-        let events = world.planned();
+        let events = recorded_events.unwrap_or(world.planned());
         let (mut decisions, idle) = world.decisions.finish();
         world.measured.notes.extend(notes::of_decisions(
             test,

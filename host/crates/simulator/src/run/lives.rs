@@ -3,7 +3,7 @@
 use std::mem;
 
 use glomers_checker::checker::verdict::seconds;
-use glomers_protocol::interface::{DropCause, DroppedReply, Origin, TrapCause};
+use glomers_protocol::interface::{DroppedReply, Origin, TrapCause};
 use glomers_protocol::{json, quote};
 
 use super::world::World;
@@ -199,31 +199,33 @@ impl Loop<'_> {
         self.incidents.offences.note(&self.nodes.names[node], now_ns, Offending::NotRestarted, text);
     }
 
+    /// Whether a node runs in virtual time, and not as a native process.
+    pub(super) fn is_simulated(&mut self, node: usize) -> bool {
+        self.nodes.cluster.disk(node).is_some() || self.nodes.cluster.written(node).pipe.is_none()
+    }
+
     /// Records what the nodes wait for, which explains a hang. The journal does not show the calls between
     /// servers, or what a broker did with a message.
-    fn record_waiting(&mut self) {
+    pub(super) fn record_waiting(&mut self) {
         if !self.nodes.has_timeouts || self.world.has_clients || self.nodes.cluster.carrier().is_some() {
             return;
         }
-        let cluster = &mut *self.nodes.cluster;
-        for node in (0..self.nodes.all.len()).filter(|node| self.nodes.all[*node].is_up()) {
+        for node in 0..self.nodes.len() {
+            if !self.nodes.all[node].is_up() {
+                continue;
+            }
             // The timers of a native process cannot be seen.
-            let is_simulated = cluster.disk(node).is_some() || cluster.written(node).pipe.is_none();
+            let (is_simulated, cluster) = (self.is_simulated(node), &mut *self.nodes.cluster);
             let is_idle = is_simulated && cluster.next_alarm_ns(node).is_none();
             let max_delay_ns =
                 if is_simulated { 4 * self.test.scheduling_jitter_ns } else { NATIVE_DELAY_NS };
-            let has_replied_late =
-                cluster.dropped_reply(node).is_some_and(|reply| reply.cause == DropCause::TooLate);
-            let waiting =
-                Waiting { is_idle, has_replied_late, max_delay_ns, tasks: cluster.blocked_tasks(node) };
+            let waiting = Waiting { is_idle, max_delay_ns, tasks: cluster.blocked_tasks(node) };
             self.world.observed.waiting.insert(self.nodes.names[node].clone(), waiting);
         }
     }
 
     /// A node that has left every request unanswered to the end is named, whatever else is wrong with it.
     pub(super) fn name_mute_nodes(&mut self) {
-        // The search for unflushed output ends a node, so this comes first.
-        self.record_waiting();
         let mut has_looked = false;
         for (index, (node, name)) in self.nodes.all.iter().zip(self.nodes.names).enumerate() {
             let count = node.answers.unanswered;

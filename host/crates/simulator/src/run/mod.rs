@@ -166,6 +166,8 @@ pub(super) struct Loop<'t> {
     /// When it was last said how far the run has come.
     told_ns: u64,
     loops: Watch,
+    /// The number of the run's events, if the cluster has continued after the run.
+    recorded_events: Option<u64>,
 }
 
 impl<'t> Loop<'t> {
@@ -198,6 +200,7 @@ impl<'t> Loop<'t> {
             incidents: Incidents::default(),
             inside: Inside::new(test),
             told_ns: 0,
+            recorded_events: None,
             loops: Watch::new(test.options.nodes.len(), test.endless_messages()),
         }
     }

@@ -6,6 +6,7 @@
 
 mod failover;
 mod final_reads;
+mod follow_up;
 mod late_values;
 mod refusals;
 

@@ -1,5 +1,6 @@
 //! A cluster of small models of nodes. Each is one function, and knows the next node of a ring.
 
+use glomers_protocol::interface::{DropCause, DroppedReply};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Delivery, Output, Written};
@@ -32,6 +33,7 @@ pub struct Node {
     pub now_ns: u64,
     pub alarm_ns: Option<u64>,
     pub last_id: u64,
+    pub has_replied_late: bool,
     pub state: Value,
     pub open: Vec<Message>,
     pub output: Vec<(String, Value)>,
@@ -111,6 +113,10 @@ impl Cluster for Ring {
 
     fn written(&mut self, _node: usize) -> Written {
         Written::default()
+    }
+
+    fn dropped_reply(&mut self, node: usize) -> Option<DroppedReply> {
+        self.0[node].has_replied_late.then(|| DroppedReply::new(DropCause::TooLate, "{}"))
     }
 
     fn stop(&mut self) -> Vec<Log> {

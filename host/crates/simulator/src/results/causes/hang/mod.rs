@@ -17,7 +17,6 @@ use crate::journal::calls::{self, Arrival, Call};
 use crate::network::DropReason;
 use crate::offence::{Kind, Offence};
 use crate::results::doubt::is_disturbed;
-use crate::results::unresponsive::is_overdue;
 use crate::workload::RPC_TIMEOUT_NS;
 
 /// [`Finding::which`] of the warning about a hang. The report opens at it.
@@ -81,11 +80,15 @@ fn is_blocked_by_dropped_call(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) 
         let is_later = is_client(call.src) && call.dest == last.src && call.sent_ns > last.sent_ns;
         is_later && call.reply.is_none() && is_calm(call, run)
     };
+    let is_silent = || {
+        chain.progress == Progress::Stopped
+            && (run.observed().waiting.get(last.src).is_some_and(|it| it.is_idle)
+                || calls.iter().any(is_ignored))
+    };
     last.is_dropped
-        && chain.progress == Progress::Stopped
         && run.crashes.is_empty()
         && run.faults.iter().all(|fault| fault.family == "partition" || fault.hits_nobody())
-        && (run.observed().waiting.get(last.src).is_some_and(|it| it.is_idle) || calls.iter().any(is_ignored))
+        && (has_stopped(chain, run) || is_silent())
 }
 
 /// Whether no fault was active while the caller waited for its reply.
@@ -103,7 +106,14 @@ fn may_be_slow(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     if run.observed().waiting.values().all(|waiting| waiting.is_idle) {
         return false;
     }
-    !is_overdue(chain.links[0], calls::longest_latency_ns(calls), run)
+    let waited_ns = run.ended_ns.saturating_sub(chain.links[0].sent_ns);
+    !has_stopped(chain, run) && waited_ns < 2 * calls::longest_latency_ns(calls).max(RPC_TIMEOUT_NS)
+}
+
+/// Whether the node never answered the type of the chain's first request again, even after the run.
+fn has_stopped(chain: &Chain<'_>, run: &Run) -> bool {
+    let (root, stopped) = (chain.links[0], run.observed().stopped.as_ref());
+    stopped.is_some_and(|stopped| stopped.node == root.dest && stopped.since_ns == root.sent_ns)
 }
 
 /// Whether a message was lost or a node was hit before the chain had settled. A node can wait for anything that
