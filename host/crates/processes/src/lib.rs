@@ -17,6 +17,6 @@ pub use self::unsupported::*;
 pub struct SwapFiles {
     /// The plugin with which nodes start.
     pub first: PathBuf,
-    /// The plugin that replaces it.
+    /// The plugin that a swap installs.
     pub successor: PathBuf,
 }

@@ -1,5 +1,6 @@
-//! A cluster of native processes on pipes, in real time, as Maelstrom has it (spec §4). Whatever a process does, the
-//! bench goes on: each pipe has a thread of its own, queues are bounded, and what cannot be used is an offence.
+//! A cluster of native processes that communicate over pipes in real time, as under Maelstrom (spec §4). A
+//! misbehaving process cannot block the test: each pipe has its own thread, queues are bounded, and invalid
+//! output is reported as a protocol violation.
 
 mod cluster;
 mod descent;
@@ -40,28 +41,29 @@ pub use self::files::most_nodes;
 pub use self::kin::{end_on_signals, is_ending};
 pub use self::program::{CannotRun, Engine, Program, in_path};
 
-/// Lines that wait to be written to one process. One that stops reading loses what comes after.
+/// The maximum number of lines queued for one process's stdin. Further lines are dropped.
 const MAX_UNREAD: usize = 1 << 14;
 
-/// Lines of all processes that wait to be looked at. A process that writes faster than the bench reads must wait.
+/// The capacity of the event queue that all processes share. A full queue blocks their stdout readers.
 const MAX_UNSEEN: usize = 1 << 12;
 
-/// Lines looked at before time is looked at again.
+/// The maximum number of queued events that `wait` takes in one batch, so that a flood cannot delay timers.
 const BATCH: usize = 256;
 
-/// Lines a process may write in a second; far more than any workload asks for.
+/// The limit on one process's output rate. It is far above the needs of any workload.
 const MAX_LINES_PER_SECOND: usize = 50_000;
 
-/// How long a process may take to end, and to write what it holds back.
+/// How long to wait for a process to exit, or to flush its buffered output.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// The environment variable that names a directory of the run: what is in it outlives a node, and is gone after the run.
+/// The environment variable that names the run's data directory. The directory survives node restarts and is
+/// removed after the run.
 pub const DATA: &str = "GLOMERS_DATA";
 
 /// The environment variable that names the directory in which the test was started. Nodes run in another one.
 pub const START_DIRECTORY: &str = "GLOMERS_START_DIR";
 
-/// Processes as nodes.
+/// A [`Cluster`] whose nodes are child processes.
 pub struct Processes {
     program: Program,
     names: Vec<String>,
@@ -69,34 +71,34 @@ pub struct Processes {
     began: Instant,
     heard: Receiver<Heard>,
     tell: SyncSender<Heard>,
-    /// What has been heard and not yet handed over.
+    /// Events that were received but not yet passed to the event loop.
     pending: VecDeque<Heard>,
-    /// Where nodes can keep what must outlive them, for as long as the run lasts.
+    /// The directory for data that must survive node restarts. See [`DATA`].
     data: Option<TempDir>,
-    /// Present until the cluster stops.
+    /// Counts this cluster as running, until `stop` drops the registration.
     registration: Option<kin::Registration>,
     /// Present if the nodes can swap their plugins.
     swaps: Option<Swaps>,
 }
 
 struct Slot {
-    /// Arguments that the others do not get.
+    /// Command-line arguments specific to this node.
     arguments: Vec<OsString>,
     child: Option<(Child, Kin)>,
-    /// Lines for its standard input.
+    /// The queue of lines for the node's stdin.
     input: Option<SyncSender<Vec<u8>>>,
-    /// How often it has been started; what an earlier life still says does not count.
+    /// Increases at every start and kill, so that late output of an earlier process can be ignored.
     life: u64,
     log: Arc<Log>,
-    /// Reads its standard error to the end.
+    /// The thread that reads the node's stderr until EOF.
     log_keeper: Option<thread::JoinHandle<()>>,
     lines: u64,
-    /// Whether its process was this host, and ended because it could not allocate memory.
+    /// Whether the node ran the host's own executable and exited because it could not allocate memory.
     lacked_memory: bool,
     flood: Flood,
 }
 
-/// Lines in the current second.
+/// Counts the lines that a node has written in the current second.
 struct Flood {
     second: u64,
     lines: usize,
@@ -104,27 +106,27 @@ struct Flood {
 
 struct Heard {
     node: usize,
-    /// The life of the node that this belongs to; none if it is known in another way that the node has said it.
+    /// The incarnation of the node that caused the event. An event with `None` is never discarded as stale.
     life: Option<u64>,
     what: What,
 }
 
 enum What {
     Line(Vec<u8>),
-    /// Its output has ended.
+    /// The node's stdout has reached EOF.
     End,
-    /// It could not be started.
+    /// The node's process could not be started.
     NoStart(io::Error),
-    /// Its swap could not be requested.
+    /// The node's swap could not be requested.
     NoSwap(io::Error),
-    /// It does not read its input.
+    /// The node's stdin queue is full, because the node is not reading.
     Deaf,
-    /// No node can be started, for this reason.
+    /// Cluster setup failed with this error, so no node can start.
     NeverMore(String),
 }
 
 impl Processes {
-    /// A cluster of these nodes, none of them started.
+    /// Creates a cluster with the given node names, without starting any node.
     pub fn new(program: Program, names: Vec<String>) -> Processes {
         files::allow(names.len() as u64);
         let (tell, heard) = sync_channel(MAX_UNSEEN);
@@ -146,7 +148,7 @@ impl Processes {
     }
 
     fn now_ns(&self) -> u64 {
-        // 584 years fit.
+        // A u64 holds 584 years of nanoseconds.
         self.began.elapsed().as_nanos() as u64
     }
 
@@ -212,7 +214,7 @@ impl Processes {
         heard.life.is_none_or(|life| life == self.nodes[heard.node].life)
     }
 
-    /// Whether a node writes more than anyone can want to read.
+    /// Counts one line of output, and returns whether the node has exceeded [`MAX_LINES_PER_SECOND`].
     fn is_flooding(&mut self, node: usize) -> bool {
         let second = self.began.elapsed().as_secs();
         let flood = &mut self.nodes[node].flood;
@@ -270,7 +272,8 @@ impl Processes {
         }
     }
 
-    /// How a process whose output has ended died. One that only closed its output is killed.
+    /// Reaps a process whose stdout has reached EOF, and returns the cause of its death. Kills the process if
+    /// it only closed stdout.
     fn bury(&mut self, node: usize) -> Death {
         self.nodes[node].input = None;
         let status = self.await_exit(node, PATIENCE);
@@ -293,7 +296,8 @@ impl Processes {
         Death { reason: reason + &words.unwrap_or_default(), details }
     }
 
-    /// Waits until what a dead process wrote last has been read; not for a child of its own that holds the stream open.
+    /// Waits until a dead process's stderr has been read to EOF. The wait is bounded, because a surviving
+    /// child may hold the pipe open.
     fn await_log(&mut self, node: usize, patience: Duration) {
         let Some(keeper) = self.nodes[node].log_keeper.take() else { return };
         let began = Instant::now();
@@ -339,7 +343,7 @@ impl Cluster for Processes {
         self.signal(node, if paused { Signal::STOP } else { Signal::CONT });
     }
 
-    /// Processes share our clock. The command line refuses this fault for them.
+    /// Does nothing, because processes share the system clock. The command line rejects clock skew for them.
     fn skew(&mut self, _node: usize, _skew: Option<Skew>, _now_ns: u64) {}
 
     fn swap(&mut self, node: usize, again: bool, _now_ns: u64) {
@@ -415,7 +419,7 @@ impl Cluster for Processes {
 }
 
 impl Drop for Processes {
-    /// No process outlives the bench, not even when it panics.
+    /// Kills all nodes, so that none outlives the test, even after a panic.
     fn drop(&mut self) {
         for node in 0..self.nodes.len() {
             self.kill(node);

@@ -1,14 +1,14 @@
-//! In the place of `processes` where the system is no Unix: there are no nodes that are processes, for the bench rules them by
+//! Stubs for non-Unix systems. Process clusters are unavailable there, because nodes are controlled through
 //! signals and process groups.
 
 use std::io;
 
 use glomers_simulator::cluster::Cluster;
 
-/// What is said to those who ask for what there is not.
+/// The error text for a feature that needs Unix.
 pub const NEEDS_UNIX: &str = "requires Linux or macOS; on Windows, use the Windows Subsystem for Linux (WSL)";
 
-/// How nodes are started: there is no way.
+/// An uninhabited stand-in for the program that nodes run on Unix.
 #[derive(Clone, Debug)]
 pub enum Program {}
 
@@ -19,22 +19,22 @@ impl Program {
     }
 }
 
-/// Nodes that run a program.
+/// Cannot be called, because [`Program`] has no values on this platform.
 pub fn cluster(program: &Program, _: &[String]) -> Box<dyn Cluster> {
     match *program {}
 }
 
-/// Nodes that run a plugin, and can swap it.
+/// Cannot be called, because [`Program`] has no values on this platform.
 pub fn swapping_cluster(program: &Program, _: &[String], _: &crate::SwapFiles) -> Box<dyn Cluster> {
     match *program {}
 }
 
-/// How many nodes the system allows at once: it is never asked.
+/// Returns no limit on the number of nodes, because this platform starts no node processes.
 pub fn most_nodes() -> Option<u64> {
     None
 }
 
-/// Ctrl-C ends this process, and there are no others to be ended.
+/// Does nothing, because there are no child processes to kill on Ctrl-C.
 pub fn end_on_signals(_: impl FnOnce(&str) + Send + 'static) -> io::Result<()> {
     Ok(())
 }

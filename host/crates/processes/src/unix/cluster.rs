@@ -1,4 +1,4 @@
-//! A cluster of processes, by the way that their messages go.
+//! Constructors that select the transport of a process cluster: pipes or NATS.
 
 use glomers_simulator::cluster::Cluster;
 
@@ -7,7 +7,7 @@ use super::swaps::Swaps;
 use super::{Processes, Program};
 use crate::SwapFiles;
 
-/// Nodes that run a program, none of them started.
+/// Creates a cluster whose nodes run `program`, without starting any node.
 pub fn cluster<'p>(program: &'p Program, nodes: &[String]) -> Box<dyn Cluster + 'p> {
     match &program.engine {
         None => Box::new(Processes::new(program.clone(), nodes.to_vec())),
@@ -15,7 +15,7 @@ pub fn cluster<'p>(program: &'p Program, nodes: &[String]) -> Box<dyn Cluster + 
     }
 }
 
-/// Nodes on pipes that can swap their plugin. `program` must be this host.
+/// Creates a cluster on pipes whose nodes can swap their plugin. `program` must be the host's own executable.
 pub fn swapping_cluster(program: &Program, nodes: &[String], files: &SwapFiles) -> Box<dyn Cluster> {
     let mut processes = Processes::new(program.clone(), nodes.to_vec());
     processes.swaps = Some(Swaps::new(files.clone(), nodes.len()));

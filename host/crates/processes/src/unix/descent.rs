@@ -1,5 +1,5 @@
-//! Who descends from whom, as `/proc` tells it (proc(5)). Where there is none nobody is known, and a node's process
-//! group has to do.
+//! Finds the descendants of this process in `/proc` (proc(5)). Without `/proc` none are found, and signals
+//! reach only a node's process group.
 
 use std::fs;
 
@@ -11,13 +11,13 @@ use rustix::process::{Pid, WaitOptions, waitpid};
 pub(super) struct Process {
     pub id: Pid,
     pub session: Option<Pid>,
-    /// Its parent, the parent of that, and so on, up to a child of this process.
+    /// The chain of ancestors, from the parent up to a direct child of the current process.
     pub ancestors: Vec<Pid>,
-    /// It has ended, and its parent has not asked for its status yet.
+    /// Whether the process has exited but has not been reaped.
     pub is_dead: bool,
 }
 
-/// What `/proc/<id>/stat` says.
+/// The relevant fields of `/proc/<id>/stat`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Stat {
     parent: Option<Pid>,
@@ -25,10 +25,10 @@ struct Stat {
     is_dead: bool,
 }
 
-/// Children whose parent dies become children of this process, and not of the system's first.
+/// Makes this process a subreaper, so that it adopts orphaned descendants in place of `init`.
 pub(super) fn take_in_orphans() {
     #[cfg(target_os = "linux")]
-    // An old kernel cannot; then a daemon is not found.
+    // This fails on old kernels, where daemonized descendants then go undetected.
     let _ = rustix::process::set_child_subreaper(Some(rustix::process::getpid()));
 }
 
@@ -43,7 +43,7 @@ fn all() -> FxHashMap<Pid, Stat> {
     let Ok(entries) = fs::read_dir("/proc") else { return FxHashMap::default() };
     let stat = |entry: fs::DirEntry| {
         let id = Pid::from_raw(entry.file_name().to_str()?.parse().ok()?)?;
-        // A process may end while we look.
+        // A process may exit during the scan.
         Some((id, parse(&fs::read_to_string(entry.path().join("stat")).ok()?)?))
     };
     entries.filter_map(|entry| stat(entry.ok()?)).collect()
@@ -62,7 +62,7 @@ fn process(id: Pid, stat: &Stat, this: Pid, stats: &FxHashMap<Pid, Stat>) -> Opt
     let mut ancestors = Vec::new();
     let mut parent = stat.parent?;
     while parent != this {
-        // What is read while it changes may go in a circle.
+        // A scan of /proc is not atomic, so the parent links may form a cycle.
         if ancestors.contains(&parent) {
             return None;
         }
@@ -72,13 +72,13 @@ fn process(id: Pid, stat: &Stat, this: Pid, stats: &FxHashMap<Pid, Stat>) -> Opt
     Some(Process { id, session: stat.session, ancestors, is_dead: stat.is_dead })
 }
 
-/// Whether a process was started with this, `NAME=value`, in its environment.
+/// Whether a process's initial environment contains `variable`, given as `NAME=value`.
 pub(super) fn has_in_environment(id: Pid, variable: &str) -> bool {
     let environment = fs::read(format!("/proc/{}/environ", id.as_raw_nonzero())).unwrap_or_default();
     environment.split(|&byte| byte == 0).any(|entry| entry == variable.as_bytes())
 }
 
-/// Takes note that orphans have ended. The status of others is for whoever has started them.
+/// Reaps the zombie children of this process, except `others`, whose owners collect their exit status.
 pub(super) fn reap(others: &[Pid]) {
     for process in descendants() {
         if process.is_dead && process.ancestors.is_empty() && !others.contains(&process.id) {

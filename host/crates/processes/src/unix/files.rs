@@ -1,26 +1,26 @@
-//! How many files the bench may open. Each node takes some.
+//! The limit on open file descriptors, which bounds the number of nodes.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// What a node takes.
+/// The file descriptors reserved for each node.
 const OF_A_NODE: u64 = 8;
 
-/// What everything else takes.
+/// The file descriptors reserved for the rest of the host.
 const OTHERS: u64 = 128;
 
-/// How many nodes the system allows at once; none if it does not mind.
+/// The number of nodes that fit within the hard limit on open files, or `None` if there is no limit.
 pub fn most_nodes() -> Option<u64> {
     getrlimit(Resource::Nofile).maximum.map(|files| files.saturating_sub(OTHERS) / OF_A_NODE)
 }
 
-/// Has the system let this process open what so many nodes take. Most systems allow 1024 files at first, and more when asked.
-/// No more than that is asked for: nodes inherit it, and there are programs that look at every file they might have.
+/// Raises the soft limit on open files, often 1024 by default, to suffice for `nodes` nodes. It raises the
+/// limit no further, because nodes inherit it, and some programs iterate over every possible descriptor.
 pub(super) fn allow(nodes: u64) {
     let needed = OTHERS + OF_A_NODE * nodes;
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     if current.is_some_and(|current| current < needed) {
         let current = maximum.map_or(needed, |maximum| maximum.min(needed));
-        // If that is refused, starting a node says so.
+        // If this fails, the error surfaces when a node cannot be started.
         let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(current), maximum });
     }
 }

@@ -1,4 +1,4 @@
-//! What a file that is no script is: a native program of this system, of another, or none at all.
+//! Identifies the format of a file without a `#!` line, to explain why the system cannot execute it.
 #![cfg_attr(
     not(target_os = "linux"),
     allow(dead_code, reason = "only Linux leaves it to us to say what a file is")
@@ -14,11 +14,11 @@ use object::{Endianness, elf};
 /// A file that the system cannot run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Foreign {
-    /// A native program for another kind of processor, or of another size.
+    /// An executable for another CPU architecture or byte order.
     Processor,
-    /// An object file, a library or a dump.
+    /// An object file, a static library or a core dump.
     NotLinked,
-    /// It ends in the middle of its header.
+    /// An ELF file that is truncated or has an invalid header.
     Damaged,
     Windows,
     MacOs,
@@ -33,7 +33,7 @@ pub(super) enum Foreign {
 #[derive(Debug)]
 pub(super) enum Refused {
     Foreign(Foreign),
-    /// A native program whose loader is not there.
+    /// An executable whose dynamic loader does not exist.
     NoLoader(PathBuf),
 }
 
@@ -56,7 +56,7 @@ impl fmt::Display for Foreign {
     }
 }
 
-/// What foreign files begin with.
+/// The magic numbers of formats that Linux cannot execute.
 const SIGNATURES: &[(&[u8], Foreign)] = &[
     (b"MZ", Foreign::Windows),
     (b"\xcf\xfa\xed\xfe", Foreign::MacOs),
@@ -71,12 +71,13 @@ const SIGNATURES: &[(&[u8], Foreign)] = &[
     (b"\xfe\xff", Foreign::Utf16),
 ];
 
-/// Whether a file is a native program, of whatever system.
+/// Whether a file starts with the ELF magic number or one of [`SIGNATURES`].
 pub(super) fn is_native(head: &[u8]) -> bool {
     head.starts_with(ELF) || SIGNATURES.iter().any(|(signature, _)| head.starts_with(signature))
 }
 
-/// Whether the system can run a file that begins like this. What it cannot, it hands to `/bin/sh`, if it is text.
+/// Checks that the system can execute a file that starts with `head`. Plain text passes, because the system
+/// runs it with `/bin/sh`.
 #[cfg(target_os = "linux")]
 pub(super) fn check(head: &[u8], file: &Path) -> Result<(), Refused> {
     let refused = if head.starts_with(ELF) {
@@ -94,7 +95,7 @@ pub(super) fn check(head: &[u8], file: &Path) -> Result<(), Refused> {
     }
 }
 
-/// Elsewhere the system's own words have to do.
+/// Accepts every file. Outside Linux, the user gets the operating system's own error.
 #[cfg(not(target_os = "linux"))]
 pub(super) fn check(_head: &[u8], _file: &Path) -> Result<(), Refused> {
     Ok(())
@@ -102,7 +103,8 @@ pub(super) fn check(_head: &[u8], _file: &Path) -> Result<(), Refused> {
 
 const ELF: &[u8] = &elf::ELFMAG;
 
-/// Compares a native program of that length with this one (elf(5)).
+/// Checks that an ELF file of `length` bytes can run here, by comparing its headers with those of `own`, the
+/// running executable (elf(5)).
 fn check_elf(head: &[u8], length: u64, own: &[u8]) -> Result<(), Refused> {
     let damaged = || Refused::Foreign(Foreign::Damaged);
     let (elf, own) = (Elf::of(head).ok_or_else(damaged)?, Elf::of(own));
@@ -155,7 +157,7 @@ impl Elf {
         })
     }
 
-    /// Whether a system that runs this program runs the other.
+    /// Whether a system that runs `self` can also run `other`.
     fn runs(&self, other: &Elf) -> bool {
         let is_smaller = matches!(
             (self.machine, other.machine),
@@ -165,7 +167,7 @@ impl Elf {
     }
 }
 
-/// Whether the system has been told how to run such files (`binfmt_misc`), as it is for emulators.
+/// Whether a `binfmt_misc` handler, such as an emulator, is registered for the file.
 fn has_handler(head: &[u8], file: &Path) -> bool {
     let Ok(entries) = fs::read_dir("/proc/sys/fs/binfmt_misc") else { return false };
     entries.flatten().any(|entry| {
@@ -198,7 +200,7 @@ fn from_hex(text: &str) -> Option<Vec<u8>> {
 mod tests {
     use super::*;
 
-    /// A program of 64 bits whose loader is at this path.
+    /// Builds a minimal 64-bit ELF file that names `loader` as its dynamic loader.
     fn elf(kind: u8, machine: u8, loader: &str) -> Vec<u8> {
         let mut elf = vec![0; 64 + 56];
         elf[..7].copy_from_slice(b"\x7fELF\x02\x01\x01");

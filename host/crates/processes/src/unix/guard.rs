@@ -1,6 +1,6 @@
-//! What remains when the bench is killed with SIGKILL, which nobody can answer: a shell that reads from a pipe which
-//! nodes live, and kills their process groups when the pipe ends. The kernel has killed the nodes themselves then; this
-//! is for what they have started.
+//! A watchdog that cleans up if the host dies of SIGKILL, which cannot be handled. It is a shell that reads
+//! the IDs of live nodes from a pipe, and kills their process groups at EOF. The kernel kills the nodes
+//! themselves, so the watchdog is needed for their children.
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -20,7 +20,7 @@ done
 for leader in $live; do kill -9 "-$leader"; done
 "#;
 
-/// The shell; none where there is no shell to be had.
+/// The watchdog shell, or `None` if it could not be started.
 pub(super) struct Guard(Option<Child>);
 
 impl Guard {
@@ -45,7 +45,7 @@ impl Guard {
 
     fn tell(&mut self, change: char, leader: Pid) {
         if let Some(stdin) = self.0.as_mut().and_then(|shell| shell.stdin.as_mut()) {
-            // If somebody has killed it there is no guard any more.
+            // The write fails if the watchdog was killed. The test then continues without one.
             let _ = writeln!(stdin, "{change} {}", leader.as_raw_nonzero());
         }
     }

@@ -1,6 +1,6 @@
-//! Which processes belong to a node, and their end. A node leads a session of its own; what it starts is found by the
-//! session, by descent, and by a mark in its environment where it has left both, as daemons do. The bench takes in
-//! every orphan among them (Linux' subreaper), so that none is out of its sight.
+//! Tracks and kills the process tree of each node. A node leads its own session. Its descendants are
+//! identified by session, by ancestry, or by an environment variable if they have daemonized. On Linux the
+//! host is a subreaper, so orphans remain its descendants.
 
 use std::io;
 use std::os::unix::process::CommandExt;
@@ -17,30 +17,32 @@ use tempfile::TempDir;
 use super::descent::{self, Process};
 use super::guard::Guard;
 
-/// The variable in which a node's processes carry its mark.
+/// The environment variable whose value identifies the node that a process belongs to.
 const MARK: &str = "GLOMERS_NODE";
 
-/// How often is looked for processes that those just killed have started. More is a fork bomb.
+/// The maximum number of scans for processes that were forked during a kill. Only a fork bomb needs more.
 const MAX_ROUNDS: usize = 64;
 
-/// The nodes that live. Whoever holds this decides whether there will be more.
+/// The running nodes. No node can be spawned while this lock is held.
 static NODES: Mutex<Nodes> = Mutex::new(Nodes { leaders: Vec::new(), guard: None, clusters: 0 });
 
-/// What else a signal leads to, when all nodes are dead.
+/// Cleanup callbacks that run on a termination signal, after all nodes have been killed.
 static AT_END: Mutex<Vec<Box<dyn Fn() + Send>>> = Mutex::new(Vec::new());
 
-/// The signal handler sets this itself, because a terminal sends Ctrl-C to child processes at the same time.
+/// Whether a termination signal has arrived. The signal handler sets the flag directly, because a terminal
+/// sends Ctrl-C to child processes at the same time.
 static IS_ENDING: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
 struct Nodes {
-    /// The processes that the bench has started, each the leader of its session.
+    /// The processes that the host has spawned. Each leads its own session.
     leaders: Vec<Pid>,
     guard: Option<Guard>,
     /// How many clusters are running.
     clusters: usize,
 }
 
-/// A running cluster. When the last one ends, it kills the processes that cannot be traced to any node.
+/// Counts a cluster as running. Dropping the last registration kills all remaining descendants, including
+/// those that cannot be traced to a node.
 pub(super) struct Registration(());
 
 impl Registration {
@@ -72,7 +74,8 @@ pub(super) struct Kin {
 }
 
 impl Kin {
-    /// Starts a node's first process. Its mark is unique, because several clusters may run side by side.
+    /// Starts a node's root process. The value of [`MARK`] is unique, because several clusters may run at
+    /// once.
     pub fn spawn(command: &mut Command, name: &str) -> io::Result<(Child, Kin)> {
         static SPAWNED: AtomicU64 = AtomicU64::new(0);
         let mark = format!("{}-{name}-{}", std::process::id(), SPAWNED.fetch_add(1, Relaxed));
@@ -93,20 +96,20 @@ impl Kin {
             || descent::has_in_environment(process.id, &self.mark)
     }
 
-    /// Stops all of them, or lets them go on.
+    /// Sends a signal to every process in the tree.
     pub fn signal(&self, signal: Signal) {
-        // Who has ended by itself needs no signal.
+        // Errors are ignored, because a process may have exited already.
         let _ = kill_process_group(self.leader, signal);
         for process in descent::descendants().iter().filter(|process| self.has(process)) {
             let _ = kill_process(process.id, signal);
         }
     }
 
-    /// Kills all of them, and what they start meanwhile.
+    /// Kills every process in the tree, including those that are forked during the kill.
     pub fn kill(&self, child: &mut Child) {
         let _ = kill_process_group(self.leader, Signal::KILL);
         kill_all(|process| self.has(process));
-        // In a session or group of another: what the kernel would not let it leave.
+        // Also kill the root process directly, so that the wait ends even if the signals above missed it.
         let _ = child.kill();
         let _ = child.wait();
         let mut nodes = nodes();
@@ -118,8 +121,8 @@ impl Kin {
     }
 }
 
-/// Kills every process that this one has started and all that they have, whether anything tells whose it is or not.
-/// No other is started as long as the caller holds the lock.
+/// Kills every descendant of this process except the watchdog, whether or not it can be traced to a node. The
+/// caller holds the lock on [`NODES`], so no node starts meanwhile.
 fn kill_descendants(nodes: &Nodes) {
     let guard = nodes.guard.as_ref().and_then(Guard::id);
     for leader in &nodes.leaders {
@@ -128,8 +131,9 @@ fn kill_descendants(nodes: &Nodes) {
     kill_all(|process| Some(process.id) != guard);
 }
 
-/// From now on SIGINT, SIGTERM, SIGHUP and SIGQUIT kill all nodes and end this process with 128 and the signal's number, as a
-/// shell tells it. `say` is given the signal's name. A signal that is ignored, as under `nohup`, stays so.
+/// Installs handlers for SIGINT, SIGTERM, SIGHUP and SIGQUIT. They kill all nodes, call `say` with the
+/// signal's name, and exit with 128 plus the signal's number, as is conventional in shells. An ignored
+/// signal, as under `nohup`, stays ignored.
 pub fn end_on_signals(say: impl FnOnce(&str) + Send + 'static) -> io::Result<()> {
     let wanted =
         [SIGINT, SIGTERM, SIGHUP, SIGQUIT].into_iter().filter(|signal| !descent::is_ignored(*signal));
@@ -155,7 +159,7 @@ pub fn is_ending() -> bool {
     IS_ENDING.load(Relaxed)
 }
 
-/// Has something done when a signal ends the process, after all nodes are killed.
+/// Registers a callback to run on a termination signal, after all nodes have been killed.
 pub(super) fn at_end(work: impl Fn() + Send + 'static) {
     AT_END.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(work));
 }
@@ -168,7 +172,7 @@ pub(super) fn temporary_directory() -> io::Result<TempDir> {
     Ok(directory)
 }
 
-/// Kills all descendants of this kind, and again those that they have started meanwhile.
+/// Kills all descendants that match the predicate, and rescans to catch those that were forked meanwhile.
 fn kill_all(is_meant: impl Fn(&Process) -> bool) {
     let mut killed = Vec::new();
     for _ in 0..MAX_ROUNDS {
@@ -184,10 +188,10 @@ fn kill_all(is_meant: impl Fn(&Process) -> bool) {
     }
 }
 
-/// The process will lead a session, and be killed by the kernel when this one dies, however it dies.
+/// Makes the command start a new session. On Linux, the kernel also kills the child when its parent dies.
 fn lead_a_session(command: &mut Command) {
-    // SAFETY: the closure runs between fork and exec, where only async-signal-safe functions may be called. It makes
-    // two system calls, allocates nothing and takes no lock.
+    // SAFETY: the closure runs between fork and exec, where only async-signal-safe functions may be called.
+    // It makes two system calls, allocates nothing and takes no lock.
     unsafe {
         command.pre_exec(|| {
             rustix::process::setsid()?;

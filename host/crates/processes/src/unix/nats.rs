@@ -1,9 +1,9 @@
-//! A cluster as on real machines, all of them this one: `host serve` processes whose messages go over NATS servers. Node and
-//! server number i share a machine; between machines are links that can be cut. The bench is the clients, and listens to
-//! what nodes tell each other.
+//! A cluster of local `host serve` processes that communicate through NATS servers. Node i and server i share
+//! an emulated machine, and the links between machines can be cut. The test harness acts as the clients, and
+//! observes the messages between nodes.
 //!
-//! Nodes are the same processes as on pipes, and only their messages come another way: what is heard on NATS is told as a
-//! line of the node's output.
+//! Nodes are managed by [`Processes`], as on pipes. Each message observed on NATS is reported as a line of
+//! its sender's output.
 
 mod links;
 mod servers;
@@ -31,26 +31,26 @@ use super::{Heard, Processes, What, kin};
 /// Nodes that talk over NATS.
 pub struct OverNats {
     processes: Processes,
-    /// None if it could not be set up: then every node dies of this reason.
+    /// The NATS infrastructure, or its setup error, which is then reported as every node's cause of death.
     machines: Result<Machines, String>,
 }
 
 struct Machines {
     wire: Arc<Wire>,
-    /// None if the servers are elsewhere.
+    /// The servers and links that the test manages, or `None` if it uses external servers.
     own: Option<(Servers, Network)>,
-    /// Last, for the others need it to the end.
+    /// Declared last so that it is dropped last, because the other fields use it.
     runtime: Runtime,
 }
 
 impl OverNats {
-    /// A cluster of these nodes, none of them started; its servers are. `program` is `host serve` with all that is the same for
-    /// every node.
+    /// Creates a cluster and starts its servers, but no node. `program` is `host serve` with the arguments
+    /// that all nodes share.
     pub fn new(program: Program, names: Vec<String>, engine: &Engine) -> OverNats {
-        // Several runs may share servers.
+        // The name is random, because several runs may share servers.
         let cluster = Names::new(&format!("bench-{:08x}", getrandom::u32().unwrap_or_default()));
         let set_up = set_up(engine, names.len());
-        // Servers take seconds to agree on a leader, and the clock of the run begins now.
+        // This starts the run's clock, so it comes after the servers' leader election, which takes seconds.
         let mut processes = Processes::new(program, names.clone());
         let machines = set_up.map(|(runtime, own, urls)| {
             for (node, slot) in processes.nodes.iter_mut().enumerate() {
@@ -132,7 +132,7 @@ impl Cluster for OverNats {
 
     fn swap(&mut self, _node: usize, _again: bool, _now_ns: u64) {}
 
-    /// What nodes tell each other has arrived already; the bench has only listened.
+    /// Sends only client messages. NATS has already delivered the messages between nodes.
     fn deliver(&mut self, node: usize, _now_ns: u64, message: Delivery<'_>) {
         if let Ok(machines) = &self.machines
             && is_client(message.src)
@@ -164,7 +164,7 @@ impl Cluster for OverNats {
     }
 
     fn written(&mut self, node: usize) -> Written {
-        // Its standard output is not what matters here.
+        // Messages go over NATS, so diagnostics about stdout do not apply.
         Written { pipe: None, ..self.processes.written(node) }
     }
 
@@ -197,7 +197,7 @@ impl Broker for OverNats {
 
     fn restart_servers(&mut self, but: &[usize]) {
         if let Some((servers, network)) = self.own() {
-            // One that does not start again is one server less, as it would be elsewhere.
+            // If a server fails to restart, the cluster continues without it, as in production.
             let _ = servers.start(network, but);
         }
     }
@@ -214,10 +214,10 @@ impl Broker for OverNats {
         }
     }
 
-    /// Servers that were all down take ten seconds to agree on their leaders.
+    /// Waits until the servers are ready. After a full outage, they take ten seconds to elect their leaders.
     fn settle(&mut self) {
         if let Ok(Machines { own: Some((servers, _)), runtime, .. }) = &mut self.machines {
-            // If they do not, the final operations show it.
+            // If the servers do not recover, the final operations reveal it.
             let _ = runtime.block_on(servers.await_ready());
         }
     }

@@ -1,4 +1,5 @@
-//! The threads on a process's pipes, and what is kept of what they read. Each pipe has one; they end with it.
+//! The threads that serve a process's pipes, and the output that they capture. Each pipe has one thread,
+//! which exits when the pipe closes.
 
 use std::io::{ErrorKind, Read, Write};
 use std::sync::mpsc::Receiver;
@@ -9,41 +10,41 @@ use glomers_runtime::node::log_prefix;
 use glomers_simulator::cluster::Written;
 use glomers_simulator::stdio::{Capture, LineBuffer};
 
-/// Bytes read at once.
+/// The size of the read buffer, in bytes.
 const CHUNK: usize = 64 << 10;
 
-/// Bytes of standard error kept of each process.
+/// The limit on each node's retained stderr, in bytes.
 const MAX_LOG: usize = 64 << 20;
 
-/// What is kept of what a process has written.
+/// The captured output of a process.
 #[derive(Default)]
 pub(super) struct Log(Mutex<Kept>);
 
 #[derive(Default)]
 struct Kept {
-    /// Standard error, of this life and those before.
+    /// The node's stderr, across all restarts.
     stderr: String,
     capture: Capture,
     has_output_ended: bool,
 }
 
 impl Log {
-    /// The log of a process that is started again: nothing but what it wrote to standard error is kept.
+    /// Creates the log for a restarted process, and moves only the accumulated stderr into it.
     pub fn of_next_life(&self) -> Log {
         Log(Mutex::new(Kept { stderr: std::mem::take(&mut self.kept().stderr), ..Kept::default() }))
     }
 
-    /// A process that panicked in the middle of this left nothing half done.
+    /// Locks the log. Poisoning is ignored, because a panicking thread leaves the contents usable.
     fn kept(&self) -> MutexGuard<'_, Kept> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Standard error.
+    /// Returns a copy of the node's stderr, across all restarts.
     pub fn stderr(&self) -> String {
         self.kept().stderr.clone()
     }
 
-    /// A line of standard output was no message.
+    /// Records a line of stdout that is not a valid message.
     pub fn add_junk(&self, line: &[u8], reason: &str) {
         self.kept().capture.add_junk(line, reason);
     }
@@ -52,7 +53,7 @@ impl Log {
         self.kept().has_output_ended
     }
 
-    /// What a dead process had to say of its end.
+    /// Extracts the cause of a crash, such as a panic message, from the process's last output.
     pub fn last_words(&self, node: &str) -> Option<String> {
         self.kept().capture.last_words(&log_prefix(node, Level::Error, Origin::Host)).tell().reason
     }
@@ -62,7 +63,7 @@ impl Log {
     }
 }
 
-/// Writes lines to a process until it or the bench is through.
+/// Writes queued lines to a process's stdin, until the pipe or the channel closes.
 pub(super) fn feed(mut stdin: impl Write, lines: &Receiver<Vec<u8>>) {
     while let Ok(line) = lines.recv() {
         if stdin.write_all(&line).is_err() {
@@ -71,7 +72,7 @@ pub(super) fn feed(mut stdin: impl Write, lines: &Receiver<Vec<u8>>) {
     }
 }
 
-/// Reads lines from a process and passes them on, until nobody wants them.
+/// Passes each line of a process's stdout to the callback, until EOF or until the callback returns false.
 pub(super) fn listen(stdout: impl Read, log: &Log, mut tell: impl FnMut(Vec<u8>) -> bool) {
     read_lines(stdout, |read| {
         match read {
@@ -87,7 +88,7 @@ pub(super) fn listen(stdout: impl Read, log: &Log, mut tell: impl FnMut(Vec<u8>)
     log.kept().has_output_ended = true;
 }
 
-/// Keeps what a process writes to standard error, and passes it on to ours under a name, if there is one.
+/// Records a process's stderr. If `echo_as` is set, it also prints each line with that prefix.
 pub(super) fn keep_log(stderr: impl Read, log: &Log, echo_as: Option<&String>) {
     read_lines(stderr, |read| {
         match read {
@@ -111,17 +112,17 @@ pub(super) fn keep_log(stderr: impl Read, log: &Log, echo_as: Option<&String>) {
     });
 }
 
-/// What a look at a stream brings.
+/// An event that [`read_lines`] reports.
 enum Piece<'a> {
-    /// So many bytes have come.
+    /// The number of bytes that one read returned.
     Bytes(usize),
-    /// A line, without its line break. What is too long comes in pieces.
+    /// A line without its newline. An overlong line is split into several.
     Line(Vec<u8>),
-    /// What stands behind the last line break.
+    /// The unterminated bytes after the last newline.
     Rest(&'a [u8]),
 }
 
-/// Reads a stream to its end, or until nobody wants more of it.
+/// Reads a stream until EOF, or until `take` returns false for a line.
 fn read_lines(mut stream: impl Read, mut take: impl FnMut(Piece<'_>) -> bool) {
     let mut chunk = vec![0; CHUNK];
     let mut buffer = LineBuffer::default();
@@ -151,7 +152,7 @@ mod tests {
 
     use super::*;
 
-    /// A stream that comes in these pieces.
+    /// A stream that returns one of these chunks for each read.
     struct Pieces(VecDeque<&'static [u8]>);
 
     impl Read for Pieces {
@@ -176,7 +177,7 @@ mod tests {
         assert_eq!(written.pipe, Some(Pipe { bytes: 14, ..Pipe::default() }));
     }
 
-    /// A stream that asks, each time it is read, what is known so far.
+    /// A stream that records the log's unterminated line before each read.
     struct Asking<'l>(Pieces, &'l Log, Vec<Option<Partial>>);
 
     impl Read for &mut Asking<'_> {

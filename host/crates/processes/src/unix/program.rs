@@ -1,5 +1,5 @@
-//! The program that nodes run, and whether the system can run it. What keeps every node from starting is found here,
-//! once and before the first: the system's own words for it name neither the culprit nor the remedy.
+//! The program that nodes run, and a check that the system can execute it. The check runs before any node
+//! starts, because the operating system's errors name neither the cause nor the fix.
 
 use std::ffi::{OsStr, OsString};
 use std::fmt;
@@ -13,10 +13,10 @@ use rustix::fs::{Access, access};
 
 use super::format;
 
-/// How far into a file is looked for what it is.
+/// The number of bytes that are read to identify a file's format.
 const HEAD: u64 = 4096;
 
-/// An interpreter may be a script itself, so deep (`execve(2)`).
+/// The maximum nesting of interpreters that are scripts themselves (`execve(2)`).
 const MAX_DEPTH: usize = 4;
 
 /// How nodes are started.
@@ -24,25 +24,25 @@ const MAX_DEPTH: usize = 4;
 pub struct Program {
     /// The executable.
     pub file: PathBuf,
-    /// Its arguments.
+    /// The command-line arguments.
     pub arguments: Vec<OsString>,
-    /// Whether what nodes write to standard error goes to ours, too.
+    /// Whether to copy the nodes' stderr to the host's stderr.
     pub echo_stderr: bool,
-    /// What carries their messages, if it is not pipes.
+    /// The NATS servers that carry the nodes' messages, or `None` for pipes.
     pub engine: Option<Engine>,
 }
 
-/// What carries messages over NATS.
+/// The NATS servers that a cluster uses.
 #[derive(Clone, Debug)]
 pub enum Engine {
-    /// Servers that the bench starts and ends.
+    /// Servers that the test starts and stops.
     Own {
         /// The `nats-server` program.
         server: PathBuf,
-        /// How many.
+        /// The number of servers.
         count: usize,
     },
-    /// Servers that are there, by their URLs. The bench does them no harm.
+    /// The URLs of external servers. The test injects no faults into them.
     Elsewhere(Vec<String>),
 }
 
@@ -57,24 +57,24 @@ pub struct CannotRun {
 enum Why {
     Missing,
     Directory,
-    /// A socket, a pipe, a device.
+    /// The path is a socket, a pipe or a device.
     NoFile,
     Empty,
     NoRunBit,
-    /// It has one, but not for this user or not on this file system.
+    /// The file has an execute bit, but this user lacks permission or the file system is mounted `noexec`.
     Forbidden,
     ByteOrderMark,
-    /// This word of the first line ends with a carriage return.
+    /// This word of the `#!` line contains a carriage return.
     CarriageReturn(String),
-    /// What the first line names cannot be run itself.
+    /// The interpreter in the `#!` line cannot be run.
     Interpreter(Box<CannotRun>),
-    /// What the first line asks `env` for is not in `PATH`.
+    /// The program that the `#!` line passes to `env` is not in `PATH`.
     NotInPath(String),
-    /// `env` is handed these words as one.
+    /// The `#!` line passes these words to `env` as a single argument.
     OneWord(String),
-    /// The loader that a native program asks for is not there.
+    /// The executable's dynamic loader does not exist.
     NoLoader(PathBuf),
-    /// What the file is instead of a program for this system.
+    /// The file has a format that this system cannot execute.
     Foreign(format::Foreign),
 }
 
@@ -86,12 +86,12 @@ impl Program {
         [file].into_iter().chain(arguments).collect()
     }
 
-    /// Whether the system can run it, as far as the file tells.
+    /// Checks that the system can execute the program, without running it.
     pub fn check(&self) -> Result<(), CannotRun> {
         check(&self.file, 0)
     }
 
-    /// What is to be known about a program that runs, and does not do what it should.
+    /// Returns a warning about a CRLF or missing `#!` line, which may explain why a script failed.
     pub(super) fn note(&self) -> Option<String> {
         let head = head(&self.file)?;
         let file = self.file.display();
@@ -105,7 +105,7 @@ impl Program {
         }
     }
 
-    /// Why it has not started.
+    /// Explains why spawning the program failed with `error`.
     pub(super) fn cannot_start(&self, error: &io::Error) -> String {
         match self.check() {
             Err(reason) => reason.to_string(),
@@ -160,12 +160,12 @@ fn head(file: &Path) -> Option<Vec<u8>> {
     Some(head)
 }
 
-/// What stands behind `#!`.
+/// Returns the rest of the first line, if the file starts with `#!`.
 fn first_line(head: &[u8]) -> Option<&[u8]> {
     head.strip_prefix(b"#!")?.split(|&byte| byte == b'\n').next()
 }
 
-/// Looks at the interpreter of a first line, and at the program that it asks `env` for.
+/// Checks the interpreter of a `#!` line and, if that is `env`, the program that `env` runs.
 fn check_interpreter(line: &[u8], depth: usize) -> Result<(), Why> {
     let is_blank = |byte: &u8| matches!(byte, b' ' | b'\t');
     let begin = line.iter().position(|byte| !is_blank(byte)).unwrap_or(line.len());
@@ -173,12 +173,12 @@ fn check_interpreter(line: &[u8], depth: usize) -> Result<(), Why> {
     let end = line.iter().position(is_blank).unwrap_or(line.len());
     let (name, argument) = (&line[..end], line[end..].trim_ascii_start());
     if name.is_empty() {
-        return Ok(()); // The system has /bin/sh run it.
+        return Ok(()); // The system falls back to /bin/sh.
     }
     if depth >= MAX_DEPTH {
-        return Ok(()); // The system's own words have to do.
+        return Ok(()); // Leave any error to the operating system.
     }
-    // Relative to where nodes run.
+    // Relative paths resolve against the nodes' working directory.
     let interpreter = std::env::temp_dir().join(OsStr::from_bytes(name));
     if let Err(reason) = check(&interpreter, depth + 1) {
         return Err(if name.contains(&b'\r') {
@@ -190,7 +190,7 @@ fn check_interpreter(line: &[u8], depth: usize) -> Result<(), Why> {
     if interpreter.file_name() == Some(OsStr::new("env")) { check_env(&lossy(argument)) } else { Ok(()) }
 }
 
-/// Looks for the program that `env` is asked for. The system hands it one argument, whatever there is in the line.
+/// Checks that `env` can find its program. Linux passes the rest of the `#!` line as a single argument.
 fn check_env(argument: &str) -> Result<(), Why> {
     let word = argument.trim_end_matches([' ', '\t']);
     if word.is_empty() {
@@ -198,7 +198,7 @@ fn check_env(argument: &str) -> Result<(), Why> {
     }
     let split = word.strip_prefix("-S").or_else(|| word.strip_prefix("--split-string="));
     let program = match split {
-        // What needs a shell's eye is left to env.
+        // Quotes, escapes and variables are left for env to interpret.
         Some(words) if words.contains(['\'', '"', '\\', '$']) => return Ok(()),
         Some(words) => {
             let is_program = |word: &&str| !word.starts_with('-') && !word.contains('=');
@@ -223,7 +223,7 @@ fn check_env(argument: &str) -> Result<(), Why> {
     })
 }
 
-/// The program that the system finds by this name.
+/// Looks up an executable in `PATH`. A name with a slash is resolved against the nodes' working directory.
 pub fn in_path(name: &str) -> Option<PathBuf> {
     let is_program = |file: &PathBuf| file.is_file() && access(file, Access::EXEC_OK).is_ok();
     if name.contains('/') {

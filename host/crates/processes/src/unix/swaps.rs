@@ -1,5 +1,5 @@
-//! Swaps the plugins of real nodes as an operator does: it replaces a node's file, and sends SIGHUP. Each
-//! node's file is a link of its own, and the node reports the outcome on standard output.
+//! Swaps the plugins of node processes as an operator does: it replaces a node's plugin file and sends
+//! SIGHUP. Each node's file is a separate symlink, and the node reports the outcome on stdout.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ use crate::SwapFiles;
 /// The versions that the nodes of a cluster run.
 pub(super) struct Swaps {
     files: SwapFiles,
-    /// Holds the links. It is created for the first one.
+    /// Holds the symlinks. It is created on first use.
     directory: Option<TempDir>,
     nodes: Vec<Node>,
     incidents: Vec<(usize, SwapIncident)>,
@@ -24,9 +24,9 @@ pub(super) struct Swaps {
 #[derive(Clone, Default)]
 struct Node {
     runs_successor: bool,
-    /// Whether its latest swap leads back to the first plugin.
+    /// Whether the node's latest swap is back to the first plugin.
     is_returning: bool,
-    /// A crash from which it has not recovered yet.
+    /// A crash from which the node has not recovered yet.
     crash: Option<Crash>,
 }
 

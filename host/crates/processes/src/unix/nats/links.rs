@@ -1,5 +1,5 @@
-//! Links between machines that are all this one: every connection from one to another goes through a port of ours, which
-//! carries bytes, and holds them back while the link is cut. So nobody is told of a cut, as in a real network.
+//! TCP proxies that emulate the links between machines on localhost. A proxy stops forwarding while its link
+//! is cut, but keeps the connection open. As in a real partition, neither end is notified.
 
 use std::io;
 
@@ -10,19 +10,19 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
-/// Bytes carried at once.
+/// The size of a proxy's copy buffer, in bytes.
 const CHUNK: usize = 64 << 10;
 
-/// What a server says first when it connects to another is shorter.
+/// An upper bound, in bytes, on the `CONNECT` message with which a server opens a route.
 const MAX_GREETING: usize = 4 << 10;
 
 /// The links between all machines.
 pub(super) struct Network {
     machines: usize,
     cut: watch::Sender<Links>,
-    /// By node, then by server.
+    /// The proxy ports for client connections, indexed by node and then by server.
     ports: Vec<Vec<u16>>,
-    /// By server: where the others connect to it.
+    /// For each server, the proxy port to which the other servers connect.
     route_ports: Vec<u16>,
 }
 
@@ -31,7 +31,7 @@ pub(super) struct Network {
 struct Pair(usize, usize);
 
 impl Network {
-    /// Lays links from every node to every server, and between servers. There is a machine for each node.
+    /// Starts proxies from every node to every server, and between servers. Each node has its own machine.
     /// `servers` has each server's client port and route port.
     pub async fn lay(servers: &[(u16, u16)], nodes: usize) -> Result<Network> {
         let (cut, seen) = watch::channel(Links::none(nodes));
@@ -55,37 +55,39 @@ impl Network {
         Ok(Network { machines: nodes, cut, ports, route_ports })
     }
 
-    /// Where a node finds the servers, the one of its own machine first.
+    /// A node's proxy URLs for all servers, with its home server first.
     pub fn urls(&self, node: usize) -> Vec<String> {
         let ports = &self.ports[node];
         let nearest_first = (0..ports.len()).map(|after| ports[(node + after) % ports.len()]);
         nearest_first.map(|port| format!("nats://127.0.0.1:{port}")).collect()
     }
 
-    /// Where a server finds another. The user is how the link knows who comes.
+    /// The URL through which server `from` reaches server `to`. The user name tells the proxy the source
+    /// machine.
     pub fn route(&self, from: usize, to: usize) -> String {
         format!("nats-route://{}:link@{}", from % self.machines, self.route_address(to))
     }
 
-    /// Where servers connect to this one.
+    /// The proxy address through which other servers reach `server`.
     pub fn route_address(&self, server: usize) -> String {
         format!("127.0.0.1:{}", self.route_ports[server])
     }
 
-    /// Cuts these links, and no others.
+    /// Cuts the given links, and restores all others.
     pub fn cut(&self, links: Option<&Links>) {
         self.cut.send_replace(links.cloned().unwrap_or(Links::none(self.machines)));
     }
 }
 
-/// Carries what comes from a node to a server and back.
+/// Proxies one node's connections to one server.
 async fn serve_node(listener: TcpListener, port: u16, pair: Pair, cut: watch::Receiver<Links>) {
     while let Ok((stream, _)) = listener.accept().await {
         tokio::spawn(connect(stream, Vec::new(), port, pair, cut.clone()));
     }
 }
 
-/// Carries what comes from other servers. Each says first who it is.
+/// Proxies the route connections to one server. Each connection's first message identifies its source
+/// machine.
 async fn serve_servers(
     listener: TcpListener,
     (port, machine): (u16, usize),
@@ -106,14 +108,14 @@ async fn serve_servers(
     }
 }
 
-/// The user in `CONNECT {…,"user":"1",…}`.
+/// Parses the source machine from the user name in `CONNECT {…,"user":"1",…}`.
 fn machine_in(greeting: &[u8]) -> Option<usize> {
     let text = std::str::from_utf8(greeting).ok()?;
     let (_, rest) = text.split_once(r#""user":""#)?;
     rest.split('"').next()?.parse().ok()
 }
 
-/// Connects to a port as soon as the link works, and carries bytes both ways.
+/// Connects to `port` once the link is up, and forwards bytes in both directions.
 async fn connect(
     near: TcpStream,
     greeting: Vec<u8>,
@@ -129,7 +131,7 @@ async fn connect(
     far.set_nodelay(true)?;
     far.write_all(&greeting).await?;
     let ((from_near, to_near), (from_far, to_far)) = (near.into_split(), far.into_split());
-    // When one way ends, so does the other.
+    // When either direction closes, close the other too.
     tokio::select! {
         done = carry(from_near, to_far, Pair(near_machine, far_machine), cut.clone()) => done,
         done = carry(from_far, to_near, Pair(far_machine, near_machine), cut) => done,

@@ -1,4 +1,4 @@
-//! The NATS servers of a run: started, killed, stopped and let go on.
+//! Starts, kills, pauses and resumes the NATS servers of a run.
 
 use std::fs::{self, File};
 use std::io::ErrorKind;
@@ -16,34 +16,36 @@ use tempfile::TempDir;
 use super::super::kin::{Kin, temporary_directory};
 use super::links::Network;
 
-/// How long servers may take until they have agreed on a leader.
+/// How long to wait for the servers to elect a leader.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Where servers listen. The system gives these ports to nobody by itself, so a server that starts again finds its own free.
+/// The ports for servers. They are below the ephemeral range, so a restarted server finds its ports still
+/// free.
 const PORTS: Range<u16> = 10_000..32_000;
 
-/// How often they are asked.
+/// The interval between readiness checks.
 const INTERVAL: Duration = Duration::from_millis(50);
 
 pub(super) struct Servers {
     program: PathBuf,
-    /// Configurations, logs, and what JetStream keeps: it outlives a server, and is gone after the run.
+    /// Holds the configuration files, logs and JetStream data. It survives server restarts and is removed
+    /// after the run.
     folder: TempDir,
     all: Vec<Server>,
 }
 
 struct Server {
-    /// Where it listens for clients.
+    /// The port for client connections.
     port: u16,
-    /// Where it listens for other servers.
+    /// The port for connections from other servers.
     route_port: u16,
     child: Option<(Child, Kin)>,
 }
 
 impl Servers {
-    /// So many servers, none of them started.
+    /// Allocates ports for `count` servers, without starting them.
     pub fn new(program: &Path, count: usize) -> Result<Servers> {
-        // All at once, so that no port is given out twice.
+        // Hold all listeners at once, so that no port is chosen twice.
         let ports = (0..2 * count).map(|_| free_port()).collect::<Result<Vec<_>>>()?;
         let ports = ports.iter().map(|port| Ok(port.local_addr()?.port())).collect::<Result<Vec<_>>>()?;
         let server = |ports: &[u16]| Server { port: ports[0], route_port: ports[1], child: None };
@@ -63,13 +65,14 @@ impl Servers {
         self.all[server].route_port
     }
 
-    /// For each server the URLs of all, itself first. They lead around every link that can be cut.
+    /// For each server, the URLs of all servers, with its own first. These URLs bypass the proxies, so
+    /// partitions do not affect them.
     pub fn urls(&self) -> Vec<Vec<String>> {
         let url = |server: usize| format!("nats://127.0.0.1:{}", self.all[server % self.len()].port);
         (0..self.len()).map(|first| (first..first + self.len()).map(url).collect()).collect()
     }
 
-    /// Starts those that do not run, but for these nodes' own.
+    /// Starts every stopped server, except the home servers of the nodes in `but`.
     pub fn start(&mut self, network: &Network, but: &[usize]) -> Result<()> {
         let is_due = |number: &usize| self.all[*number].child.is_none() && !self.is_of(*number, but);
         for number in (0..self.len()).filter(is_due).collect::<Vec<_>>() {
@@ -86,7 +89,8 @@ impl Servers {
         Ok(())
     }
 
-    /// JetStream writes everything to the disk before it answers. Otherwise what was acknowledged could be lost.
+    /// Returns a server's configuration. JetStream syncs each write before it replies, because it could
+    /// otherwise lose acknowledged writes.
     fn config(&self, number: usize, network: &Network) -> String {
         let Server { port, route_port, .. } = self.all[number];
         let (name, folder) = (name(number), self.folder.path().join(name(number)));
@@ -111,7 +115,7 @@ impl Servers {
         self.folder.path().join(format!("{}.log", name(number)))
     }
 
-    /// Waits until JetStream answers, on each server, and can keep something new.
+    /// Waits until JetStream responds on every server and can create a stream.
     pub async fn await_ready(&mut self) -> Result<()> {
         let until = Instant::now() + PATIENCE;
         for number in 0..self.len() {
@@ -130,7 +134,7 @@ impl Servers {
         Ok(())
     }
 
-    /// Whether one of these nodes is at home with a server.
+    /// Whether server `number` is the home server of any of `nodes`.
     fn is_of(&self, number: usize, nodes: &[usize]) -> bool {
         nodes.iter().any(|node| node % self.len() == number)
     }
@@ -146,7 +150,7 @@ impl Servers {
         paused.for_each(|number| self.all[number].signal(Signal::STOP));
     }
 
-    /// Lets all go on, but for these nodes' own.
+    /// Resumes every server, except the home servers of the nodes in `but`.
     pub fn resume(&mut self, but: &[usize]) {
         let resumed = (0..self.len()).filter(|number| !self.is_of(*number, but));
         resumed.for_each(|number| self.all[number].signal(Signal::CONT));
@@ -173,7 +177,7 @@ impl Drop for Servers {
     }
 }
 
-/// A port that nobody has.
+/// Binds a random free port in [`PORTS`].
 fn free_port() -> Result<TcpListener> {
     loop {
         let port = PORTS.start + (getrandom::u32()? % PORTS.len() as u32) as u16;
@@ -188,8 +192,9 @@ fn name(number: usize) -> String {
     format!("s{}", number + 1)
 }
 
-/// Whether a server knows who leads JetStream, and all that it keeps; and whether that leader knows all servers, which it
-/// learns last. Until then it finds no place for a bucket.
+/// Whether a server can reach the JetStream leader and every stream, and can create a replicated stream.
+/// Creation is the last to work, because the leader cannot place replicas until it has discovered the other
+/// servers.
 async fn is_ready(url: &str, servers: usize) -> bool {
     let Ok(client) = async_nats::connect(url).await else { return false };
     let ask = async |subject: &str, request: Value| {

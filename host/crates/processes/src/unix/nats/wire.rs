@@ -1,4 +1,4 @@
-//! The bench on NATS: it speaks for the clients, and hears what nodes tell them and each other.
+//! The test harness's NATS connections. They send client requests, and observe every message that nodes send.
 
 use std::sync::mpsc::{SyncSender, TrySendError};
 use std::time::Duration;
@@ -15,30 +15,31 @@ use tokio::sync::mpsc;
 
 use super::super::{Heard, What, line_of};
 
-/// How long a server may take to make a bucket.
+/// The time allowed for a server to finish creating a bucket.
 const BUCKET_MADE: Duration = Duration::from_millis(200);
 
-/// Messages that wait to be sent. What comes after is lost, as on any network.
+/// The capacity of a connection's send queue. Further messages are dropped, as on a congested network.
 const MAX_WAITING: usize = 1 << 14;
 
-/// How often a node that starts is asked whether it is there.
+/// The interval between status requests to a starting node.
 const INTERVAL: Duration = Duration::from_millis(20);
 
-/// How long it may take to answer.
+/// The timeout of one status request.
 const ANSWER: Duration = Duration::from_millis(500);
 
-/// After so long nobody waits for it any more.
+/// How long to poll a starting node before giving up.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Where what is heard goes.
+/// Forwards observed messages to the event loop.
 #[derive(Clone)]
 pub(super) struct Listener {
     pub tell: SyncSender<Heard>,
-    /// All nodes.
+    /// The names of all nodes.
     pub names: Vec<String>,
 }
 
-/// A connection to each server, beside the links that can be cut: a client is always on the same machine as its node's server.
+/// One connection to each server. The connections bypass partitions, because a client is modelled as being on
+/// the machine of its node's server.
 pub(super) struct Wire {
     connections: Vec<mpsc::Sender<Order>>,
 }
@@ -49,20 +50,21 @@ enum Order {
         dest: String,
         body: String,
     },
-    /// Ask a node until it is there, and say so to who wants to know.
+    /// Poll a node's status until it responds, then report an `init_ok` to `client`.
     Await {
         client: String,
         node: String,
         msg_id: i64,
     },
-    /// Go back to one's own server, if it is another by now.
+    /// Reconnect, if the connection has failed over from its home server.
     GoHome,
-    /// Remove what the run has left on servers that are not its own.
+    /// Delete the run's buckets from external servers.
     TidyUp(std::sync::mpsc::Sender<()>),
 }
 
 impl Wire {
-    /// `homes` has for each connection the servers it may use, the first being its own.
+    /// Opens one connection for each entry of `homes`. An entry lists the usable server URLs, with the home
+    /// server first.
     pub fn new(runtime: &Runtime, cluster: &Names, homes: &[Vec<String>], listener: &Listener) -> Wire {
         let connect = |(number, urls): (usize, &Vec<String>)| {
             let (order, orders) = mpsc::channel(MAX_WAITING);
@@ -80,7 +82,8 @@ impl Wire {
         Wire { connections }
     }
 
-    /// Sends a client's message to a node. Nodes that are served initialise themselves, so `init` only waits for that.
+    /// Sends a client's message to a node. `host serve` initializes its own node, so an `init` is replaced by
+    /// polling until the node is up.
     pub fn send(&self, node: usize, Delivery { src, dest, body, .. }: Delivery<'_>) {
         let fields = Body::scan(body).unwrap_or_default();
         let order = match fields.msg_id {
@@ -92,7 +95,8 @@ impl Wire {
         let _ = self.connections[node % self.connections.len()].try_send(order);
     }
 
-    /// Servers that were down have made connections move; a partition is to find them where they belong.
+    /// Returns connections that have failed over to their home servers, so that a partition leaves each
+    /// client on its node's side.
     pub fn go_home(&self) {
         for connection in &self.connections {
             let _ = connection.try_send(Order::GoHome);
@@ -166,7 +170,7 @@ impl Connection {
                 }
             }
             Order::TidyUp(done) => {
-                // What nodes have asked for last may still be in the making.
+                // Delete twice, because a bucket that a node requested at the end may not exist yet.
                 for pause in [Duration::ZERO, BUCKET_MADE] {
                     tokio::time::sleep(pause).await;
                     for service in services::NAMES {
@@ -180,7 +184,8 @@ impl Connection {
         }
     }
 
-    /// Every server hears everything; what a node says counts where it is at home.
+    /// Reports an observed message. Every connection receives every message, so only the connection to the
+    /// sender's home server reports it.
     async fn hear(&self, message: &Message) {
         let Some(src) = self.cluster.sender(message.reply.as_deref()) else { return };
         let Some(node) = self.listener.names.iter().position(|name| *name == src) else { return };
@@ -192,7 +197,7 @@ impl Connection {
 }
 
 impl Listener {
-    /// Tells the run loop what a node has said, as soon as it listens.
+    /// Queues a node's message for the event loop, and waits while the queue is full.
     async fn tell(&self, src: &str, dest: &str, body: &str) {
         let Some(node) = self.names.iter().position(|name| name == src) else { return };
         let mut line = line_of(0, src, dest, body);
