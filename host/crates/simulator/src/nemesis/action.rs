@@ -1,4 +1,5 @@
-//! What the nemesis does, and how the history tells of it: one record before, one after (spec §6.2, §10.2).
+//! The actions of the nemesis and their history records, one before and one after each action (spec §6.2,
+//! §10.2).
 
 use glomers_checker::history::Value;
 
@@ -16,57 +17,59 @@ pub(crate) const SWAP_BACK: &str = "swap-back";
 /// A fault that begins or ends. Nodes are indices in the cluster's list.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FaultAction {
-    /// These links refuse all messages.
+    /// These links drop all messages.
     StartPartition(Option<Partition>, Links),
     /// All links work again.
     StopPartition,
-    /// These nodes die, and lose their memory and what was not synced.
+    /// These nodes die, and lose their memory and unsynced writes.
     Kill(Targets),
     /// These nodes die, and lose their memory and everything on their disks.
     Wipe(Targets),
-    /// These nodes die, and a value that was synced cannot be read any more: of the how manyth key, counted in a circle.
+    /// These nodes die, and one synced value of each becomes unreadable. The number is the index of its key,
+    /// modulo the number of keys.
     Corrupt(Targets, u64),
     /// Every node that is down restarts.
     Restart,
-    /// These nodes stop; what arrives for them waits.
+    /// These nodes pause, and their incoming messages are buffered.
     Pause(Targets),
-    /// Every node that is stopped goes on.
+    /// Every paused node resumes.
     Resume,
     /// The NATS servers of these nodes die.
     KillServers(Targets),
     /// Every server that is down restarts.
     RestartServers,
-    /// The NATS servers of these nodes stop.
+    /// The NATS servers of these nodes pause.
     PauseServers(Targets),
-    /// Every server that is stopped goes on.
+    /// Every paused server resumes.
     ResumeServers,
     /// Messages between nodes are lost with this probability.
     StartLoss(Probability),
-    /// No more than usual.
+    /// Message loss returns to the configured base rate.
     StopLoss,
     /// Messages between nodes arrive twice with this probability.
     StartDuplicate(Probability),
-    /// No more than usual.
+    /// Message duplication returns to the configured base rate.
     StopDuplicate,
     /// All links from and to these nodes are slow.
     StartSlow(Targets),
-    /// No links are but those that usually are.
+    /// All links return to their configured latency.
     StopSlow,
     /// The disks of these nodes take long to sync.
     StartSlowDisk(Targets),
-    /// No disk is slow.
+    /// All disks return to their normal sync latency.
     StopSlowDisk,
-    /// The clocks of these nodes go wrong.
+    /// The clocks of these nodes are skewed.
     StartSkew(Vec<(usize, Skew)>),
-    /// All clocks are right again.
+    /// All clock skew is removed.
     StopSkew,
     /// The plugin of this node is swapped for its successor.
     Swap(usize),
-    /// The same on every node that still runs the first plugin.
+    /// Every node that still runs the first plugin swaps to the successor.
     FinishSwap,
-    /// Those of these nodes that run the successor are swapped for their first plugin.
+    /// Each of these nodes that runs the successor swaps back to its first plugin.
     SwapBack(Targets),
-    /// The fault that this began ends, and others of its kind last. Only a schedule has that.
+    /// Ends the fault that the inner action began, and leaves other faults of its kind active. Only explicit
+    /// schedules use this action.
     End(Box<FaultAction>),
     /// The operator announces the action of this name, which concerns one node.
     Operator(String, Targets),
@@ -74,7 +77,8 @@ pub enum FaultAction {
     Upgrade(Targets),
     /// These nodes restart on the same disk with the plugin that they began with.
     Rollback(Targets),
-    /// The processes of these nodes die. Their operating systems keep unsynced writes, and close their sockets.
+    /// The processes of these nodes die. Their operating systems keep unsynced writes, and close their
+    /// sockets.
     KillProcess(Targets),
     /// The processes of these nodes die, and one file of each is damaged.
     DamageFile(Targets, FileDamage),
@@ -110,7 +114,7 @@ impl FileDamage {
 }
 
 impl FaultAction {
-    /// Its name in the history; those that Maelstrom has too are called as there.
+    /// The action's name in the history. Actions that Maelstrom also has use its names.
     pub fn f(&self) -> &'static str {
         match self {
             FaultAction::StartPartition(..) => "start-partition",
@@ -152,13 +156,13 @@ impl FaultAction {
         }
     }
 
-    /// What ends the fault that it begins, if that lasts.
+    /// The action that ends the fault which `self` begins, or `None` if `self` begins no fault.
     pub fn end(&self) -> Option<FaultAction> {
         let stop = &describe(self.fault()?).stop;
         (self != stop && !matches!(self, FaultAction::End(_))).then(|| stop.clone())
     }
 
-    /// Whether it ends the fault that another one began.
+    /// Whether this action ends the fault that `begun` started.
     pub fn ends(&self, begun: &FaultAction) -> bool {
         if let FaultAction::End(fault) = self {
             **fault == *begun
@@ -167,7 +171,7 @@ impl FaultAction {
         }
     }
 
-    /// What one asks for to have such faults; none for swaps, upgrades and operator actions.
+    /// The kind of fault that this action begins or ends, or `None` for swaps, upgrades and operator actions.
     pub fn fault(&self) -> Option<Fault> {
         Some(match self {
             FaultAction::StartPartition(..) | FaultAction::StopPartition => Fault::Partition,
@@ -193,12 +197,13 @@ impl FaultAction {
         })
     }
 
-    /// What kind of fault it begins or ends.
+    /// The name of the action's kind of fault, or the action's own name if it is not a fault.
     pub fn family(&self) -> &'static str {
         self.fault().map_or_else(|| self.f(), Fault::as_str)
     }
 
-    /// The nodes it hits, in a cluster of so many. A partition hits those that do not hear others.
+    /// The affected nodes, in a cluster of size `nodes`. For a partition, these are the destinations of cut
+    /// links.
     pub fn targets(&self, nodes: usize) -> Vec<usize> {
         if let Some(targets) = self.hit() {
             return targets.nodes.clone();
@@ -217,7 +222,7 @@ impl FaultAction {
         }
     }
 
-    /// By how much the number of faults that last changes.
+    /// The change in the number of active faults: 1, 0 or -1.
     pub fn faults_begun(&self) -> isize {
         match self {
             FaultAction::End(_) => -1,
@@ -227,19 +232,19 @@ impl FaultAction {
         }
     }
 
-    /// How wrong it makes the clock of a node.
+    /// The clock skew that this action gives `node`, if any.
     pub fn skew_of(&self, node: usize) -> Option<Skew> {
         let FaultAction::StartSkew(skews) = self else { return None };
         skews.iter().find(|(hit, _)| *hit == node).map(|(_, skew)| *skew)
     }
 
-    /// Which service calls of a node it makes fail.
+    /// The service outage that this action imposes on `node`, if any.
     pub(crate) fn outage_of(&self, node: usize) -> Option<Outage> {
         let FaultAction::FailServices(targets, outage) = self else { return None };
         targets.nodes.contains(&node).then_some(*outage)
     }
 
-    /// The nodes that were chosen for it, if it is a fault of single nodes and the same for each.
+    /// The action's target nodes, if its variant has a [`Targets`] field.
     pub fn hit(&self) -> Option<&Targets> {
         match self {
             FaultAction::Kill(targets)
@@ -263,7 +268,8 @@ impl FaultAction {
         }
     }
 
-    /// The same for other nodes, if nodes are chosen for it.
+    /// Returns a copy of the action with `targets` as its target nodes. An action without a [`Targets`] field
+    /// is unchanged.
     pub fn hitting(&self, targets: Targets) -> FaultAction {
         match self {
             FaultAction::Kill(_) => FaultAction::Kill(targets),
@@ -287,7 +293,7 @@ impl FaultAction {
         }
     }
 
-    /// The value of the record before: what is wanted.
+    /// The value of the history record that precedes the action, which describes the request.
     pub fn intent(&self) -> Value {
         if let FaultAction::Operator(name, _) = self {
             return name.as_str().into();
@@ -309,7 +315,8 @@ impl FaultAction {
         }
     }
 
-    /// The value of the record after: what has happened. `nodes` are the cluster's.
+    /// The value of the history record that follows the action, which describes the result. `nodes` has the
+    /// names of all nodes.
     pub fn effect(&self, nodes: &[String]) -> Value {
         let each = |targets: &[usize], state: &str| {
             let entries = targets.iter().map(|&node| (name(nodes, node), Value::from(state)));
@@ -366,7 +373,7 @@ fn name(nodes: &[String], node: usize) -> Value {
     Value::from(nodes[node].as_str())
 }
 
-/// `{node #{refused sources}}`, for the nodes that refuse any.
+/// Maps each destination of a cut link to the nodes from which it cannot receive.
 fn refused(cut: &Links, nodes: &[String]) -> Value {
     let sources = |dest| cut.sources_of(dest).map(|src| name(nodes, src)).collect();
     Value::Map(cut.destinations().map(|dest| (name(nodes, dest), sources(dest))).collect())
@@ -382,7 +389,7 @@ mod tests {
     use super::super::targets::Share;
     use super::*;
 
-    /// `f`, `value` before and `value` after in a cluster of three.
+    /// Returns an action's name, intent and effect in a cluster of three nodes.
     fn told(action: FaultAction) -> [String; 3] {
         let nodes = ["n1", "n2", "n3"].map(str::to_owned);
         [action.f().to_owned(), action.intent().to_string(), action.effect(&nodes).to_string()]

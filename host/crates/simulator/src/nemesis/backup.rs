@@ -1,4 +1,4 @@
-//! The copies of their disks on which nodes restart after a `restore` fault.
+//! The disk backups from which nodes restart after a `restore` fault.
 
 use rand::RngExt;
 
@@ -14,7 +14,8 @@ pub struct Backup {
 }
 
 impl Backup {
-    /// Ages are spread over the orders of magnitude, from a few writes to several elections.
+    /// Draws random ages. They span orders of magnitude, so that a restore can undo a few writes or several
+    /// elections.
     pub(crate) fn draw(rng: &mut Stream) -> Backup {
         let least_ms = 32_u64 << rng.random_range(0..8_u32);
         let age_ms = rng.random_range(least_ms..2 * least_ms);
@@ -22,7 +23,7 @@ impl Backup {
         Backup { age_ms, stagger_ms }
     }
 
-    /// Each victim with the age of its copy.
+    /// Pairs each victim with the age of its backup.
     pub(crate) fn ages_ms(self, victims: &[usize]) -> impl Iterator<Item = (usize, u64)> {
         let age_ms = move |place: u64| self.age_ms.saturating_add(self.stagger_ms.saturating_mul(place));
         victims.iter().copied().zip((0..).map(age_ms))

@@ -4,30 +4,31 @@ use super::{Fault, FaultAction, Targets};
 use crate::network::{Links, Partition};
 use crate::random::Stream;
 
-/// What planners and front ends need to know about a fault.
+/// The properties of one kind of fault, for fault planners and user interfaces.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Description {
     /// The fault.
     pub fault: Fault,
-    /// Its name on the command line and in a schedule.
+    /// The fault's name on the command line and in a schedule.
     pub name: &'static str,
-    /// Steady faults of one family share a timetable and a random stream.
+    /// The name of the fault's group. The periodic nemesis gives each group one timetable and one random
+    /// stream.
     pub family: &'static str,
-    /// What the test environment must provide.
+    /// The capability that the test environment must provide.
     pub requires: Requirement,
-    /// Whether its victims may stop being heard by the other nodes.
+    /// Whether the fault can keep its victims' messages from reaching other nodes.
     pub(crate) silences: bool,
     pub(crate) start: Start,
-    /// The action that ends it. Faults with the same `stop` end together.
+    /// The action that ends the fault. Faults with the same `stop` end together.
     pub stop: FaultAction,
-    /// Whether its effect lasts until `stop`. Otherwise traces and the debugger show no end.
+    /// Whether the fault's effect lasts until `stop`. Otherwise traces and the debugger show no end.
     pub has_duration: bool,
-    /// If it is a crash, which takes a node's memory: the label of the outage in the report.
+    /// The report's label for the downtime, if the fault is a crash, which erases a node's memory.
     pub crash_label: Option<&'static str>,
-    /// The stored data that it damages.
+    /// The stored data that the fault damages.
     pub damages: Option<Storage>,
-    /// Its sentence in a timeline; none if the timeline omits it.
+    /// Builds the fault's sentence in a timeline, or returns `None` to omit the fault.
     pub timeline: fn(&Phrases) -> Option<String>,
     /// The debugger command of the same name. The fault must need no parameter but its victims.
     pub command: Option<Command>,
@@ -47,13 +48,13 @@ pub enum Storage {
 pub struct Phrases {
     /// The victims: "n1, n2".
     pub nodes: String,
-    /// How long it lasts: "until 2.000 s".
+    /// The fault's duration: "until 2.000 s".
     pub until: String,
     /// When the victims return: "restart at 2.000 s".
     pub restart: String,
-    /// What each victim's disk loses, each after a semicolon.
+    /// The data that each victim's disk loses. Each entry starts with a semicolon.
     pub losses: String,
-    /// The links that it cuts, if any: "n1 cannot receive from n2".
+    /// The links that the fault cuts, if any: "n1 cannot receive from n2".
     pub cut: Option<String>,
     /// Each victim, with the effect that the history records for it.
     pub effects: Vec<(String, String)>,
@@ -62,13 +63,13 @@ pub struct Phrases {
 /// A debugger command that injects a fault.
 #[derive(Debug)]
 pub struct Command {
-    /// Its position among these commands in the help, from 0.
+    /// The command's position among the fault commands in the help, from 0.
     pub position: usize,
-    /// Its line in the help, without indentation.
+    /// The command's line in the help, without indentation.
     pub help: &'static str,
 }
 
-/// What a fault needs from the test environment.
+/// A capability that a fault needs from the test environment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Requirement {
@@ -89,19 +90,19 @@ pub enum Requirement {
 /// How a fault starts.
 #[derive(Debug)]
 pub(crate) enum Start {
-    /// It cuts links. A cut without chosen victims has one of these shapes.
+    /// The fault cuts links. A cut without chosen victims has one of these shapes.
     Cut(&'static [Partition]),
-    /// It does the same to each victim.
+    /// The fault needs no parameter except its victims.
     Nodes(fn(Targets) -> FaultAction),
-    /// It hits its victims with random parameters.
+    /// The fault needs victims and randomly drawn parameters.
     Random(fn(Targets, &mut Stream) -> FaultAction),
-    /// It affects the whole network and has no victims.
+    /// The fault affects the whole network and has no victims.
     Network(FaultAction),
 }
 
 impl Description {
-    /// The action that starts the fault. A planner supplies the victims: `targets` for a fault of nodes, or `cut` for a fault
-    /// of links. At most one of them is called.
+    /// The action that starts the fault. A planner supplies the victims: `targets` for a fault of nodes, or
+    /// `cut` for a fault of links. At most one of them is called.
     pub(crate) fn start(
         &self,
         rng: &mut Stream,
@@ -124,12 +125,12 @@ impl Description {
         if let Start::Nodes(start) = self.start { Some(start(targets)) } else { None }
     }
 
-    /// Whether it takes the memory of its victims.
+    /// Whether the fault erases the memory of its victims.
     pub fn is_crash(&self) -> bool {
         self.crash_label.is_some()
     }
 
-    /// The shapes of its cuts; none unless it cuts links.
+    /// The partition shapes that the fault can have. The list is empty unless it cuts links.
     pub(super) fn shapes(&self) -> &'static [Partition] {
         if let Start::Cut(shapes) = self.start { shapes } else { &[] }
     }

@@ -6,19 +6,19 @@ use std::str::FromStr;
 use super::Fault;
 use crate::compat;
 
-/// A set of faults, and the plugin that nodes are swapped for while they run; as text a comma list, in which the plugin
-/// stands as `swap=FILE`.
+/// A set of faults, with the plugins for swaps and upgrades. Its text form is a comma-separated list, such as
+/// `partition,kill,swap=FILE`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Faults {
     faults: Vec<Fault>,
-    /// The same, as the released [`Faults::all`] lends them.
+    /// `faults` converted to the released enum. They are stored because [`Faults::all`] returns a slice.
     pub(crate) released: Vec<compat::Fault>,
     successor: Option<String>,
     upgrade: Option<String>,
     has_rollback: bool,
 }
 
-/// What stands before the plugin in a comma list of faults.
+/// The prefix of the plugin that nodes swap to, in a list of faults.
 const SWAP: &str = "swap=";
 
 /// The prefix of the plugin that nodes restart with.
@@ -28,36 +28,36 @@ const UPGRADE: &str = "upgrade=";
 const ROLLBACK: &str = "rollback";
 
 impl Faults {
-    /// Each of them.
+    /// The kinds of fault in the set.
     #[doc(hidden)]
     pub fn kinds(&self) -> &[Fault] {
         &self.faults
     }
 
-    /// Those that are chosen, and the swap, if there is one.
+    /// Returns the subset that `is_chosen` accepts. Swap and upgrade settings are kept.
     #[doc(hidden)]
     pub fn only(&self, mut is_chosen: impl FnMut(Fault) -> bool) -> Faults {
         let chosen = self.faults.iter().copied().filter(|fault| is_chosen(*fault));
         self.with(chosen.collect())
     }
 
-    /// These and those.
+    /// Returns the union of both sets, with the swap and upgrade settings of `self`.
     pub fn and(&self, others: &Faults) -> Faults {
         self.with(self.faults.iter().chain(&others.faults).copied().collect())
     }
 
-    /// The faults of `others`, with the swap and the upgrade of these.
+    /// Returns the faults of `others`, with the swap and upgrade settings of `self`.
     fn with(&self, others: Faults) -> Faults {
         Faults { faults: others.faults, released: others.released, ..self.clone() }
     }
 
-    /// Whether this fault is among them.
+    /// Whether the set contains `fault`.
     #[doc(hidden)]
     pub fn has(&self, fault: Fault) -> bool {
         self.faults.contains(&fault)
     }
 
-    /// The plugin for which each node's own is swapped, one node at a time.
+    /// The plugin that nodes swap to, one node at a time.
     pub fn successor(&self) -> Option<&str> {
         self.successor.as_deref()
     }

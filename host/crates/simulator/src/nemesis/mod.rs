@@ -1,5 +1,5 @@
-//! The nemesis: which faults begin and end when (spec §10). It only plans; the run loop carries the actions
-//! out on network, nodes and clocks, and records them.
+//! The nemesis, which plans when faults begin and end (spec §10). The event loop applies its actions to the
+//! network, nodes and clocks, and records them.
 
 mod action;
 mod backup;
@@ -34,10 +34,10 @@ pub use span::{FaultEpisode, Span};
 pub use table::{Fault, TABLE, describe, describe_named};
 pub use targets::{Share, Targets};
 
-/// How many messages get lost while `loss` lasts.
+/// The probability that a message is lost during a `loss` fault.
 pub const LOSS: Probability = Probability::percent(30);
 
-/// How many messages arrive twice while `duplicate` lasts.
+/// The probability that a message arrives twice during a `duplicate` fault.
 pub const DUPLICATION: Probability = Probability::percent(20);
 
 /// The shortest mean gap between actions, so that the number of actions in a run is bounded.
@@ -45,25 +45,26 @@ const MIN_INTERVAL_NS: u64 = 1_000_000;
 
 const OPERATOR_STREAM: &str = "nemesis/operator";
 
-/// A plan without end: an iterator over the actions, each with its time in nanoseconds since the load began,
-/// in the order of time.
+/// An endless fault plan. It yields actions in chronological order, each with its time in nanoseconds since
+/// the load began.
 ///
-/// Faults of different families come and go independently, each family on a schedule and a random stream of
-/// its own. Partitions and one-way cuts are one family: a start cuts in a way drawn from both. Kills and
-/// pauses are another: each step goes on with one of the two, drawn at random. Swaps begin after a first gap and
-/// go from node to node, round after round, each in an order of its own.
+/// Each family of faults has its own schedule and random stream, so families are independent. Partitions and
+/// one-way cuts form one family, which draws each cut from the shapes of both. Kills and pauses form another,
+/// in which each step starts or stops one of the two at random. Swaps begin after an initial delay, and visit
+/// all nodes in rounds, with a new random order in each round.
 #[derive(Debug)]
 pub struct Nemesis {
     nodes: usize,
     interval_ns: u64,
     schedules: Vec<Schedule>,
-    /// Ends of faults that began under another plan, which has no such faults itself; in order of time.
+    /// The pending ends of faults that an earlier plan began and this plan does not generate, in
+    /// chronological order.
     inherited: VecDeque<(u64, FaultAction)>,
     /// The operator, if there is one: when it acts next, and its random stream.
     operator: Option<(Operator, u64, Stream)>,
 }
 
-/// The next step of a family of faults.
+/// The timetable of one family of faults, whose next action is due at `at_ns`.
 #[derive(Debug)]
 struct Schedule {
     family: &'static str,
@@ -72,7 +73,7 @@ struct Schedule {
     rng: Stream,
 }
 
-/// A fault that begins and ends in turn.
+/// A fault that alternately starts and stops.
 #[derive(Debug)]
 struct Cycle {
     kind: Kind,
@@ -81,15 +82,15 @@ struct Cycle {
 
 #[derive(Debug)]
 enum Kind {
-    /// Faults that end together. One of them starts each time.
+    /// Faults that share a stop action. Each start picks one of them.
     Faults(Vec<&'static Description>),
-    /// The nodes whose turn is still to come in this round.
+    /// The nodes that have not yet been swapped in this round.
     Swap(Vec<usize>),
 }
 
 impl Nemesis {
-    /// The plan for a cluster of so many nodes. `interval_ns` is the mean time from one action of a family to
-    /// the next, at least a millisecond.
+    /// Creates the plan for a cluster of `nodes` nodes. `interval_ns` is the mean time between two actions of
+    /// a family, and is raised to at least a millisecond.
     pub fn new(faults: &Faults, interval_ns: u64, nodes: usize, seed: Seed) -> Nemesis {
         let interval_ns = interval_ns.max(MIN_INTERVAL_NS);
         let schedule = |(family, kinds): (&'static str, Vec<Kind>)| {
@@ -103,15 +104,15 @@ impl Nemesis {
         Nemesis { nodes, interval_ns, schedules, inherited: VecDeque::new(), operator: None }
     }
 
-    /// The same plan with the actions of an operator, who has a schedule of its own.
+    /// Adds an operator's actions to the plan, on an independent schedule.
     pub(crate) fn with_operator(self, operator: Option<Operator>, seed: Seed) -> Nemesis {
         let mut rng = seed.stream(OPERATOR_STREAM, 0);
         let at_ns = uniform(&mut rng, self.interval_ns);
         Nemesis { operator: operator.map(|operator| (operator, at_ns, rng)), ..self }
     }
 
-    /// Draws from another seed from now on, so long after the load began. Faults that last still end: at a time that is
-    /// drawn, or when the old plan, `ends`, has it if there are no such faults in this one.
+    /// Reseeds the plan at `now_ns` after the start of the load. Each active fault still ends: at a random
+    /// time if this plan generates its kind, or else at its time in `ends`, which comes from the old plan.
     pub(super) fn go_on_with(
         &mut self,
         seed: Seed,
@@ -126,7 +127,7 @@ impl Nemesis {
         let mut open: Vec<&FaultAction> = lasting.iter().collect();
         for schedule in &mut self.schedules {
             schedule.rng = seed.stream(&format!("nemesis/{}", schedule.family), 0);
-            // Before anything has happened it begins as every plan does.
+            // At time 0, start as a new plan does: only swaps have an initial delay.
             let is_begun = now_ns > 0 || schedule.family == "swap";
             let gap_ns = if is_begun { uniform(&mut schedule.rng, self.interval_ns) } else { 0 };
             schedule.at_ns = now_ns.saturating_add(gap_ns);
@@ -145,7 +146,8 @@ impl Nemesis {
         }
     }
 
-    /// What makes everything work again: an end to each fault of the plan, whether it lasts or not.
+    /// The actions that heal the cluster: a stop for each kind of fault in the plan, whether or not it is
+    /// active.
     pub(crate) fn healing(&self) -> Vec<FaultAction> {
         self.schedules.iter().flat_map(|schedule| &schedule.cycles).map(|cycle| cycle.kind.stop()).collect()
     }
@@ -207,7 +209,7 @@ fn start_one(rows: &[&'static Description], nodes: usize, rng: &mut Stream) -> F
     row.start(rng, |rng| Targets::draw(nodes, rng), cut)
 }
 
-/// Whose turn it is. When everyone has had one, the next round begins.
+/// Returns the next node to swap. Once every node has been swapped, a new round begins in a random order.
 fn next_turn(turns: &mut Vec<usize>, nodes: usize, rng: &mut Stream) -> usize {
     if turns.is_empty() {
         turns.extend(0..nodes);

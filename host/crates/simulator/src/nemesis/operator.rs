@@ -1,4 +1,4 @@
-//! Chooses what an operator does next: an action that the plugin handles, an upgrade or a rollback.
+//! Chooses the simulated operator's next step: an action that the plugin handles, an upgrade or a rollback.
 
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
@@ -7,7 +7,8 @@ use super::{FaultAction, Faults, Targets};
 use crate::operator::{ADD_NODE, REMOVE_NODE};
 use crate::random::Stream;
 
-/// The operator of one run. It does not learn whether an action took effect, so its view of the cluster is what it asked for.
+/// The simulated operator of one run. It gets no feedback, so it assumes that each of its actions took
+/// effect.
 #[derive(Debug)]
 pub(crate) struct Operator {
     tasks: Vec<Task>,
@@ -32,7 +33,7 @@ impl Operator {
         (!tasks.is_empty()).then_some(Operator { tasks, is_removed, is_upgraded })
     }
 
-    /// The next action. Half of the time it concerns the node `busiest`, if that node is eligible.
+    /// Chooses the next action. Half of the time it targets the node `busiest`, if that node is eligible.
     pub fn next(&mut self, busiest: Option<usize>, rng: &mut Stream) -> FaultAction {
         let useful: Vec<&Task> = self.tasks.iter().filter(|task| self.is_useful(task)).collect();
         let task = (*useful.choose(rng).unwrap_or(&&self.tasks[0])).clone();
@@ -62,7 +63,7 @@ impl Operator {
 
     fn is_useful(&self, task: &Task) -> bool {
         match task {
-            // The last member stays.
+            // Never remove the last member.
             Task::Action(name) if name == REMOVE_NODE => self.eligible(task).count() > 1,
             // `add-node` is useful without a removed node, because a plugin may start with spare nodes.
             Task::Action(_) => true,

@@ -1,5 +1,5 @@
-//! The ways in which a call to a service can fail. They are the outcomes of the services on NATS, in the drivers'
-//! `cluster/services`; Maelstrom's own services never fail.
+//! The ways in which a service call can fail. They model the NATS-backed services in the drivers'
+//! `cluster/services`. Maelstrom's own services never fail.
 
 use std::fmt;
 use std::str::FromStr;
@@ -39,7 +39,7 @@ impl CallFailure {
         *CallFailure::ALL.choose(rng).expect("the list is not empty")
     }
 
-    /// Its name in a schedule.
+    /// The failure's name in a schedule.
     pub fn as_str(self) -> &'static str {
         match self {
             CallFailure::LostRequest => "lost-request",
@@ -68,7 +68,7 @@ impl CallFailure {
         }
     }
 
-    /// The predicate of a sentence about the call.
+    /// Describes the failure, as a phrase that follows "the call".
     pub(crate) fn predicate(self) -> &'static str {
         match self {
             CallFailure::LostRequest => "is lost before it takes effect",
@@ -96,7 +96,8 @@ impl FromStr for CallFailure {
 pub enum Outage {
     /// Every call fails in the same way, which exhausts any number of retries.
     Total(CallFailure),
-    /// Each call fails with this probability, in a random way. A schedule lists those calls, as it lists lost messages.
+    /// Each call fails with this probability, in a random way. A schedule lists those calls, as it lists lost
+    /// messages.
     Partial(Probability),
 }
 

@@ -1,16 +1,16 @@
-//! A clock that is wrong.
+//! Clock skew.
 
 use rand::RngExt;
 
 use crate::random::Stream;
 
-/// How wrong a node's clock is: it has jumped, and runs too fast or too slow since.
+/// The error of a node's clock: an initial jump, followed by a constant drift.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Skew {
-    /// The jump, from 4 ms to about four minutes, forwards or backwards, as far as Jepsen's clock nemesis
-    /// bumps clocks.
+    /// The jump, forwards or backwards. Random jumps range from 4 ms to about four minutes, as in Jepsen's
+    /// clock nemesis.
     pub offset_ms: i64,
-    /// How many microseconds the clock gains in each second; down to minus and up to plus 100,000, a tenth.
+    /// The drift, in microseconds gained per second. Random drifts are within ±100,000, or 10%.
     pub gain_ppm: i64,
 }
 
@@ -23,8 +23,8 @@ impl Skew {
         Skew { offset_ms: sign * offset_ms, gain_ppm: rng.random_range(-100_000..=100_000) }
     }
 
-    /// What a clock shows that should show `now_ns` and has been wrong since it should have shown `since_ns`.
-    /// No clock goes below 0.
+    /// The skewed clock's reading at true time `now_ns`, if the skew began at true time `since_ns`. It
+    /// saturates at 0.
     pub fn reading_ns(self, now_ns: u64, since_ns: u64) -> u64 {
         let elapsed_ns = i128::from(now_ns.saturating_sub(since_ns));
         let error_ns =

@@ -10,36 +10,37 @@ use crate::disks::Loss;
 /// A fault from its beginning to its end. Times are in nanoseconds since the load began.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Span {
-    /// What kind of fault: `partition`, `kill`, …
+    /// The kind of fault, such as `partition` or `kill`.
     pub family: String,
-    /// When it began.
+    /// The start time.
     #[serde(rename = "from")]
     pub from_ns: u64,
-    /// When it ended; the time it began if it has no length, none if it lasted to the end of the run.
+    /// The end time. It equals the start for an instantaneous fault, and is `None` if the fault never ended.
     #[serde(rename = "to")]
     pub to_ns: Option<u64>,
-    /// The nodes it hit, if it hit some by name.
+    /// The names of the targeted nodes, if the fault has targets.
     pub nodes: Vec<String>,
-    /// What was done, as the history tells it, in JSON.
+    /// The fault's effect as the history records it, in JSON.
     pub effect: String,
-    /// What it cost the disks of these nodes, by their names.
+    /// The data that each node's disk lost, by node name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub losses: BTreeMap<String, Loss>,
 }
 
-/// A fault as the nemesis knows it.
+/// One occurrence of a fault: its action and its time span.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FaultEpisode {
-    /// When it begins, in nanoseconds since the load began.
+    /// The start time, in nanoseconds since the load began.
     pub from_ns: u64,
-    /// When it ends; otherwise it lasts until everything is healed after the load. Some have no length.
+    /// The end time, which equals the start for an instantaneous fault. With `None`, the fault lasts until
+    /// the cluster is healed after the load.
     pub until_ns: Option<u64>,
-    /// What begins.
+    /// The action that starts the fault.
     pub action: FaultAction,
 }
 
 impl FaultEpisode {
-    /// The same fault as reports show it. `nodes` are the cluster's.
+    /// Converts the episode to its form in reports. `nodes` has the names of all nodes.
     pub fn span(&self, nodes: &[String]) -> Span {
         let hit = self.action.targets(nodes.len());
         Span {
@@ -62,11 +63,11 @@ impl FaultEpisode {
 pub(crate) struct Spans(Vec<FaultEpisode>);
 
 impl Spans {
-    /// Notes an action of the nemesis.
+    /// Records an action of the nemesis, which opens a span or closes spans.
     pub fn note(&mut self, time_ns: u64, action: &FaultAction) {
         match action.faults_begun() {
             ..0 => {
-                // Two may be alike, and one of them lasts.
+                // Two active faults may be identical, and `End` ends only one of them.
                 let most = if matches!(action, FaultAction::End(_)) { 1 } else { usize::MAX };
                 let ended = self.0.iter_mut().filter(|fault| fault.is_ended_by(action)).take(most);
                 ended.for_each(|fault| fault.until_ns = Some(time_ns));
@@ -79,22 +80,22 @@ impl Spans {
         }
     }
 
-    /// Whether an action begins something, or ends something that lasts.
+    /// Returns false for a stop action that matches no active fault, and true otherwise.
     pub fn is_in_place(&self, action: &FaultAction) -> bool {
         action.faults_begun() >= 0 || self.0.iter().any(|fault| fault.is_ended_by(action))
     }
 
-    /// How many last.
+    /// The number of active faults.
     pub fn active(&self) -> usize {
         self.0.iter().filter(|fault| fault.until_ns.is_none()).count()
     }
 
-    /// What began them.
+    /// The start actions of the active faults.
     pub fn lasting(&self) -> Vec<FaultAction> {
         self.0.iter().filter(|fault| fault.until_ns.is_none()).map(|fault| fault.action.clone()).collect()
     }
 
-    /// What began those that last and end as this one does, or by it.
+    /// The start actions of the active faults that `action` stops, or that share its stop action.
     pub fn alike(&self, action: &FaultAction) -> Vec<FaultAction> {
         let end = action.end().unwrap_or_else(|| action.clone());
         self.lasting().into_iter().filter(|begun| end.ends(begun)).collect()
@@ -110,7 +111,7 @@ impl Spans {
 }
 
 impl Span {
-    /// Whether no node could notice it. Loss and duplication hit the network, and so everybody.
+    /// Whether the fault affects no node. Loss and duplication have no targets, but affect all nodes.
     pub fn hits_nobody(&self) -> bool {
         let is_of_all =
             describe_named(&self.family).is_some_and(|row| matches!(row.start, Start::Network(_)));

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::network::Partition;
 
-/// A kind of fault. Add new ones at the end, because their positions seed the choice of ambushes.
+/// A kind of fault. Add new variants at the end, because their positions seed the choice of targeted faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Fault {
@@ -19,9 +19,9 @@ pub enum Fault {
     Partition,
     /// Cuts links in one direction.
     OneWay,
-    /// Kills nodes, which lose their memory and what their disks have not synced, and restarts them (spec §10.3).
+    /// Kills nodes, which lose their memory and unsynced writes, and restarts them (spec §10.3).
     Kill,
-    /// Stops nodes for a while (spec §10.3).
+    /// Pauses nodes for a while (spec §10.3).
     Pause,
     /// Loses messages between nodes.
     Loss,
@@ -31,17 +31,18 @@ pub enum Fault {
     Slow,
     /// Moves the clocks of nodes.
     Skew,
-    /// Kills nodes whose disks are empty afterwards.
+    /// Kills nodes and erases their disks.
     Wipe,
-    /// Kills nodes that afterwards cannot read a value they had synced.
+    /// Kills nodes, and makes one synced value of each unreadable.
     Corrupt,
     /// Makes disks slow.
     SlowDisk,
     /// Kills the NATS servers that nodes are connected to, and restarts them.
     KillServer,
-    /// Stops these servers for a while.
+    /// Pauses the NATS servers that nodes are connected to.
     PauseServer,
-    /// Kills the processes of nodes and restarts them. The operating system keeps unsynced writes, and closes their sockets.
+    /// Kills the processes of nodes and restarts them. The operating system keeps unsynced writes, and closes
+    /// their sockets.
     KillProcess,
     /// Aborts the TCP connections of nodes.
     Reset,
@@ -56,19 +57,19 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// All of them, in the order in which they are declared and documented.
+    /// All faults, in the order in which they are declared and documented.
     pub fn all() -> impl Iterator<Item = Fault> {
         let mut all: Vec<Fault> = TABLE.iter().map(|row| row.fault).collect();
         all.sort_unstable_by_key(|fault| *fault as usize);
         all.into_iter()
     }
 
-    /// The names of all of them.
+    /// The names of all faults.
     pub fn names() -> Vec<&'static str> {
         Fault::all().map(Fault::as_str).collect()
     }
 
-    /// As on the command line.
+    /// The fault's name on the command line.
     pub fn as_str(self) -> &'static str {
         describe(self).name
     }
@@ -91,9 +92,9 @@ impl FromStr for Fault {
     }
 }
 
-/// Every fault, in the order in which faults are healed: servers return before the nodes that need them, and a pause ends
-/// before a restart. Rows with the same `family` must be adjacent, as must rows with the same `stop`. Reordering rows changes
-/// the runs of existing seeds.
+/// Every fault, in the order in which faults are healed: servers return before the nodes that need them, and
+/// a pause ends before a restart. Rows with the same `family` must be adjacent, as must rows with the same
+/// `stop`. Reordering rows changes the runs of existing seeds.
 pub const TABLE: &[Description] = &[
     Description {
         fault: Fault::Partition,
@@ -324,7 +325,7 @@ pub const TABLE: &[Description] = &[
         has_duration: true,
         crash_label: None,
         damages: None,
-        // The timeline lists the messages that it hits.
+        // The timeline lists each lost message instead.
         timeline: |_| None,
         command: None,
     },
@@ -339,7 +340,7 @@ pub const TABLE: &[Description] = &[
         has_duration: true,
         crash_label: None,
         damages: None,
-        // The timeline lists the messages that it hits.
+        // The timeline lists each duplicated message instead.
         timeline: |_| None,
         command: None,
     },
@@ -410,7 +411,8 @@ pub fn describe(fault: Fault) -> &'static Description {
     TABLE.iter().find(|row| row.fault == fault).expect("every fault has a row")
 }
 
-/// The row of the fault with this name, such as the family of a [`Span`](super::Span); none for swaps, upgrades and operator actions.
+/// The row of the fault with this name, such as the family of a [`Span`](super::Span); none for swaps,
+/// upgrades and operator actions.
 pub fn describe_named(name: &str) -> Option<&'static Description> {
     TABLE.iter().find(|row| row.name == name)
 }

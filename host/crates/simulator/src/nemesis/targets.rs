@@ -1,4 +1,4 @@
-//! Which nodes a fault hits (spec §10.3).
+//! Selects the nodes that a fault targets (spec §10.3).
 
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -6,20 +6,20 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use crate::network::majority;
 use crate::random::Stream;
 
-/// How many nodes to hit.
+/// The portion of the cluster that a fault targets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Share {
-    /// Any number but zero.
+    /// A random number of nodes, at least one.
     Subset,
-    /// One.
+    /// One node.
     One,
     /// Fewer than a third, possibly none.
     MinorityThird,
-    /// As many as can fail while a majority stays, possibly none.
+    /// One node fewer than the smallest majority, possibly none.
     Minority,
     /// The smallest majority.
     Majority,
-    /// All.
+    /// All nodes.
     All,
 }
 
@@ -27,12 +27,12 @@ impl Share {
     const ALL: [Share; 6] =
         [Share::Subset, Share::One, Share::MinorityThird, Share::Minority, Share::Majority, Share::All];
 
-    /// The share of that name.
+    /// Parses the name that [`Share::as_str`] returns.
     pub fn named(name: &str) -> Option<Share> {
         Share::ALL.into_iter().find(|share| share.as_str() == name)
     }
 
-    /// As in the history.
+    /// The share's name in the history.
     pub fn as_str(self) -> &'static str {
         match self {
             Share::Subset => "subset",
@@ -59,14 +59,14 @@ impl Share {
 /// The nodes a fault hits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Targets {
-    /// How many were wanted; none if they were named.
+    /// The share that determined the number of nodes, or `None` if the nodes were listed explicitly.
     pub share: Option<Share>,
-    /// Their indices, in ascending order.
+    /// The nodes' indices, in ascending order.
     pub nodes: Vec<usize>,
 }
 
 impl Targets {
-    /// A random share of so many nodes, chosen at random.
+    /// Draws a random share, and then random targets, from a cluster of `nodes` nodes.
     pub fn draw(nodes: usize, rng: &mut Stream) -> Targets {
         let share = *Share::ALL.choose(rng).expect("there are six shares");
         let count = share.count(nodes, rng);
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
     use crate::random::Seed;
 
-    /// How many nodes each share has hit in many draws.
+    /// The target counts that each share produces over many draws.
     fn counts(nodes: usize) -> BTreeMap<&'static str, BTreeSet<usize>> {
         let mut rng = Seed(1).stream("test", 0);
         let mut counts: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();

@@ -1,4 +1,5 @@
-//! Ordered links. Each pair of nodes shares a connection, which delivers a prefix of the messages in each direction.
+//! Ordered links. Each pair of nodes shares a connection, which delivers a prefix of the messages in each
+//! direction.
 
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
@@ -6,7 +7,7 @@ use serde::{Deserialize, Serialize};
 /// The sender of the messages that report the state of a connection.
 pub const NETWORK: &str = "network";
 
-/// What the links between nodes guarantee.
+/// The delivery guarantee of links between nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -14,9 +15,10 @@ pub enum LinkMode {
     /// Messages can be lost, duplicated and reordered.
     #[default]
     Unordered,
-    /// Messages arrive in order and at most once. After a loss, all messages are lost until the nodes reconnect.
+    /// Messages arrive in order and at most once. After a loss, all messages are lost until the nodes
+    /// reconnect.
     Ordered,
-    /// The same, and both nodes receive `disconnected` and `reconnected` messages.
+    /// Like `Ordered`, and both nodes also receive `disconnected` and `reconnected` messages.
     Connections,
 }
 
@@ -42,9 +44,9 @@ struct Direction {
 pub(crate) enum State {
     #[default]
     Open,
-    /// It carries no new messages.
+    /// The connection accepts no new messages.
     Closed,
-    /// It is closed, and an attempt to open it is planned.
+    /// The connection is closed, and a reconnection attempt is scheduled.
     Opening,
 }
 
@@ -66,7 +68,8 @@ impl Connections {
         }
     }
 
-    /// Queues a message that would be due at `due_ns` behind the earlier ones. Returns when it is due.
+    /// Returns a new message's delivery time: `due_ns`, or later if the message would overtake an earlier
+    /// one.
     pub fn enqueue(&mut self, link: Link, due_ns: u64) -> u64 {
         let direction = self.0.entry(link).or_default();
         direction.last_due_ns = direction.last_due_ns.max(due_ns);

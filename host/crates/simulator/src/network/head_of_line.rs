@@ -1,6 +1,6 @@
-//! Maelstrom's delivery (spec §5.1): each receiver has a queue and somebody who takes the message that is due first out
-//! of it, waits until it is due, delivers it, and only then looks at the queue again. So a message can be held up by one
-//! that is due later but was taken out before it came.
+//! Maelstrom's head-of-line delivery (spec §5.1). Each receiver has a queue and a worker. The worker dequeues
+//! the earliest message, waits until it is due and delivers it before looking at the queue again. A message
+//! can therefore be delayed by one that is due later but was already dequeued.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -8,7 +8,7 @@ use std::collections::BinaryHeap;
 use rustc_hash::FxHashMap;
 use smol_str::SmolStr;
 
-/// Queues of messages `M`, one a receiver.
+/// One queue of messages `M` for each receiver.
 #[derive(Debug)]
 pub struct HeadOfLine<M> {
     queues: FxHashMap<SmolStr, Queue<M>>,
@@ -17,9 +17,9 @@ pub struct HeadOfLine<M> {
 
 #[derive(Debug)]
 struct Queue<M> {
-    /// By the time they are due; at the same time in the order in which they were sent.
+    /// Queued messages, ordered by due time and then by send order.
     waiting: BinaryHeap<Reverse<(u64, u64, M)>>,
-    /// A message has been taken out and is not delivered yet.
+    /// Whether a message has been dequeued but not yet delivered.
     is_busy: bool,
 }
 
@@ -42,7 +42,8 @@ impl<M: Ord> HeadOfLine<M> {
         }
     }
 
-    /// Takes out the message to wait for next, with the time when it is due, unless another one is waited for.
+    /// Dequeues the earliest message for `dest`, with its due time. Returns `None` if the queue is empty or
+    /// the previous message is still pending.
     pub fn take(&mut self, dest: &str) -> Option<(u64, M)> {
         let queue = self.queues.get_mut(dest).filter(|queue| !queue.is_busy)?;
         let Reverse((due_ns, _, message)) = queue.waiting.pop()?;
@@ -50,7 +51,7 @@ impl<M: Ord> HeadOfLine<M> {
         Some((due_ns, message))
     }
 
-    /// The message that was taken out is delivered, or will not be.
+    /// Unblocks the queue of `dest` after its dequeued message was delivered or dropped.
     pub fn done(&mut self, dest: &str) {
         if let Some(queue) = self.queues.get_mut(dest) {
             queue.is_busy = false;

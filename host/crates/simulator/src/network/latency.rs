@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::random::{Stream, exponential, uniform};
 
-/// The longest delay of segments, syncs and turns before the load and after the faults. It is below the timeouts of any server.
+/// The maximum delay of TCP segments, disk syncs and node steps during startup and final recovery. It is
+/// below the timeouts of any server.
 pub(crate) const CALM_MS: u64 = 1;
 
 /// The shape of latencies around their mean.
@@ -24,11 +25,11 @@ pub enum Distribution {
 }
 
 impl Distribution {
-    /// All of them.
+    /// All distributions.
     pub const ALL: [Distribution; 3] =
         [Distribution::Constant, Distribution::Uniform, Distribution::Exponential];
 
-    /// As on the command line.
+    /// The distribution's name on the command line.
     pub fn as_str(self) -> &'static str {
         match self {
             Distribution::Constant => "constant",
@@ -55,22 +56,22 @@ impl FromStr for Distribution {
     }
 }
 
-/// One-way latency of messages neither end of which is a client.
+/// The one-way latency of messages between nodes and services. Client messages have no latency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Latency {
-    /// Its mean in milliseconds; 0 is allowed with each distribution.
+    /// The mean in milliseconds. Every distribution allows 0.
     pub mean_ms: u64,
-    /// Its distribution.
+    /// The distribution around the mean.
     pub distribution: Distribution,
 }
 
 impl Latency {
-    /// What it becomes before the load and after the faults.
+    /// The reduced latency that applies during startup and final recovery.
     pub(crate) fn calmed(self) -> Latency {
         Latency { mean_ms: self.mean_ms.min(CALM_MS), distribution: Distribution::Constant }
     }
 
-    /// One latency, in whole milliseconds as in Maelstrom.
+    /// Draws a latency, in whole milliseconds as in Maelstrom.
     pub fn draw_ms(self, rng: &mut Stream) -> u64 {
         match self.distribution {
             Distribution::Constant => self.mean_ms,

@@ -1,11 +1,12 @@
-//! A set of directed links between nodes: those that are cut, those that are slow.
+//! A set of directed links between nodes, used for cut links and for slow links.
 
-/// Directed links between the nodes of a cluster, which go by their index in its list. A node's link to
-/// itself is never among them.
+/// A set of directed links between nodes, which are identified by index. It never contains a link from a node
+/// to itself.
 #[derive(Clone, Debug)]
 pub struct Links {
     nodes: usize,
-    /// For each receiver the senders, a bit each; nothing for one without links, as most are in a large cluster.
+    /// A bitset of senders for each receiver. It is allocated on first use, because most receivers in a large
+    /// cluster have no link in the set.
     sources: Vec<Vec<u64>>,
 }
 
@@ -18,12 +19,12 @@ impl PartialEq for Links {
 impl Eq for Links {}
 
 impl Links {
-    /// No links of a cluster of so many nodes.
+    /// Creates an empty set for a cluster of `nodes` nodes.
     pub fn none(nodes: usize) -> Links {
         Links { nodes, sources: vec![Vec::new(); nodes] }
     }
 
-    /// The links, each given by its sender and its receiver, that `is_chosen` approves of.
+    /// Creates the set of links for which `is_chosen(src, dest)` is true.
     pub fn such_that(nodes: usize, mut is_chosen: impl FnMut(usize, usize) -> bool) -> Links {
         let mut links = Links::none(nodes);
         for (dest, src) in (0..nodes).flat_map(|dest| (0..nodes).map(move |src| (dest, src))) {
@@ -44,14 +45,14 @@ impl Links {
         sources[src / 64] |= 1 << (src % 64);
     }
 
-    /// Takes away the link from `src` to `dest`.
+    /// Removes the link from `src` to `dest`.
     pub fn remove(&mut self, src: usize, dest: usize) {
         if let Some(bits) = self.sources[dest].get_mut(src / 64) {
             *bits &= !(1 << (src % 64));
         }
     }
 
-    /// Whether the link from `src` to `dest` is one of these.
+    /// Whether the set contains the link from `src` to `dest`.
     pub fn contains(&self, src: usize, dest: usize) -> bool {
         self.sources[dest].get(src / 64).is_some_and(|bits| bits >> (src % 64) & 1 == 1)
     }
@@ -62,12 +63,12 @@ impl Links {
         (0..end).filter(move |&src| self.contains(src, dest))
     }
 
-    /// All of them, each as its sender and its receiver, in the order of receivers.
+    /// All links as `(src, dest)`, ordered by `dest`.
     pub fn pairs(&self) -> impl Iterator<Item = (usize, usize)> {
         (0..self.nodes).flat_map(|dest| self.sources_of(dest).map(move |src| (src, dest)))
     }
 
-    /// Every node that such a link leads to, in ascending order.
+    /// The distinct receivers of the links in the set, in ascending order.
     pub fn destinations(&self) -> impl Iterator<Item = usize> {
         (0..self.nodes).filter(|&dest| self.sources_of(dest).next().is_some())
     }

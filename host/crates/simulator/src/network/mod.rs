@@ -1,6 +1,6 @@
-//! The network between nodes, clients and services (spec §5): what becomes of a message, and when. It holds
-//! no message: the run loop keeps those on their way, asks at the send when they are due, and at that time
-//! whether they may arrive.
+//! The simulated network between nodes, clients and services (spec §5). It decides whether and when each
+//! message arrives, but stores none. The event loop holds the messages in flight, and consults the network
+//! when each is sent and again when it is due.
 
 mod connections;
 mod head_of_line;
@@ -22,55 +22,56 @@ pub use latency::{Distribution, Latency};
 pub use links::Links;
 pub use partition::{Partition, majority};
 
-/// A slow link takes at least as long, so that it is slow in a network without latency too. Jepsen's default
-/// for the same fault.
+/// The minimum latency of a slow link, so that the fault has an effect even at zero base latency. It is
+/// Jepsen's default for this fault.
 const SLOW_MIN_MS: u64 = 50;
 
 const NS_PER_MS: u64 = 1_000_000;
 
-/// A segment takes this long besides its latency, as on the fastest network. A program that redials without a pause thus lets time pass.
+/// A fixed delay added to each TCP segment's latency, as on a very fast network. It makes virtual time
+/// advance even if a program redials in a tight loop.
 const SEGMENT_NS: u64 = 50_000;
 
 /// The part of a node that a message is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Receiver {
-    /// Its process, in one life. Clients and services count as such too.
+    /// One incarnation of the node's process. Workload clients and services use this variant too.
     Process,
-    /// Its network stack, whenever the machine has power.
+    /// The node's network stack, which is reachable whenever the machine has power.
     Machine,
-    /// Its client program, which is always there.
+    /// The node's client program, which is never down.
     Client,
 }
 
 impl Receiver {
-    /// The time that a message to it takes besides the latency that a schedule records.
+    /// The fixed delay of a message to this receiver, in addition to the latency that a schedule records.
     pub(crate) fn overhead_ns(self) -> u64 {
         if self == Receiver::Machine { SEGMENT_NS } else { 0 }
     }
 }
 
-/// All that is wrong with a network for as long as it exists. Except latency, it concerns only messages
-/// between two different nodes: clients and services have perfect links, through partitions too.
+/// The network conditions that apply throughout a run. Faults affect only messages between two different
+/// nodes. Apart from latency, clients and services have perfect links, even during partitions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Options {
     /// How long messages between servers travel.
     pub latency: Latency,
-    /// How likely a message is lost.
+    /// The probability that a message is lost.
     pub loss: Probability,
-    /// How likely a message arrives twice, each time with a latency of its own.
+    /// The probability that a message arrives twice. Each copy has its own latency.
     pub duplication: Probability,
-    /// How likely a link in one direction is slow.
+    /// The probability that a directed link is slow.
     pub slow_links: Probability,
-    /// By how much the latency of a slow link is multiplied.
+    /// The latency multiplier of a slow link.
     pub slow_factor: u64,
-    /// How likely a pair of nodes can talk in one direction only.
+    /// The probability that a pair of nodes can communicate in only one direction.
     pub one_way_cuts: Probability,
-    /// Messages are delivered as Maelstrom does it ([`HeadOfLine`]) instead of strictly when they are due. Then a cut
-    /// stops a message when it is taken out of its queue, and neither before nor after.
+    /// Whether to deliver messages as Maelstrom does ([`HeadOfLine`]), instead of exactly when they are due.
+    /// A partition then drops a message only at the moment when it is dequeued.
     pub head_of_line: bool,
 }
 
-/// Maelstrom's network with its default options: nothing is wrong.
+/// Maelstrom's default network, which has no latency and no faults.
 impl Default for Options {
     fn default() -> Options {
         Options {
@@ -85,67 +86,68 @@ impl Default for Options {
     }
 }
 
-/// What may become of a message between servers.
+/// The latency and fault probabilities that apply to one message between servers.
 #[derive(Clone, Copy, Debug)]
 pub struct Odds {
-    /// How long it travels on a link that is not slow.
+    /// The latency before any slowdown.
     pub latency: Latency,
-    /// On a slow link: by how much that is multiplied, and the least it becomes, in milliseconds.
+    /// If the link is slow, its latency multiplier and its minimum latency in milliseconds.
     pub slow: Option<(u64, u64)>,
-    /// How likely it is lost.
+    /// The probability that the message is lost.
     pub loss: Probability,
-    /// How likely it arrives twice.
+    /// The probability that the message arrives twice.
     pub duplication: Probability,
 }
 
 impl Odds {
-    /// How long it takes a message to get there if it would usually take that.
+    /// Applies the link's slowdown, if any, to a latency of `usual_ms`.
     pub(crate) fn latency_ms(self, usual_ms: u64) -> u64 {
         self.slow.map_or(usual_ms, |(factor, least_ms)| usual_ms.saturating_mul(factor).max(least_ms))
     }
 }
 
-/// What becomes of a message that is on its way.
+/// The network's decision about one message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Passage {
-    /// It is lost.
+    /// The message is lost.
     Lost,
-    /// It arrives.
+    /// The message arrives.
     Arrives {
-        /// After so many milliseconds.
+        /// The latency in milliseconds.
         after_ms: u64,
-        /// And a second time, after so many.
+        /// The latency of a duplicate, if there is one.
         again_after_ms: Option<u64>,
     },
 }
 
-/// Who decides what the network leaves to chance. Servers (nodes and services) are named by their places: see
-/// [`Network::ends`].
+/// The source of the network's random decisions. Servers (nodes and services) are identified by the indices
+/// from [`Network::ends`].
 pub trait Chance {
-    /// A message has been sent from one server to another, whatever becomes of it.
+    /// Records that one server sent a message to another, even if the message is then dropped.
     fn sent(&mut self, ends: (u32, u32));
 
-    /// What becomes of the message that was sent last between these ends, or of one whose ends are not both known.
+    /// Decides the loss, latency and duplication of the latest message between `ends`. `ends` is `None` if
+    /// either endpoint is unknown.
     fn passage(&mut self, now_ns: u64, ends: Option<(u32, u32)>, odds: Odds) -> Passage;
 }
 
 /// Why a message does not arrive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DropReason {
-    /// Its link was cut when it was sent or when it was due.
+    /// The link was cut when the message was sent or when it was due.
     Partition,
-    /// The network lost it.
+    /// The network lost the message.
     Loss,
-    /// The receiver was down at some time between.
+    /// The receiver was down at some point between sending and delivery.
     Down,
-    /// The receiver is not there yet, not there any more, or never was.
+    /// The receiver does not exist, or did not exist at that time.
     Unknown,
-    /// Its link is ordered, and the connection was closed.
+    /// The link is ordered, and its connection was closed.
     Disconnected,
 }
 
 impl DropReason {
-    /// As in the journal.
+    /// The reason's name in the journal.
     pub fn as_str(self) -> &'static str {
         match self {
             DropReason::Partition => "partition",
@@ -163,39 +165,40 @@ impl fmt::Display for DropReason {
     }
 }
 
-/// A message on its way. Messages that are due at the same time arrive in the order in which they were sent.
+/// A message in flight. Messages that are due at the same time arrive in send order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Transit {
-    /// When it is due, in virtual nanoseconds.
+    /// The delivery time, in virtual nanoseconds.
     pub due_ns: u64,
-    /// When it is due for a second time, if the network has duplicated it.
+    /// The delivery time of the duplicate, if there is one.
     pub duplicate_due_ns: Option<u64>,
-    /// For which life of the receiver it is meant.
+    /// The incarnation of the receiver to which the message is addressed.
     pub incarnation: u32,
 }
 
-/// The network.
+/// The state of the simulated network: its links, its active faults, and which nodes are up.
 #[derive(Debug)]
 pub struct Network {
     options: Options,
-    /// Of nodes, and of services behind them.
+    /// Maps names to indices, with the nodes first and the services after them.
     places: Names,
     nodes: Vec<Node>,
-    /// What the options cut and slow down for good.
+    /// The links that the options cut for the whole run.
     cut_for_good: Links,
     slow_for_good: Links,
-    /// What the current partition cuts.
+    /// The links that the current partition cuts.
     cut: Links,
     loss: Probability,
     duplication: Probability,
-    /// Whether a message to a node that is down travels all the same.
+    /// Whether a message to a node that is down stays in flight instead of being dropped at once.
     keeps_in_flight: bool,
     is_ordered: bool,
     /// The state of ordered links.
     pub(crate) connections: Connections,
     /// Connections that a lost message has closed since the last [`Network::take_broken`].
     broken: Vec<(usize, usize)>,
-    /// Whether segments are fast, whatever the latency. A server need not start or recover on a network slower than its timeouts.
+    /// Whether TCP segments use the reduced latency of startup and recovery. A server cannot be expected to
+    /// start or recover on a network that is slower than its timeouts.
     pub(crate) is_calm: bool,
 }
 
@@ -203,13 +206,14 @@ pub struct Network {
 struct Node {
     is_down: bool,
     is_powered_off: bool,
-    /// How often it has gone down.
+    /// The number of times that the node has gone down.
     incarnation: u32,
     has_slow_links: bool,
 }
 
 impl Network {
-    /// A network for these nodes, of which some links are cut and some slow for good. Wherever else a node is named by a number, it is the index in this list.
+    /// Creates a network with the given permanently cut and permanently slow links. Other methods identify a
+    /// node by its index in `nodes`.
     pub fn new(options: Options, nodes: &[String], (cut_for_good, slow_for_good): (Links, Links)) -> Network {
         let count = nodes.len();
         let mut places = Names::default();
@@ -231,12 +235,14 @@ impl Network {
         }
     }
 
-    /// Lets messages between nodes travel while their receiver is down. They are meant for its previous life.
+    /// Sets whether messages between nodes stay in flight while their receiver is down. Such messages are
+    /// addressed to its previous incarnation.
     pub(crate) fn keeping_in_flight(self, keeps_in_flight: bool) -> Network {
         Network { keeps_in_flight, ..self }
     }
 
-    /// Sets what the links between nodes guarantee. A connection does not outlast a restart.
+    /// Sets the delivery guarantee of links between nodes. On ordered links, no message survives its
+    /// receiver's restart.
     pub(crate) fn with_links(self, mode: LinkMode) -> Network {
         let is_ordered = mode != LinkMode::Unordered;
         Network { is_ordered, keeps_in_flight: self.keeps_in_flight && !is_ordered, ..self }
@@ -252,7 +258,8 @@ impl Network {
         std::mem::take(&mut self.broken)
     }
 
-    /// [`Network::arrive`] for any link. On an ordered link, a dropped message takes the ones behind it along.
+    /// Like [`Network::arrive`], but on an ordered link a dropped message also drops those in flight behind
+    /// it.
     pub(crate) fn arrive_in_order(
         &mut self,
         src: &str,
@@ -269,21 +276,21 @@ impl Network {
         arrival
     }
 
-    /// The current life of the receiver of a message between nodes, if the message may outlast a restart.
+    /// The receiver's current incarnation, if a message between these nodes may survive the receiver's
+    /// restart.
     pub(crate) fn surviving(&self, src: &str, dest: &str) -> Option<u32> {
         let (_, dest) = self.keeps_in_flight.then(|| self.link(src, dest))??;
         Some(self.nodes[dest].incarnation)
     }
 
-    /// Removes the flaws that the options give the network for the whole run.
+    /// Removes the cuts, slow links and message loss that the options configured for the whole run.
     pub(crate) fn clear_permanent_faults(&mut self) {
         self.cut_for_good = Links::none(self.nodes.len());
         self.slow_for_good = Links::none(self.nodes.len());
         (self.options.loss, self.loss) = (Probability::NEVER, Probability::NEVER);
     }
 
-    /// Sends a message: when it will arrive, or why it will not. Ask [`Network::arrive`] again when it is
-    /// due.
+    /// Returns when a new message is due, or why it is dropped. Call [`Network::arrive`] when it is due.
     pub fn send(
         &mut self,
         now_ns: u64,
@@ -294,7 +301,7 @@ impl Network {
         self.send_to(Receiver::Process, now_ns, (src, dest), chance)
     }
 
-    /// [`Network::send`] for any part of a node. Only a process has lives.
+    /// Like [`Network::send`], for any kind of receiver. Only a process has incarnations.
     pub(crate) fn send_to(
         &mut self,
         receiver: Receiver,
@@ -351,7 +358,8 @@ impl Network {
         if receiver == Receiver::Machine && self.is_calm { latency.calmed() } else { latency }
     }
 
-    /// What may become of a message on a link, or of one that crosses none: to a service, or to its own sender.
+    /// The latency and fault probabilities of a message. `link` is `None` for a message that faults do not
+    /// affect, such as one to a service or to its own sender.
     fn odds(&self, link: Option<(usize, usize)>, latency: Latency) -> Odds {
         let Some(link) = link else {
             return Odds { latency, slow: None, loss: Probability::NEVER, duplication: Probability::NEVER };
@@ -373,7 +381,7 @@ impl Network {
         }
     }
 
-    /// The same for a message to a machine or a client program.
+    /// Like [`Network::arrive`], for a message to a network stack or a client program.
     pub(crate) fn arrive_at(&self, src: &str, dest: &str, receiver: Receiver) -> Result<(), DropReason> {
         if receiver == Receiver::Machine && self.is_powered_off(dest) {
             return Err(DropReason::Down);
@@ -393,7 +401,7 @@ impl Network {
         !self.nodes[node].is_powered_off
     }
 
-    /// The machine of a node that is down loses power.
+    /// Marks the machine of a stopped node as powered off, so that it receives no segments.
     pub(crate) fn power_off(&mut self, node: usize) {
         self.nodes[node].is_powered_off = true;
     }
@@ -403,12 +411,12 @@ impl Network {
         !self.link(src, dest).is_some_and(|link| self.is_cut(link))
     }
 
-    /// Cuts these links, and mends those that an earlier partition cut.
+    /// Cuts these links, replacing any earlier partition.
     pub fn partition(&mut self, cut: Links) {
         self.cut = cut;
     }
 
-    /// Mends what [`Network::partition`] cut. What the options cut stays so.
+    /// Ends the current partition. Permanent cuts remain.
     pub fn heal(&mut self) {
         self.cut = Links::none(self.nodes.len());
     }
@@ -418,7 +426,7 @@ impl Network {
         self.loss = loss.max(self.options.loss);
     }
 
-    /// Loses messages as the options say.
+    /// Restores the configured loss probability.
     pub fn stop_loss(&mut self) {
         self.loss = self.options.loss;
     }
@@ -428,7 +436,7 @@ impl Network {
         self.duplication = duplication.max(self.options.duplication);
     }
 
-    /// Duplicates messages as the options say.
+    /// Restores the configured duplication probability.
     pub fn stop_duplication(&mut self) {
         self.duplication = self.options.duplication;
     }
@@ -440,22 +448,22 @@ impl Network {
         }
     }
 
-    /// Leaves slow only what the options make slow.
+    /// Ends the `slow` fault. Permanently slow links remain slow.
     pub fn stop_slow(&mut self) {
         for node in &mut self.nodes {
             node.has_slow_links = false;
         }
     }
 
-    /// A node is killed. What is on its way to it is lost, even if it comes back before that arrives (spec
-    /// §10.3).
+    /// Marks a node as killed. Messages in flight to it are lost, even if it restarts before they are due
+    /// (spec §10.3).
     pub fn take_down(&mut self, node: usize) {
         let node = &mut self.nodes[node];
         node.incarnation += u32::from(!node.is_down);
         node.is_down = true;
     }
 
-    /// A node runs again. Nothing happens if it did not stop.
+    /// Marks a node as running. It has no effect on a node that is already up.
     pub fn bring_up(&mut self, node: usize) {
         (self.nodes[node].is_down, self.nodes[node].is_powered_off) = (false, false);
     }
@@ -465,18 +473,18 @@ impl Network {
         self.nodes[node].is_down
     }
 
-    /// The node of that name.
+    /// The index of the node with this name.
     #[inline]
     pub fn node(&self, name: &str) -> Option<usize> {
         self.places.known(name).map(|place| place as usize).filter(|place| *place < self.nodes.len())
     }
 
-    /// The places of two servers, by which their messages are named.
+    /// The indices of a message's sender and receiver, if both are nodes or services.
     pub fn ends(&self, src: &str, dest: &str) -> Option<(u32, u32)> {
         Some((self.places.known(src)?, self.places.known(dest)?))
     }
 
-    /// Which life of its receiver a message sent now is meant for.
+    /// The current incarnation of `dest`, or an error if it is down.
     pub(crate) fn receiver(&self, dest: &str) -> Result<u32, DropReason> {
         match self.node(dest).map(|node| &self.nodes[node]) {
             Some(node) if node.is_down => Err(DropReason::Down),

@@ -1,4 +1,4 @@
-//! Which links a partition cuts (spec §10.2). Maelstrom's four kinds, and one-way cuts.
+//! Computes the links that a partition cuts, for Maelstrom's four kinds (spec §10.2) and for one-way cuts.
 
 use std::fmt;
 
@@ -8,18 +8,18 @@ use rand::seq::SliceRandom;
 use super::Links;
 use crate::random::Stream;
 
-/// A kind of partition. The order of the nodes is always random.
+/// A kind of partition. Nodes are always assigned to its sides at random.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Partition {
     /// One node is cut off from all others.
     One,
-    /// Fewer than a third of the nodes are cut off from the rest; nobody where there are fewer than four.
+    /// Fewer than a third of the nodes are cut off from the rest. With fewer than four nodes, no link is cut.
     MinorityThird,
     /// Half of the nodes, rounded down, are cut off from the rest.
     Majority,
-    /// Every node keeps its links to a majority, no two nodes to the same.
+    /// Every node keeps its links to a majority, but these majorities overlap and differ between nodes.
     MajoritiesRing,
-    /// Some nodes do not hear the others, who hear them. Not in Maelstrom.
+    /// Some nodes can send to the others but cannot receive from them. Maelstrom lacks this kind.
     OneWay,
 }
 
@@ -28,12 +28,12 @@ impl Partition {
     pub const MAELSTROMS: [Partition; 4] =
         [Partition::One, Partition::MinorityThird, Partition::Majority, Partition::MajoritiesRing];
 
-    /// The kind of that name.
+    /// Parses the name that [`Partition::as_str`] returns.
     pub fn named(name: &str) -> Option<Partition> {
         Partition::MAELSTROMS.into_iter().chain([Partition::OneWay]).find(|kind| kind.as_str() == name)
     }
 
-    /// Maelstrom's name, as in the history.
+    /// The kind's name in the history, which matches Maelstrom's.
     pub fn as_str(self) -> &'static str {
         match self {
             Partition::One => "one",
@@ -44,7 +44,7 @@ impl Partition {
         }
     }
 
-    /// The links to cut in a cluster of so many nodes.
+    /// Draws the links to cut in a cluster of `nodes` nodes.
     pub fn draw(self, nodes: usize, rng: &mut Stream) -> Links {
         let mut order: Vec<usize> = (0..nodes).collect();
         order.shuffle(rng);
@@ -66,7 +66,7 @@ impl fmt::Display for Partition {
     }
 }
 
-/// More than half of the nodes.
+/// The size of the smallest majority of `nodes` nodes.
 pub fn majority(nodes: usize) -> usize {
     nodes / 2 + 1
 }
@@ -81,7 +81,7 @@ fn split(order: &[usize], count: usize) -> Links {
     cut
 }
 
-/// Lets the first `count` nodes hear nothing of the rest.
+/// Cuts the links from all other nodes to the first `count` nodes.
 fn deafen(order: &[usize], count: usize) -> Links {
     let mut cut = Links::none(order.len());
     let (deaf, rest) = order.split_at(count);
@@ -91,8 +91,9 @@ fn deafen(order: &[usize], count: usize) -> Links {
     cut
 }
 
-/// On a ring of at most five nodes: of each window as large as a majority, the node in the middle hears only
-/// the window. Windows of even length have no middle, and some cuts are one-way then.
+/// Builds a majorities ring of at most five nodes. Each node receives only from the majority-sized window of
+/// the ring that is centred on it. A window of even length has no exact centre, so some cuts are then
+/// one-way.
 fn majorities_ring(ring: &[usize]) -> Links {
     let nodes = ring.len();
     let mut cut = Links::none(nodes);
@@ -105,12 +106,12 @@ fn majorities_ring(ring: &[usize]) -> Links {
     cut
 }
 
-/// For larger clusters: cuts all links, then mends that of the least connected node to the least connected
-/// one it is not linked to, in both directions, until each node reaches a majority. Chance decides ties. Two
-/// majorities may turn out the same.
+/// Approximates a majorities ring for more than five nodes. It cuts all links, then repeatedly joins the
+/// least connected node to its least connected non-neighbour, until every node reaches a majority. Ties are
+/// broken at random. Two nodes may end up with equal majorities.
 fn sparse_majorities(nodes: usize, rng: &mut Stream) -> Links {
     let mut cut = Links::such_that(nodes, |_, _| true);
-    // How many nodes each reaches, itself included, and its lot in a tie.
+    // For each node: how many nodes it reaches, including itself, and a random tie-breaker.
     let mut rank: Vec<(usize, u64)> = (0..nodes).map(|_| (1, rng.random())).collect();
     loop {
         let least = |is_wanted: &dyn Fn(usize) -> bool| {
@@ -141,7 +142,7 @@ mod tests {
         (0..20).map(move |_| kind.draw(nodes, &mut rng))
     }
 
-    /// The nodes that each node hears, itself included.
+    /// For each node, the nodes from which it can receive, including itself.
     fn heard(cut: &Links, nodes: usize) -> Vec<BTreeSet<usize>> {
         (0..nodes).map(|dest| (0..nodes).filter(|&src| !cut.contains(src, dest)).collect()).collect()
     }

@@ -8,7 +8,7 @@ use crate::random::Seed;
 
 const MS: u64 = NS_PER_MS;
 
-/// A network, and who decides what becomes of its messages.
+/// A network together with its source of random decisions.
 struct Decided(Network, Decisions);
 
 impl Decided {
