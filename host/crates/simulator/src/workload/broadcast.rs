@@ -1,4 +1,4 @@
-//! broadcast: whatever one node is told, all nodes must come to know (spec §9.3).
+//! The `broadcast` workload: a value that is sent to one node must reach all nodes (spec §9.3).
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -49,7 +49,7 @@ pub struct Flags {
     pub topology: Topology,
 }
 
-/// Takes the name of a topology.
+/// The command-line parser for topology names.
 fn topology() -> impl TypedValueParser<Value = Topology> {
     let names = Topology::NAMES.map(|(name, _)| name);
     PossibleValuesParser::new(names).map(|name| name.parse().expect("it is one of the names"))
@@ -114,7 +114,7 @@ impl Workload for Broadcast {
     }
 
     fn begin(&mut self, _worker: usize, invocation: &Invocation) -> Step {
-        // A schedule has values of its own, which are not to come again if a seed takes over.
+        // Skip past the values of a replayed schedule, so that operations generated later do not reuse them.
         self.next_message = invocation.value.as_i64().map_or(0, |message| message + 1).max(self.next_message);
         Step::Request(match &*invocation.f {
             "broadcast" => format!(r#"{{"type":"broadcast","message":{}}}"#, invocation.value),
@@ -143,7 +143,7 @@ mod tests {
     use super::super::{Topology, named};
     use super::*;
 
-    /// Nodes that know each message at once, but for those that `forgets` at some node.
+    /// Simulates nodes that learn each message at once, except where `forgets(node, message)` is true.
     fn run(ops: usize, forgets: impl Fn(usize, i64) -> bool) -> Simulation {
         let mut known: Vec<i64> = Vec::new();
         Simulation::of("broadcast").run(ops, |node, request| {

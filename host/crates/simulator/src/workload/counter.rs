@@ -1,5 +1,5 @@
-//! g-counter and pn-counter: one number to which all nodes add (spec §9.5, §9.6). They differ only in the sign of what
-//! is added.
+//! The `g-counter` and `pn-counter` workloads: one shared counter to which all nodes add (spec §9.5, §9.6).
+//! Only `pn-counter` has negative deltas.
 
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, counter};
@@ -42,18 +42,18 @@ impl Probes for CounterProbes {
 }
 
 pub(super) struct Counter {
-    /// Additions of less than this are discarded and something else is drawn.
+    /// The smallest delta to generate. If a smaller one is drawn, the whole operation is redrawn.
     least_delta: i64,
     final_reads: FinalReads,
 }
 
 impl Counter {
-    /// g-counter.
+    /// Creates the `g-counter` workload, whose deltas are never negative.
     pub fn grow_only(options: &Options) -> Counter {
         Counter { least_delta: 0, final_reads: FinalReads::new(options.concurrency) }
     }
 
-    /// pn-counter.
+    /// Creates the `pn-counter` workload, whose deltas may be negative.
     pub fn positive_negative(options: &Options) -> Counter {
         Counter { least_delta: i64::MIN, ..Counter::grow_only(options) }
     }
@@ -120,7 +120,8 @@ impl Workload for Counter {
     }
 }
 
-/// The first read outside the range of the additions that had begun. A stale read is within that range.
+/// Finds the first read outside the range of sums that the additions invoked so far allow. A stale read is
+/// within that range.
 fn read_out_of_range(history: &History) -> Option<Finding> {
     let (mut lowest, mut highest) = (BigInt::ZERO, BigInt::ZERO);
     for op in history.client_ops() {
@@ -157,7 +158,7 @@ mod tests {
 
     use super::super::simulation::{Answer, Simulation};
 
-    /// A counter that adds what `counted` makes of each delta.
+    /// Simulates a counter that applies `counted(delta)` for each `add`.
     fn run(name: &str, ops: usize, counted: impl Fn(i64) -> i64) -> Simulation {
         let mut sum = 0;
         Simulation::of(name).run(ops, |_, request| {

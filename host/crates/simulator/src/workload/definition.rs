@@ -1,4 +1,4 @@
-//! Which workload: one that is compiled in, or a component.
+//! The choice of a workload: built-in, or a WebAssembly component.
 
 use std::fmt;
 
@@ -10,23 +10,23 @@ use super::probes::{Data, Opaque};
 use super::{Descriptor, Options, Workload};
 use crate::Test;
 
-/// A workload that has not begun. Cheap to clone.
+/// A workload that has not been instantiated. It is cheap to clone.
 #[derive(Clone, Debug)]
 pub enum Definition {
-    /// One that is compiled in, by its name.
+    /// A built-in workload, identified by name.
     BuiltIn(&'static str),
-    /// One that is a component.
+    /// A workload that a WebAssembly component implements.
     #[cfg(feature = "wasm")]
     Component(std::sync::Arc<super::component::Component>),
 }
 
 impl Definition {
-    /// The workload of that name that is compiled in. Fails, in words, if there is none.
+    /// Looks up a built-in workload. The error lists the valid names.
     pub fn named(name: &str) -> Result<Definition, String> {
         built_in(name).map(|descriptor| Definition::BuiltIn(descriptor.name))
     }
 
-    /// What it is called.
+    /// The workload's name.
     pub fn name(&self) -> &str {
         match self {
             Definition::BuiltIn(name) => name,
@@ -35,7 +35,7 @@ impl Definition {
         }
     }
 
-    /// What it watches that no client sees.
+    /// The internal events that the workload's monitor observes.
     pub fn watches(&self) -> Watched {
         match self {
             Definition::BuiltIn(_) => Watched::default(),
@@ -44,7 +44,7 @@ impl Definition {
         }
     }
 
-    /// The workload, ready to begin. Fails, in words, if it cannot work with the options.
+    /// Instantiates the workload for one run. Returns an error message if the options do not suit it.
     pub fn begin(&self, options: &Options) -> Result<Box<dyn Workload>, String> {
         options.check()?;
         let name = match self {

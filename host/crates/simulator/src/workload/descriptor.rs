@@ -1,4 +1,5 @@
-//! The facts that the rest of the host needs about a built-in workload. Each workload states them in its own file.
+//! The facts that the rest of the host needs about a built-in workload. Each workload states them in its own
+//! file.
 
 use super::awkward::Layout;
 use super::probes::Probes;
@@ -11,24 +12,30 @@ type Constructor = fn(&Options) -> Result<Box<dyn Workload>, String>;
 pub struct Descriptor {
     /// The argument of `--workload`.
     pub name: &'static str,
-    /// The workload-specific flags that it reads, without dashes. Setting another one causes a warning.
+    /// The workload-specific flags that this workload reads, without dashes. Setting any other causes a
+    /// warning.
     pub flags: &'static [&'static str],
     /// The flags that `test.json` records even if they have their default value.
     pub recorded_flags: &'static [&'static str],
-    /// If every value must reach every node: the type of the request that adds one, and the field that holds it.
+    /// If every value must reach every node: the type of the request that adds one, and the field that holds
+    /// it.
     pub spread_request: Option<(&'static str, &'static str)>,
-    /// Whether a valid verdict is qualified if one node never completes a kind of operation, or leaves its final read unanswered.
+    /// Whether to add a caveat to a valid verdict if a node never completes some kind of operation, or leaves
+    /// its final read unanswered.
     pub(crate) is_served_by_every_node: bool,
-    /// Whether a valid verdict is qualified if a node's reads of registers never return the writes of other transactions or nodes.
+    /// Whether to add a caveat to a valid verdict if a node's register reads never return the writes of other
+    /// transactions or nodes.
     pub(crate) expects_replication: bool,
     pub(super) create: Constructor,
     pub(super) probes: &'static dyn Probes,
-    /// `None` if its messages have no arbitrary keys or values.
+    /// Locates the keys and values that `--awkward-values` replaces in messages. It is `None` if there are
+    /// none.
     pub(super) awkward_values: Option<Layout>,
 }
 
 impl Descriptor {
-    /// A workload with none of the optional properties. `probes` is required, so that none lacks a convergence check by accident.
+    /// Creates a descriptor without optional properties. `probes` is mandatory, so that no workload lacks a
+    /// convergence check by accident.
     pub(super) const fn new(
         name: &'static str,
         probes: &'static dyn Probes,

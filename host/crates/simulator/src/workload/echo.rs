@@ -1,4 +1,5 @@
-//! echo: the node sends back what it was sent (spec §9.1). The smallest test that a node speaks the protocol.
+//! The `echo` workload: a node returns each request's payload (spec §9.1). It is the simplest test of the
+//! protocol.
 
 use glomers_checker::checker::echo;
 use glomers_checker::history::{History, Value};
@@ -24,7 +25,7 @@ pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     ..Descriptor::new("echo", &Opaque, |_| Ok(Box::new(Echo)))
 };
 
-/// Payloads are numbered below this.
+/// The number of distinct payloads.
 const PAYLOADS: u32 = 128;
 
 static OPERATIONS: [OperationKind; 1] = [OperationKind::writing("echo", Type::Any)];

@@ -1,5 +1,5 @@
-//! Why operations failed, by what nodes answered: the most common errors of each kind of operation. It comes from the
-//! history alone, so it is the same for our runs and for histories from elsewhere. It changes no verdict.
+//! Summarizes the most common errors of each kind of operation. The summary uses only the history, so it also
+//! works for imported histories. It never changes a verdict.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -10,28 +10,28 @@ use glomers_checker::history::{History, Kind, Op, Value};
 use glomers_protocol::{ErrorCode, excerpt, without_numbers};
 use serde::Serialize;
 
-/// Characters of an error's text that are kept.
+/// The maximum length of a stored error text, in characters.
 const MAX_TEXT: usize = 200;
 
-/// Different errors kept of an operation.
+/// The maximum number of distinct errors stored for each kind of operation.
 const MAX_ERRORS: usize = 100;
 
-/// Different errors of an operation that its finding names.
+/// The maximum number of errors that a finding lists, and of nodes for each error.
 const MAX_TOLD: usize = 3;
 
-/// What Maelstrom's clients write for a reply that never came (spec §7.2).
+/// The error that Maelstrom's clients record for a timeout (spec §7.2).
 const NO_ANSWER: &str = "net-timeout";
 
-/// What precedes an error that leaves the outcome open (spec §7.2).
+/// The prefix of an error whose operation has an unknown outcome (spec §7.2).
 const INDETERMINATE: &str = "indeterminate: ";
 
 /// The errors of a history.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Errors {
-    /// By the operation's name. An operation without errors is not there.
+    /// The errors by operation name. Operations without errors are omitted.
     pub by_f: BTreeMap<String, Failures>,
-    /// What of it a person should know, one finding for each operation.
+    /// The errors worth reporting, with at most one finding for each kind of operation.
     pub findings: Vec<Finding>,
 }
 
@@ -39,49 +39,51 @@ pub struct Errors {
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Failures {
-    /// How many operations there were.
+    /// The number of completed operations, including successful ones.
     pub count: usize,
-    /// How many of them got no answer in time.
+    /// The number of operations that timed out.
     pub no_answer_count: usize,
-    /// How many were answered with an error.
+    /// The number of operations that got an error reply.
     pub error_count: usize,
-    /// How many of these a correct node gives as well: there is no such key, the comparison did not hold, transactions conflict.
+    /// The number of error replies that a correct node also returns, such as for a missing key, a failed
+    /// comparison or a transaction conflict.
     #[serde(skip)]
     pub expected_count: usize,
-    /// The errors, the most common first. Texts that differ only in their numbers are one.
+    /// The distinct errors, most common first. Texts that differ only in their numbers are merged.
     pub errors: Vec<Answer>,
-    /// The index of the first completion without an answer.
+    /// The history index of the first timeout.
     #[serde(skip)]
     unanswered_example: Option<usize>,
 }
 
-/// An error that nodes answered.
+/// A distinct error reply, with its number of occurrences.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Answer {
-    /// By Maelstrom's table (spec §7.1); absent if the history does not say which one.
+    /// The error code in Maelstrom's table (spec §7.1), or `None` if the history does not identify one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub code: Option<u32>,
-    /// Its name there.
+    /// The error's name, such as `crash`.
     pub name: String,
-    /// The node's text, the first time.
+    /// The node's error text, from the first occurrence.
     pub text: Option<String>,
-    /// Whether other texts had other numbers.
+    /// Whether other occurrences had different numbers in their text.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub varies: bool,
-    /// How often.
+    /// The number of occurrences.
     pub count: usize,
-    /// The index of the first completion with it.
+    /// The history index of the first occurrence.
     pub example: usize,
-    /// The nodes that gave it, if others that were asked the same did not.
+    /// The nodes that returned this error. It is empty if every node that received this kind of operation
+    /// did.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub nodes: BTreeSet<String>,
 }
 
 impl Errors {
-    /// Counts the errors of a history. Of a valid one, errors that are to be expected and a few others are no findings.
-    /// `deaths` are the reasons of nodes that died: these have findings of their own, so here it only says that the
-    /// node died.
+    /// Counts the errors in a history. In a valid history, expected and rare errors produce no finding.
+    /// `deaths` has the reasons of node crashes. Those have their own findings, so a matching error text is
+    /// shortened to "its node died".
     pub fn of(history: &History, valid: Valid, deaths: &[&str]) -> Errors {
         let deaths: Vec<String> = deaths.iter().map(|reason| excerpt(reason, MAX_TEXT)).collect();
         let mut tallies: BTreeMap<&str, Tally> = BTreeMap::new();
@@ -106,13 +108,13 @@ impl Errors {
         errors
     }
 
-    /// Whether a node answered with one of these.
+    /// Whether any node replied with one of these error codes.
     pub fn have_any(&self, codes: &[ErrorCode]) -> bool {
         let mut answers = self.by_f.values().flat_map(|failures| &failures.errors);
         answers.any(|answer| answer.code.is_some_and(|code| codes.contains(&ErrorCode(code))))
     }
 
-    /// How many operations of a kind did not succeed where a correct node's would have.
+    /// The number of `f` operations that did not succeed, excluding errors that a correct node also returns.
     pub fn unexpected(&self, f: &str, counts: &Counts) -> usize {
         let expected = self.by_f.get(f).map_or(0, |failures| failures.expected_count);
         counts.count - counts.ok_count - expected
@@ -123,9 +125,9 @@ impl Errors {
 struct Tally {
     failures: Failures,
     ok_count: usize,
-    /// The nodes that were asked.
+    /// The nodes that received this kind of operation.
     nodes: BTreeSet<String>,
-    /// Where each error is, by name and text without numbers.
+    /// Maps an error's name and its text without numbers to its index in `failures.errors`.
     places: HashMap<(String, String), usize>,
 }
 
@@ -165,8 +167,8 @@ impl Tally {
         }
     }
 
-    /// Whether a person wants to know: whatever is unexpected in a run that is not valid; in one that is, what a tenth of the
-    /// operations of a kind came to, and every request that nobody answered.
+    /// Whether these errors deserve a finding. In a valid run, that takes a timeout, or unexpected errors in
+    /// over a tenth of the operations. In other runs, it takes any unexpected error, or no success at all.
     fn is_worth_telling(&self, valid: Valid) -> bool {
         let unexpected = self.failures.all() - self.failures.expected_count;
         let is_frequent = unexpected * 10 > self.failures.count;
@@ -177,7 +179,7 @@ impl Tally {
     }
 
     fn failures(mut self) -> Failures {
-        // A stable sort: of equals the first to happen comes first.
+        // The sort is stable, so ties stay in order of first occurrence.
         self.failures.errors.sort_by_key(|answer| std::cmp::Reverse(answer.count));
         let of_all = self.failures.errors.iter_mut().filter(|answer| answer.nodes == self.nodes);
         of_all.for_each(|answer| answer.nodes.clear());
@@ -186,7 +188,7 @@ impl Tally {
 }
 
 impl Failures {
-    /// Operations that got an error or no answer.
+    /// The number of operations that got an error or timed out.
     fn all(&self) -> usize {
         self.error_count + self.no_answer_count
     }
@@ -252,7 +254,7 @@ pub(crate) fn error_code(op: &Op) -> Option<ErrorCode> {
     if name == NO_ANSWER { Some(ErrorCode::TIMEOUT) } else { ErrorCode::named(&name) }
 }
 
-/// Whether a correct node gives this answer to this operation as well.
+/// Whether a correct node may also return this error for operation `f`.
 pub(crate) fn is_expected(f: &str, code: ErrorCode) -> bool {
     use ErrorCode as E;
     let expected: &[ErrorCode] = match f {
@@ -263,8 +265,8 @@ pub(crate) fn is_expected(f: &str, code: ErrorCode) -> bool {
     expected.contains(&code)
 }
 
-/// The name and the text of an operation's `error`: `name`, `[name, text]`, or `indeterminate: name: text` in workloads
-/// that leave every error open.
+/// Splits an operation's `error` into its name and text. The forms are `name`, `[name, text]` and, in
+/// workloads that treat every error as an unknown outcome, `indeterminate: name: text`.
 fn parts(error: &Value) -> (String, Option<String>) {
     if let Some([name, text, ..]) = error.as_list() {
         return (word(name), (!text.is_null()).then(|| word(text)));
@@ -289,7 +291,7 @@ fn word(value: &Value) -> String {
 mod tests {
     use super::*;
 
-    /// A history of `add`s that ended like this, one after the other.
+    /// Builds a sequential history of `add` operations from their completion types and errors.
     fn history(ends: &[(&str, &str)]) -> History {
         history_of("add", ends)
     }

@@ -1,4 +1,4 @@
-//! g-set: a set that only grows (spec §9.4).
+//! The `g-set` workload: a grow-only set (spec §9.4).
 
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, set_full};
@@ -28,7 +28,7 @@ pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     ..Descriptor::new("g-set", &SetProbes, |options| Ok(Box::new(GSet::new(options))))
 };
 
-/// Elements from here on are above any that the load adds.
+/// The offset of the elements that liveness probes add. It is above any element of the load.
 const FRESH_ELEMENTS: i64 = 1_000_000_000;
 
 static OPERATIONS: [OperationKind; 2] =
@@ -37,7 +37,7 @@ static OPERATIONS: [OperationKind; 2] =
 static ADD_OK: Schema = Schema::acknowledgement("add_ok");
 static READ_OK: Schema = Schema::with("read_ok", "value", Type::List(&Type::Any));
 
-/// The probes of one eventually consistent set.
+/// The liveness probes for an eventually consistent set.
 pub(super) struct SetProbes;
 
 impl Probes for SetProbes {
@@ -91,7 +91,8 @@ impl Workload for GSet {
     }
 
     fn begin(&mut self, _worker: usize, invocation: &Invocation) -> Step {
-        // A schedule has elements of its own, which are not to come again if a seed takes over.
+        // Skip past the elements of a replayed schedule, so that operations generated later do not reuse
+        // them.
         self.next_element = invocation.value.as_i64().map_or(0, |element| element + 1).max(self.next_element);
         Step::Request(match &*invocation.f {
             "add" => format!(r#"{{"type":"add","element":{}}}"#, invocation.value),
@@ -125,7 +126,7 @@ mod tests {
     use super::super::simulation::{Answer, Simulation};
     use super::*;
 
-    /// A set that acknowledges every element and keeps those that `keeps` says.
+    /// Simulates a set that acknowledges every element, but stores only those that `keeps` accepts.
     fn run(ops: usize, keeps: impl Fn(i64) -> bool) -> Simulation {
         let mut set: Vec<i64> = Vec::new();
         Simulation::of("g-set").run(ops, |_, request| {

@@ -1,5 +1,5 @@
-//! kafka: append-only logs with offsets, one a key (spec §9.8). A client remembers from where on to poll each key that
-//! it is assigned, and forgets it when it crashes.
+//! The `kafka` workload: one append-only log with offsets for each key (spec §9.8). A client tracks the next
+//! offset to poll in each assigned key, and loses these offsets when it crashes.
 
 mod commits;
 mod ignored;
@@ -30,14 +30,15 @@ pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     ..Descriptor::new("kafka", &LogProbes, |options| Ok(Box::new(Kafka::new(options))))
 };
 
-/// How often an `assign` takes the place of another operation, and how often it takes up what nobody has polled yet.
+/// The probability, as a ratio, that an operation is an `assign`. [`CATCH_UP`] is the probability that an
+/// `assign` also includes every key with unpolled messages.
 const ASSIGN: (u32, u32) = (1, 64);
 const CATCH_UP: (u32, u32) = (1, 3);
 
 /// Each client crashes about this often.
 const CRASH_INTERVAL_MS: u64 = 30_000;
 
-/// The final polls of a worker are this far apart and end after that time at the latest.
+/// The interval between a worker's final polls, which stop after [`FINAL_PHASE_MS`].
 const FINAL_POLL_INTERVAL_MS: u64 = 200;
 const FINAL_PHASE_MS: u64 = 10_000;
 
@@ -98,34 +99,34 @@ impl Probes for LogProbes {
     }
 }
 
-/// An offset for each key, in a fixed order.
+/// An offset for each key, sorted by key so that requests are deterministic.
 type Offsets = BTreeMap<String, i64>;
 
 pub(super) struct Kafka {
     generator: Generator,
     start: KafkaStart,
     clients: Vec<Client>,
-    /// When the next client crashes. The first does when the load begins (spec §19.10).
+    /// The time of the next client crash. The first is at the start of the load (spec §19.10).
     next_crash_ms: u64,
-    /// The highest offset of every acknowledged send.
+    /// For each key, the highest offset of an acknowledged send.
     sent: Offsets,
-    /// The highest offset of every successful poll.
+    /// For each key, the highest offset that a successful poll returned.
     polled: Offsets,
-    /// What was committed and what nodes say of it.
+    /// Tracks committed offsets, to check the nodes' replies to `list_committed_offsets`.
     commits: Commits,
     ignored: IgnoredReplies,
-    /// Workers whose client has crashed once more, at the end.
+    /// For each worker, whether its client has had the deliberate crash that begins the final phase.
     is_renewed: Vec<bool>,
-    /// The first poll that returned messages and failed all the same, when their offsets were to be committed; and how many did.
+    /// The first poll that returned messages but whose commit did not succeed, and the number of such polls.
     uncommitted: Option<(Op, usize)>,
 }
 
-/// What a client knows.
+/// The consumer state of one client.
 #[derive(Default)]
 struct Client {
-    /// Where to poll next, for each key it is assigned.
+    /// The next offset to poll in each assigned key.
     next_offsets: Offsets,
-    /// What it has polled, while it waits for the offsets to be committed.
+    /// The result of the current poll, while its commit is in flight.
     polled: Option<Polled>,
 }
 
@@ -204,7 +205,7 @@ impl Kafka {
         Ok(Step::Ok(Value::List(vec![Value::List(vec!["send".into(), key, placed])])))
     }
 
-    /// Moves on behind what was polled, and commits it if it is anything.
+    /// Advances the client's offsets past the polled messages, and commits them if there were any.
     fn poll_replied(&mut self, worker: usize, body: Value) -> Result<Step, Malformed> {
         let Value::Map(mut logs) = POLL_OK.accept(body)? else {
             unreachable!("the schema says it is an object")
@@ -244,7 +245,8 @@ impl Kafka {
         Ok(Step::Ok(polled.messages))
     }
 
-    /// The client keeps its position in the keys that it had. New keys start where `--kafka-start` says.
+    /// Completes an `assign`. The client keeps its offsets in keys that it already had, and `--kafka-start`
+    /// sets them for new keys.
     fn assign_replied(
         &mut self,
         worker: usize,
@@ -297,8 +299,8 @@ impl Workload for Kafka {
         true
     }
 
-    /// A crash, then every known key from its beginning until the worker has seen all of it. A client that is lost on
-    /// the way begins again.
+    /// Crashes the worker's client, then polls every known key from the start until the worker has caught up
+    /// or time runs out. If the client is replaced meanwhile, polling starts over.
     fn next_final(&mut self, worker: usize, elapsed_ms: u64) -> Final {
         let highest = self.highest();
         let next_offsets = &self.clients[worker].next_offsets;
@@ -405,7 +407,7 @@ fn offset_of(placed: &Value) -> Option<i64> {
     placed.as_list()?.first()?.as_i64()
 }
 
-/// Takes the higher of the two offsets of each key.
+/// Merges `others` into `offsets`, keeping the higher offset of each key.
 fn raise(offsets: &mut Offsets, others: &Offsets) {
     for (key, other) in others {
         let offset = offsets.entry(key.clone()).or_insert(*other);

@@ -1,5 +1,6 @@
-//! lin-kv: a key-value store that must be linearizable (spec §9.7). Groups of workers work on one key each, so that
-//! every key's history can be judged by itself. The weaker [level](RegisterLevel) has its own load and checker.
+//! The `lin-kv` workload: a linearizable key-value store (spec §9.7). Each group of workers uses one key at a
+//! time, and each key's history is checked independently. The weaker [level](RegisterLevel) has its own
+//! generator and checker.
 
 mod durable;
 mod fresh_keys;
@@ -38,11 +39,12 @@ pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     })
 };
 
-/// A client waits for ten mean latencies, but not less than this.
+/// The minimum client timeout. The timeout is otherwise ten times the mean latency.
 const LEAST_TIMEOUT_MS: u64 = 1_000;
 
-/// More logical processes than this make a key too hard to judge, and its group takes another. Maelstrom counts the
-/// 2n workers of a group in and so never begins with 11 nodes or more; there the limit is 2n.
+/// A group moves to a new key once more logical processes than this have used its key, because checking would
+/// become too expensive. Maelstrom counts the group's 2n workers towards the limit, so it generates no load
+/// for 11 or more nodes. Here the limit rises to 2n in that case.
 const PROCESSES_PER_KEY: usize = 20;
 
 /// A key that the load does not reach.
@@ -85,12 +87,14 @@ impl Probes for RegisterProbes {
         keys.iter().map(|key| Invocation::new("read", vec![key.clone(), Value::Null])).collect()
     }
 
-    /// Linearizable registers need no convergence check, and the final reads of the weaker level are one.
+    /// No separate convergence check is needed: linearizability implies convergence, and the final reads of
+    /// `durable-writes` check it.
     fn convergent_read(&self, _: &[Value]) -> Option<Invocation> {
         None
     }
 
-    /// Few writes only conflict if they share a key, and a `cas` only succeeds if it expects the last value.
+    /// Adapts a write to a sparse load. All writes use key 0 so that they can conflict, and a `cas` expects
+    /// the last value so that it can succeed.
     fn sparse_write(&self, write: Invocation, last: &mut Option<Value>) -> Option<Invocation> {
         if self.0 == RegisterLevel::DurableWrites {
             return Some(write);
@@ -143,9 +147,9 @@ impl Probes for RegisterProbes {
 
 pub(super) struct LinKv {
     timeout_ms: u64,
-    /// Values are natural numbers below this.
+    /// The exclusive upper bound of generated values, which start at 0.
     values: i64,
-    /// How many workers of a group only read: one a node. As many others write.
+    /// The number of read-only workers in a group, one for each node. A group has equally many writers.
     readers: usize,
     groups: Vec<Group>,
     next_key: i64,
@@ -156,7 +160,7 @@ pub(super) struct LinKv {
 /// Workers that share a key.
 struct Group {
     key: i64,
-    /// How many logical processes have been there since the group has this key.
+    /// The number of logical processes that the group has had since it moved to this key.
     processes: usize,
 }
 
@@ -188,7 +192,8 @@ impl LinKv {
         2 * self.readers
     }
 
-    /// The key a worker's group is at, after it has moved on if it must.
+    /// Returns the key of a worker's group. The group first moves to a new key if it has had too many
+    /// processes.
     fn key_for(&mut self, worker: usize) -> i64 {
         let group_size = self.group_size();
         let group = &mut self.groups[worker / group_size];
@@ -200,7 +205,7 @@ impl LinKv {
     }
 }
 
-/// A key and what is done with its value, as histories have it.
+/// Builds the `[key, argument]` pair that a history uses as an operation's value.
 fn keyed(key: i64, value: impl Into<Value>) -> Value {
     Value::List(vec![Value::Int(key), value.into()])
 }
@@ -254,7 +259,8 @@ impl Workload for LinKv {
         }
     }
 
-    /// Counts the process that takes the place of one whose outcome is unknown.
+    /// Tracks the use of keys. An unknown outcome starts a new logical process, which counts towards the
+    /// key's limit.
     fn observe(&mut self, worker: usize, completion: &Op) {
         if let Some(keys) = &mut self.fresh_keys {
             keys.observe(completion);
@@ -273,7 +279,7 @@ impl Workload for LinKv {
     }
 
     fn check_ignored_replies(&self, history: &History) -> Vec<Finding> {
-        // At the weaker level, an error may rest on a stale read.
+        // Under `durable-writes`, an error may result from a legitimately stale read.
         if self.fresh_keys.is_some() {
             Vec::new()
         } else {
@@ -370,7 +376,8 @@ mod tests {
         for op in silent.history().completions().filter(|op| op.kind == Kind::Info) {
             *crashes_of.entry(op.value.as_list().unwrap()[0].as_i64().unwrap()).or_default() += 1;
         }
-        // A key begins with the group's six workers, and each write that is never answered brings one process more.
+        // A key begins with the group's six workers, and each write that is never answered brings one process
+        // more.
         assert!(crashes_of.len() > 3);
         assert!((0..3).all(|key| crashes_of[&key] == 21 - 6), "{crashes_of:?}");
     }
@@ -405,7 +412,7 @@ mod tests {
         let simulation = Simulation::of("lin-kv").run(300, |node, request| {
             let is_stale_read = node == 2 && request.get("type").and_then(Value::as_str) == Some("read");
             let answer = serve(if is_stale_read { &mut stale } else { &mut store }, request);
-            // The replica that node 2 reads learns what happened only when node 0 is asked.
+            // Node 2 reads from a replica that catches up only when node 0 handles a request.
             if node == 0 {
                 stale.clone_from(&store);
             }

@@ -1,8 +1,10 @@
-//! Workloads: the operations that clients perform, their requests and replies, and the check of their history (spec §9). A
-//! workload has no clock and no network: the simulator asks it for operations, delivers its requests and returns the replies.
+//! Workloads: the operations that clients perform, their requests and replies, and the check of their history
+//! (spec §9). A workload has no clock and no network: the simulator asks it for operations, delivers its
+//! requests and returns the replies.
 //!
-//! [`Workload`] is the counterpart of `wit/workload.wit`, and both built-in workloads and components implement it.
-//! A built-in workload also has a [`Descriptor`], which holds what that interface cannot express, such as its liveness probes.
+//! [`Workload`] is the counterpart of `wit/workload.wit`, and both built-in workloads and components
+//! implement it. A built-in workload also has a [`Descriptor`], which holds what that interface cannot
+//! express, such as its liveness probes.
 
 mod awkward;
 mod broadcast;
@@ -52,7 +54,7 @@ pub use reply::{Malformed, Schema, Type, said, told_error};
 pub use strict::apply_strict_checks;
 pub use topology::Topology;
 
-// The location of these items in the first release.
+// Re-exported for compatibility with the first release.
 #[doc(hidden)]
 pub use glomers_checker::checker::Checked;
 
@@ -70,12 +72,13 @@ pub(crate) const BUILT_IN: &[&Descriptor] = &[
     &unique_ids::DESCRIPTOR,
 ];
 
-/// How many operations succeeded: each kind must once, unless the workload says that it may always fail.
+/// Counts the outcomes of operations. Each kind must succeed at least once, unless the workload marks it
+/// `may_always_fail`.
 pub fn stats(workload: &dyn Workload, history: &History) -> StatsResult {
     stats_without(workload, history, &[])
 }
 
-/// The same for a server that lacks the operations in `left_out`.
+/// Like [`stats()`], but also exempts the operations in `left_out`, which the server does not support.
 pub fn stats_without(workload: &dyn Workload, history: &History, left_out: &[&str]) -> StatsResult {
     let exempt = workload.operations().iter().filter(|kind| kind.may_always_fail).map(|kind| &*kind.name);
     stats::check(history, &exempt.chain(left_out.iter().copied()).collect::<Vec<_>>())
@@ -92,7 +95,8 @@ pub fn availability_without(
     wanted: Option<Availability>,
     left_out: &[&str],
 ) -> AvailabilityResult {
-    // Only clients' operations count. Removing the others would change the indices in findings.
+    // The checker ignores nemesis records, so relabel the excluded operations. Removing them would shift the
+    // indices in findings.
     let process = |op: &Op| if left_out.contains(&&*op.f) { Process::Nemesis } else { op.process };
     let others = || history.ops().iter().map(|op| Op { process: process(op), ..op.clone() }).collect();
     let others = (!left_out.is_empty()).then(|| history.derive(others()).ok()).flatten();
@@ -106,15 +110,17 @@ use simulation::named;
 pub(crate) const RPC_TIMEOUT_MS: u64 = 5_000;
 pub(crate) const RPC_TIMEOUT_NS: u64 = RPC_TIMEOUT_MS * 1_000_000;
 
-/// A workload. Workers are numbered below [`Options::concurrency`]; each has at most one operation in hand.
+/// Generates operations, translates them into requests and checks their history. Workers are numbered below
+/// [`Options::concurrency`], and each has at most one operation in flight.
 pub trait Workload {
-    /// Its operations.
+    /// The kinds of operation in this workload.
     fn operations(&self) -> &[OperationKind];
 
-    /// How its clients behave.
+    /// The timeout and error handling of this workload's clients.
     fn clients(&self) -> Clients;
 
-    /// Whether [`begin`](Workload::begin) can carry out an operation that somebody has written down. Fails, in words, if not.
+    /// Checks that [`begin`](Workload::begin) can perform an externally supplied operation, such as one from
+    /// a schedule.
     fn accept(&self, invocation: &Invocation) -> Result<(), String> {
         let _ = invocation;
         Ok(())
@@ -126,14 +132,14 @@ pub trait Workload {
         None
     }
 
-    /// The reply to it.
+    /// Validates a node's reply to the [`setup`](Workload::setup) request.
     fn set_up(&self, node: &str, reply: &Value) -> Result<(), Malformed> {
         let _ = (node, reply);
         Ok(())
     }
 
-    /// The next operation for a free worker; `None` if there is nothing for it. `elapsed_ms` counts from the beginning
-    /// of the load.
+    /// The next operation for a free worker; `None` if there is nothing for it. `elapsed_ms` counts from the
+    /// beginning of the load.
     fn next(&mut self, worker: usize, elapsed_ms: u64, draws: &mut Draws) -> Option<Invocation>;
 
     /// Whether final operations follow after a quiet period.
@@ -147,52 +153,54 @@ pub trait Workload {
         Final::Done
     }
 
-    /// A worker begins an operation.
+    /// Starts an operation on a worker, and returns the client's first step.
     fn begin(&mut self, worker: usize, invocation: &Invocation) -> Step;
 
-    /// A worker's reply is here; it is not an error. A reply that does not have exactly the fields it should have is
-    /// malformed (spec §3.3).
+    /// Handles a reply that is not an error, and returns the client's next step. A reply with missing or
+    /// extra fields is malformed (spec §3.3).
     fn reply(&mut self, worker: usize, invocation: &Invocation, body: Value) -> Result<Step, Malformed>;
 
-    /// A worker's reply is an error. With `None` it ends the operation, as its code says (spec §7).
+    /// Handles an error reply. Returning `None` completes the operation according to the error code
+    /// (spec §7).
     fn refuse(&mut self, worker: usize, invocation: &Invocation, code: i64, text: &str) -> Option<Step> {
         let _ = (worker, invocation, code, text);
         None
     }
 
-    /// A worker's operation has been completed, by whatever outcome: for generators that look at what happened.
+    /// Called after each completion, with any outcome, so that a generator can adapt to the results.
     fn observe(&mut self, worker: usize, completion: &Op) {
         let _ = (worker, completion);
     }
 
-    /// A worker has a new client: whatever its old one remembered is gone.
+    /// Called when a worker gets a new client, to discard the old client's state.
     fn reconnect(&mut self, worker: usize) {
         let _ = worker;
     }
 
-    /// Judges the history.
+    /// Checks the history, and returns the workload's verdict.
     fn check(&self, history: &History) -> Checked;
 
-    /// Checks the replies that [`check`](Workload::check) ignores, for a history in which that found no
-    /// violation. Only a strict verdict calls this. The results are warnings, which count if they are strict.
+    /// Checks the replies that [`check`](Workload::check) ignores. It is called only in strict mode, after
+    /// `check` has found no violation. Returns warnings, of which those marked strict become violations.
     #[doc(hidden)]
     fn check_ignored_replies(&self, history: &History) -> Vec<Finding> {
         let _ = history;
         Vec::new()
     }
 
-    /// What it watches that no client sees.
+    /// The internal events that the workload's monitor observes.
     fn watches(&self) -> Watched {
         Watched::default()
     }
 
-    /// Judges that. `tell` tells what happened, in order.
+    /// Runs the workload's monitor. `tell` feeds the run's events, in order, to the watcher that it is given.
     fn watch(&self, tell: &mut dyn FnMut(&mut Watcher<'_>)) -> Checked {
         let _ = tell;
         Checked::unknown()
     }
 
-    /// Why the workload itself has failed, if it has. It does nothing any more then, and a run with it is worth nothing.
+    /// The workload's own failure, if any. A failed workload does nothing further, and its run has no
+    /// verdict.
     fn failure(&self) -> Option<Trap> {
         None
     }
@@ -204,7 +212,7 @@ impl dyn Workload + '_ {
         self.operations().iter().find(|kind| kind.name == f)
     }
 
-    /// The operation that somebody has written down. Fails, in words, if the workload has none like it.
+    /// Validates an externally supplied operation, such as one from a schedule, and builds its invocation.
     pub fn invocation(&self, f: &str, value: Value, seek_to_beginning: bool) -> Result<Invocation, String> {
         let argument = self.operation(f).and_then(|kind| Some((kind, kind.argument?)));
         let Some((kind, argument)) = argument else {

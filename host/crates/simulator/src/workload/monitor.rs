@@ -1,11 +1,11 @@
-//! What a workload can watch that no client sees: messages, and what nodes hold.
+//! The events that a workload's monitor can observe but clients cannot: messages and node states.
 
-/// What a workload wants to be told of. Each costs time.
+/// The kinds of event to which a monitor subscribes. Each one slows down the run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Watched {
     /// Every message, when it is sent and when it is received.
     pub messages: bool,
-    /// What every node holds, whenever that changes.
+    /// Every change of a node's state.
     pub states: bool,
 }
 
@@ -16,11 +16,11 @@ pub enum Event<'e> {
     Sent(Message<'e>),
     /// A message was received.
     Received(Message<'e>),
-    /// A node's state is another one now.
+    /// A node's state changed.
     Changed {
         /// The node's name.
         node: &'e str,
-        /// What it holds, as JSON; `null` if it is down.
+        /// The new state as JSON, or `null` if the node is down.
         state: &'e str,
     },
 }
@@ -28,13 +28,14 @@ pub enum Event<'e> {
 /// A message on the network.
 #[derive(Clone, Copy, Debug)]
 pub struct Message<'e> {
-    /// Who sent it.
+    /// The sender.
     pub src: &'e str,
-    /// To whom.
+    /// The recipient.
     pub dest: &'e str,
-    /// Its body, as JSON.
+    /// The body as JSON.
     pub body: &'e str,
 }
 
-/// Takes events in order, each with its time in nanoseconds since the load began, negative before.
+/// A callback that receives events in order. Times are in nanoseconds since the load began, so earlier events
+/// have negative times.
 pub type Watcher<'w> = dyn FnMut(i64, Event<'_>) + 'w;

@@ -1,4 +1,4 @@
-//! What clients do: operations, and the steps that each is made of.
+//! Client operations, and the steps that carry them out.
 
 use std::borrow::Cow;
 
@@ -6,24 +6,25 @@ use glomers_checker::history::Value;
 
 use super::Type;
 
-/// What a generator draws from: the seed's numbers for it, 32 bits at a time.
+/// The seeded random stream from which a workload generates operations.
 pub type Draws = rand_chacha::ChaCha8Rng;
 
 /// A kind of operation.
 #[derive(Clone, Debug)]
 pub struct OperationKind {
-    /// Its name in a history.
+    /// The operation's name in a history.
     pub name: Cow<'static, str>,
-    /// What its argument must be. None if clients never begin it, and it only occurs in histories made elsewhere.
+    /// The type of the argument, or `None` if the operation occurs only in imported histories.
     pub argument: Option<Type>,
-    /// It changes nothing, or can be repeated without harm. So an unknown outcome counts as `fail`.
+    /// Whether the operation is read-only or safe to repeat. If so, an unknown outcome is recorded as `fail`.
     pub is_read: bool,
-    /// It may fail each time, whatever the stats checker thinks of that (spec §12.2).
+    /// Whether the operation is exempt from the stats checker's rule that each kind must succeed once
+    /// (spec §12.2).
     pub may_always_fail: bool,
 }
 
 impl OperationKind {
-    /// An operation that may have happened if nobody answers.
+    /// Creates a kind of operation whose outcome is unknown after a timeout.
     pub(super) const fn writing(name: &'static str, argument: Type) -> OperationKind {
         OperationKind {
             name: Cow::Borrowed(name),
@@ -33,12 +34,12 @@ impl OperationKind {
         }
     }
 
-    /// One of histories made elsewhere.
+    /// Creates a kind of operation that occurs only in imported histories.
     pub(super) const fn foreign(name: &'static str) -> OperationKind {
         OperationKind { name: Cow::Borrowed(name), argument: None, is_read: false, may_always_fail: false }
     }
 
-    /// One that can be repeated without harm.
+    /// Creates a kind of operation that is safe to repeat, so that a timeout counts as `fail`.
     pub(super) const fn reading(name: &'static str, argument: Type) -> OperationKind {
         OperationKind {
             name: Cow::Borrowed(name),
@@ -52,52 +53,53 @@ impl OperationKind {
 /// How the clients of a workload behave (spec §6.3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Clients {
-    /// Whether a client goes on under the same name after an operation whose outcome is unknown.
+    /// Whether a client is reused, under the same name, after an operation with an unknown outcome.
     pub reusable: bool,
     /// How long a client waits for each reply.
     pub timeout_ms: u64,
-    /// Whether definite errors become `fail`. Otherwise every error is an exception and the outcome open.
+    /// Whether definite errors become `fail`. Otherwise every error is an exception with an unknown outcome.
     pub maps_errors: bool,
 }
 
-/// An operation to be done.
+/// An operation for a client to perform.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Invocation {
-    /// Its name in the history.
+    /// The operation's name in the history.
     pub f: Cow<'static, str>,
-    /// Its argument in the history.
+    /// The operation's argument in the history.
     pub value: Value,
-    /// `seek-to-beginning?` in the history: of kafka's `assign`, which Jepsen marks so. No other has anything beside its value.
+    /// Jepsen's `seek-to-beginning?` flag, which makes a kafka `assign` start at offset 0. Other operations
+    /// do not use it.
     pub seek_to_beginning: bool,
 }
 
 impl Invocation {
-    /// An operation without that.
+    /// Creates an invocation that does not seek to the beginning.
     pub fn new(f: impl Into<Cow<'static, str>>, value: impl Into<Value>) -> Invocation {
         Invocation { f: f.into(), value: value.into(), seek_to_beginning: false }
     }
 }
 
-/// What a client does next for the operation in hand.
+/// A client's next step in its current operation.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Step {
     /// Send this body, an object without `msg_id`, to the worker's node and wait for the reply.
     Request(String),
-    /// The operation has happened; its result.
+    /// The operation succeeded with this result.
     Ok(Value),
-    /// It has not happened, for this reason.
+    /// The operation definitely had no effect. Holds the reason.
     Fail(String),
-    /// Nobody knows whether it has happened, for this reason.
+    /// The operation's outcome is unknown. Holds the reason.
     Info(String),
-    /// The client crashes on purpose: the outcome is open, and the worker gets a new client.
+    /// The client crashes deliberately. The outcome is unknown, and the worker gets a new client.
     Crash,
 }
 
-/// What the final phase wants of a worker (spec §11.3).
+/// A worker's next action in the final phase (spec §11.3).
 #[derive(Clone, Debug, PartialEq)]
 pub enum Final {
-    /// This operation, after that many milliseconds.
+    /// Invoke the operation after a delay in milliseconds.
     Invoke(Invocation, u64),
-    /// Nothing more.
+    /// The worker has no more final operations.
     Done,
 }

@@ -1,36 +1,36 @@
-//! What a workload is begun with: the cluster it talks to, and what can be chosen of it.
+//! The options of a workload: the cluster's shape and the workload-specific flags.
 
 use clap::{Args, Command, FromArgMatches, ValueEnum};
 use serde::{Deserialize, Serialize};
 
 use super::{ValueKind, broadcast, lin_kv, txn};
 
-/// What the command line says that a workload may want to know (spec §2).
+/// The command-line settings that workloads can read (spec §2).
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The nodes, in the cluster's order.
     pub nodes: Vec<String>,
-    /// Client workers, numbered from 0.
+    /// The number of client workers.
     pub concurrency: usize,
     /// Mean one-way latency between servers, in milliseconds.
     pub latency_ms: u64,
-    /// What workloads have flags of their own for.
+    /// The workload-specific flags.
     pub flags: Flags,
 }
 
-/// The flags of single workloads, each said in the file of its workload.
+/// The workload-specific flags. Most are declared in their workload's module.
 #[derive(Args, Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Flags {
-    /// Broadcast's.
+    /// The flags of the broadcast workload.
     #[command(flatten)]
     #[serde(flatten)]
     pub broadcast: broadcast::Flags,
-    /// Those of lin-kv.
+    /// The flags of the lin-kv workload.
     #[command(flatten)]
     #[serde(flatten)]
     pub lin_kv: lin_kv::Flags,
-    /// Those of transactions, and of kafka.
+    /// The flags of the transaction and kafka workloads.
     #[command(flatten)]
     #[serde(flatten)]
     pub txn: txn::Flags,
@@ -68,7 +68,7 @@ fn option(text: &str) -> Result<(String, String), String> {
 }
 
 impl Flags {
-    /// The value of an option of this name: what was said of it, or else the flag of that name.
+    /// The last `--option` value with this name, or else the value of the built-in flag of that name.
     #[cfg(feature = "wasm")]
     pub(super) fn named(&self, name: &str) -> Option<String> {
         let said = self.options.iter().rev().find(|(said, _)| said == name);
@@ -86,7 +86,7 @@ impl Flags {
     }
 }
 
-/// As on a command line that says nothing of them.
+/// Takes the defaults from clap, by parsing an empty command line.
 impl Default for Flags {
     fn default() -> Flags {
         let command = Flags::augment_args(Command::new("default").no_binary_name(true));
@@ -95,21 +95,22 @@ impl Default for Flags {
     }
 }
 
-/// Of anything that is counted in options.
+/// The upper bound on counts in the options, such as nodes, workers and keys.
 const MOST: usize = 1_000_000;
 
 impl Options {
-    /// The node that a worker talks to, by its place in the cluster's order.
+    /// The index of the node to which a worker sends its requests.
     pub fn node_of(&self, worker: usize) -> usize {
         worker % self.nodes.len()
     }
 
-    /// The worker that does a client process's operations. A process that crashes has a successor with the same worker.
+    /// The worker that runs a logical client process. A crashed process's replacement stays on the same
+    /// worker.
     pub fn worker_of(&self, process: u64) -> usize {
         (process % self.concurrency as u64) as usize
     }
 
-    /// Refuses what would leave a generator without anything to generate, or with more than there is memory for.
+    /// Rejects counts of zero, which leave nothing to generate, and counts large enough to exhaust memory.
     pub(super) fn check(&self) -> Result<(), String> {
         let counts = [
             ("nodes", self.nodes.len()),

@@ -1,46 +1,46 @@
-//! What replies to clients must look like (spec §3.3), as data, and what is wrong with one that does not, in words.
-//! Error replies have no schema; they never come here.
+//! Schemas for replies to clients (spec §3.3), and the messages that explain a mismatch. Error replies have
+//! no schema, and are handled separately.
 
 use std::fmt;
 
 use glomers_checker::history::Value;
 use glomers_protocol::{ErrorCode, excerpt, quote};
 
-/// Values are told up to this many characters.
+/// The maximum length of a value quoted in an error message, in characters.
 const EXCERPT: usize = 60;
 
-/// The body of one kind of reply: its `type`, at most one field of its own, the integer `in_reply_to`, perhaps an
-/// integer `msg_id`, and nothing else.
+/// The body of one kind of reply: its `type`, at most one field of its own, the integer `in_reply_to`,
+/// perhaps an integer `msg_id`, and nothing else.
 #[derive(Debug)]
 pub struct Schema {
     kind: &'static str,
     content: Option<(&'static str, Type)>,
 }
 
-/// What may stand in a field.
+/// The JSON type that a field must have.
 #[derive(Clone, Copy, Debug)]
 pub enum Type {
-    /// Anything, `null` too.
+    /// Any value, including `null`.
     Any,
     /// `null`.
     Null,
-    /// An integer of any size. `3.0` is none.
+    /// An integer of any size. `3.0` does not qualify.
     Integer,
     /// An integer that fits 64 bits.
     Int64,
-    /// An array of such values; `null` is an empty one.
+    /// An array with elements of this type. `null` counts as an empty array.
     List(&'static Type),
-    /// An object of such values.
+    /// An object with values of this type.
     Map(&'static Type),
-    /// An array of exactly these.
+    /// An array with exactly one element of each type, in this order.
     Tuple(&'static [Type]),
-    /// This string.
+    /// Exactly this string.
     Word(&'static str),
     /// A value of one of these types.
     OneOf(&'static [Type]),
 }
 
-/// Why a reply is not the one that was due; all its faults in one sentence without a full stop.
+/// Lists the ways in which a reply violates its schema, in one sentence without a full stop.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Malformed(pub(super) String);
 
@@ -63,8 +63,8 @@ impl Schema {
         Schema { kind, content: Some((field, content)) }
     }
 
-    /// Takes what the reply has to say: the value of its field, an empty list if that is a list of `null`; and `null`
-    /// for a mere acknowledgement.
+    /// Validates a reply and returns its payload field, or `null` for an acknowledgement. A `null` in a list
+    /// field becomes an empty list.
     pub fn accept(&self, mut body: Value) -> Result<Value, Malformed> {
         self.check(&body)?;
         let Some((field, content)) = &self.content else { return Ok(Value::Null) };
@@ -74,7 +74,7 @@ impl Schema {
         }
     }
 
-    /// Whether this is the body of such a reply.
+    /// Validates a reply's body against this schema.
     pub fn check(&self, body: &Value) -> Result<(), Malformed> {
         let Some(entries) = body.as_map() else {
             return Err(Malformed(format!("a body must be an object, got {}", shown(body))));
@@ -114,12 +114,12 @@ impl Schema {
 }
 
 impl Type {
-    /// What is wrong with the value of a field, if anything.
+    /// Returns an error message if a field's value does not have this type.
     pub(super) fn fault_of(&self, field: &str, value: &Value) -> Option<String> {
         self.fault(&Place::Field(field), value)
     }
 
-    /// What is wrong with the value at this place, if anything.
+    /// Returns an error message if the value at `place` does not have this type.
     fn fault(&self, place: &Place<'_>, value: &Value) -> Option<String> {
         if self.admits(value) {
             return None;
@@ -165,7 +165,7 @@ impl Type {
         }
     }
 
-    /// The type inside a tuple.
+    /// The type's name without an article, for use inside a tuple's description.
     fn noun(&self) -> String {
         match self {
             Type::Any => "anything".to_owned(),
@@ -178,7 +178,7 @@ impl Type {
     }
 }
 
-/// As what a value must be: `an array`.
+/// Prints a phrase that completes "must be", such as `an array`.
 impl fmt::Display for Type {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let listed = |types: &[Type], separator| {
@@ -199,7 +199,7 @@ impl fmt::Display for Type {
     }
 }
 
-/// Where in a body a value stands, written as `msgs.9[0]`.
+/// The path to a value within a body, printed like `msgs.9[0]`.
 enum Place<'p> {
     Field(&'p str),
     Member(&'p Place<'p>, &'p Value),
@@ -218,7 +218,7 @@ impl fmt::Display for Place<'_> {
     }
 }
 
-/// The type of an answer, with what it says if it may be an error of the node's own making.
+/// Formats an unexpected reply type. If the reply looks like a non-standard error, its details are appended.
 fn refusal(body: &Value, kind: &str) -> String {
     let may_be_error = ["err", "fail"].iter().any(|word| kind.contains(word)) || body.get("text").is_some();
     let kind = excerpt(kind, EXCERPT);
@@ -228,7 +228,7 @@ fn refusal(body: &Value, kind: &str) -> String {
     }
 }
 
-/// What an error says beside its code: its `text`, or else what stands there under other names.
+/// Extracts the details of an error body: its `text`, or else its non-standard fields.
 pub fn said(body: &Value) -> Option<Value> {
     if let Some(text) = body.get("text").filter(|text| !text.is_null()) {
         return Some(text.clone());
@@ -244,7 +244,7 @@ pub fn said(body: &Value) -> Option<Value> {
     }
 }
 
-/// An error body in words: `error 13 (crash): "text"`. `None` if it is none.
+/// Formats an error body as `error 13 (crash): "text"`. Returns `None` for any other body.
 pub fn told_error(body: &Value) -> Option<String> {
     if body.get("type").and_then(Value::as_str) != Some("error") {
         return None;

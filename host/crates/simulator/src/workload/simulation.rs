@@ -1,5 +1,5 @@
-//! A bench in miniature for the tests of workloads: one operation at a time, every request answered at once by a
-//! function. No network, no faults but those that the function plays.
+//! A minimal harness for unit tests of workloads. It runs one operation at a time against a closure that acts
+//! as the server. There is no network, and only the closure injects faults.
 
 use glomers_checker::history::{History, Kind, Op, Process, Value};
 use rand::SeedableRng;
@@ -7,18 +7,18 @@ use rand::seq::IndexedRandom;
 
 use super::{Checked, Definition, Draws, Final, Flags, Invocation, Options, Step, Workload};
 
-/// A workload that is compiled in, ready to begin.
+/// Instantiates the built-in workload with this name.
 pub(super) fn named(name: &str, options: &Options) -> Result<Box<dyn Workload>, String> {
     Definition::named(name)?.begin(options)
 }
 
-/// What the server makes of a request.
+/// The test server's response to a request.
 pub(super) enum Answer {
     /// This body, to which `in_reply_to` is added.
     Reply(String),
-    /// An error that says for certain that nothing happened.
+    /// A definite error: the request had no effect.
     Error,
-    /// Nothing.
+    /// No reply, so the request times out.
     Silence,
 }
 
@@ -32,7 +32,7 @@ pub(super) fn options() -> Options {
     }
 }
 
-/// A run of a workload and what came of it.
+/// A test run of a workload, with its requests and history.
 pub(super) struct Simulation {
     workload: Box<dyn Workload>,
     options: Options,
@@ -65,7 +65,8 @@ impl Simulation {
         }
     }
 
-    /// Runs that many operations, 10 ms apart, and then the final ones. The server is given the number of the node.
+    /// Runs `ops` operations, 10 ms apart, and then the final phase. `server` receives the node's index and
+    /// the request.
     pub fn run(mut self, ops: usize, mut server: impl FnMut(usize, &Value) -> Answer) -> Simulation {
         let workers: Vec<usize> = (0..self.options.concurrency).collect();
         for _ in 0..ops {
@@ -138,7 +139,7 @@ impl Simulation {
         self.ops.push(op);
     }
 
-    /// The operation's result; otherwise its outcome, and the exception that led to it.
+    /// Performs one operation. Returns its result, or else its completion type and any exception.
     fn carry_out(
         &mut self,
         worker: usize,

@@ -10,8 +10,8 @@ use glomers_protocol::ErrorCode;
 
 use super::errors::error_code;
 
-/// Makes the strict warnings violations. If there is no violation even then, does the same with the findings
-/// of `check_ignored_replies`.
+/// Promotes strict warnings to violations. If there is still none apart from unavailability, it also runs
+/// `check_ignored_replies` and promotes its strict findings.
 pub fn apply_strict_checks(checked: &mut Checked, check_ignored_replies: impl FnOnce() -> Vec<Finding>) {
     let count = checked.violations.len();
     checked.hold_strictly();
@@ -19,15 +19,15 @@ pub fn apply_strict_checks(checked: &mut Checked, check_ignored_replies: impl Fn
         checked.warnings.extend(check_ignored_replies());
         checked.hold_strictly();
     }
-    // Outputs print the first finding of each kind.
+    // Annotate only the first finding of each kind, because that is the one that reports print.
     let mut kinds = BTreeSet::new();
     for finding in checked.violations[count..].iter_mut().filter(|finding| kinds.insert(finding.kind)) {
         finding.details.push("Maelstrom accepts this; only a strict check rejects it".to_owned());
     }
 }
 
-/// The history in which each `add` that got a definite error has failed, if there is such an `add`.
-/// Maelstrom's clients of counters and of `g-set` record every error as an unknown outcome.
+/// Returns a copy of the history in which each `add` with a definite error is marked `fail`, or `None` if
+/// there is no such `add`. Maelstrom's counter and `g-set` clients record every error as an unknown outcome.
 pub(super) fn with_definite_failures(history: &History) -> Option<History> {
     let has_failed = |op: &Op| {
         op.kind == Kind::Info && op.f == "add" && error_code(op).is_some_and(ErrorCode::is_definite)

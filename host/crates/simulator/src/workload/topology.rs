@@ -1,4 +1,4 @@
-//! Who is whose neighbour in the broadcast workload (spec §9.3). Only advice to the nodes: they may talk to anyone.
+//! Neighbour graphs for the broadcast workload (spec §9.3). They are advisory: a node may send to any other.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,13 +14,13 @@ pub enum Topology {
     Grid,
     /// A chain.
     Line,
-    /// A complete binary tree, filled tier by tier.
+    /// A complete binary tree, filled level by level.
     Tree2,
-    /// The same with three children a node.
+    /// A complete tree with three children per node.
     Tree3,
-    /// The same with four children a node.
+    /// A complete tree with four children per node.
     Tree4,
-    /// Everyone is everyone's neighbour.
+    /// A fully connected graph.
     Total,
 }
 
@@ -36,8 +36,8 @@ impl Topology {
         ("total", Topology::Total),
     ];
 
-    /// The neighbours of every node, both as places from 0. Empty for a line of one node, which Maelstrom leaves out
-    /// of its own map.
+    /// The adjacency lists, by node index. The result is empty for a line of one node, because Maelstrom
+    /// omits that node from its map.
     pub fn neighbours(self, node_count: usize) -> Vec<Vec<usize>> {
         if self == Topology::Line && node_count < 2 {
             return Vec::new();
@@ -57,7 +57,7 @@ impl Topology {
     }
 }
 
-/// Below, above, to the right, to the left.
+/// A node's grid neighbours, in the order below, above, right, left.
 fn on_grid(node: usize, node_count: usize) -> Vec<usize> {
     let side = (1..).find(|side| side * side >= node_count).unwrap_or(node_count);
     let (row, column) = (node / side, node % side);
@@ -68,7 +68,7 @@ fn on_grid(node: usize, node_count: usize) -> Vec<usize> {
     [down, up, right, left].into_iter().flatten().filter(|neighbour| *neighbour < node_count).collect()
 }
 
-/// The parent, if there is one, then the children. Tier by tier a complete tree is numbered as a heap is.
+/// A node's parent, if any, followed by its children. Nodes are numbered level by level, as in a heap.
 fn in_tree(branches: usize, node: usize, node_count: usize) -> Vec<usize> {
     let parent = node.checked_sub(1).map(|above| above / branches);
     let first_child = branches * node + 1;
@@ -78,7 +78,7 @@ fn in_tree(branches: usize, node: usize, node_count: usize) -> Vec<usize> {
 
 impl fmt::Display for Topology {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The last name is the exact one: `tree` is another word for `tree2`.
+        // Search from the end, so that `tree2` is printed instead of its alias `tree`.
         let name =
             Topology::NAMES.iter().rev().find(|(_, topology)| topology == self).map_or("", |(name, _)| name);
         f.write_str(name)

@@ -1,5 +1,6 @@
-//! The transactions that txn-list-append, txn-rw-register and kafka draw from (spec §13.1): micro-operations on a few
-//! active keys, of which each next is twice as hot as the one before. And how the two txn workloads put them on the wire.
+//! The transaction generator of txn-list-append, txn-rw-register and kafka (spec §13.1), and the client that
+//! both txn workloads share. Micro-operations use a few active keys, each twice as likely as the one before
+//! it.
 
 use clap::Args;
 use glomers_checker::checker::txn::{Options as Models, TxnResult};
@@ -40,7 +41,7 @@ pub struct Flags {
     pub consistency_models: String,
 }
 
-/// The names of those flags.
+/// The command-line names of the fields of [`Flags`].
 pub(super) const FLAGS: &[&str] =
     &["key-count", "max-txn-length", "max-writes-per-key", "consistency-models"];
 
@@ -60,7 +61,7 @@ pub(super) fn visit_field(name: &str, field: &mut Value, reads_lists: bool, visi
     }
 }
 
-/// The probes of both txn workloads.
+/// The liveness probes of both txn workloads.
 pub(super) struct TxnProbes;
 
 impl Probes for TxnProbes {
@@ -84,23 +85,23 @@ impl Probes for TxnProbes {
     }
 }
 
-/// One step of a transaction to be.
+/// One read or write in a generated transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MicroOp {
     Read {
         key: i64,
     },
-    /// Values count from 1 for each key.
+    /// Writes a value. The values of each key count up from 1.
     Write {
         key: i64,
         value: i64,
     },
 }
 
-/// Where random transactions come from.
+/// Generates random transactions.
 #[derive(Clone, Debug)]
 pub(super) struct Generator {
-    /// Coldest first.
+    /// The keys in use, from the least to the most frequently chosen.
     active: Vec<ActiveKey>,
     /// The key that replaces the next one to be retired.
     next_key: i64,
@@ -121,7 +122,8 @@ impl ActiveKey {
 }
 
 impl Generator {
-    /// Transactions of at most `max_txn_length` micro-operations; the option of that name does not count here.
+    /// Creates a generator of transactions with at most `max_txn_length` micro-operations. It ignores
+    /// `flags.max_txn_length`.
     pub fn new(flags: &Flags, max_txn_length: usize) -> Generator {
         let next_key = flags.key_count as i64;
         Generator {
@@ -138,7 +140,8 @@ impl Generator {
         (0..length).map(|_| self.micro_op(rng)).collect()
     }
 
-    /// The next micro-operation. A key that has had all its writes is replaced, and another micro-operation drawn.
+    /// The next micro-operation. A key that has had all its writes is replaced, and another micro-operation
+    /// drawn.
     pub fn micro_op(&mut self, rng: &mut dyn Rng) -> MicroOp {
         loop {
             let is_read = rng.random();
@@ -156,7 +159,8 @@ impl Generator {
         }
     }
 
-    /// Takes note of what is written. A schedule has values of its own, which are not to come again if a seed takes over.
+    /// Advances the generator past an invocation's keys and values, so that operations generated after a
+    /// replayed schedule do not reuse them.
     pub fn note(&mut self, invocation: &Invocation) {
         for step in invocation.value.as_list().unwrap_or_default() {
             let Some([_, key, value]) = step.as_list() else { continue };
@@ -174,7 +178,8 @@ impl Generator {
         self.active[self.slot(rng)].key
     }
 
-    /// A place among the active keys, the last with probability 1/2 (nearly), the one before with 1/4, and so on.
+    /// Draws an index into the active keys: the last with probability about 1/2, the one before it with 1/4,
+    /// and so on.
     fn slot(&self, rng: &mut dyn Rng) -> usize {
         loop {
             let from_the_end = rng.next_u64().trailing_zeros() as usize;
@@ -185,7 +190,7 @@ impl Generator {
     }
 }
 
-/// What distinguishes the two txn workloads.
+/// The parts that differ between txn-list-append and txn-rw-register.
 pub(super) struct Dialect {
     /// The name of the micro-operation that writes.
     pub write: &'static str,
@@ -242,7 +247,7 @@ impl Workload for Transactions {
     }
 }
 
-/// A transaction as an operation `txn` whose writes bear that name.
+/// Builds a `txn` invocation. `write` is the name of its write micro-operation.
 fn invocation(write: &str, micro_ops: Vec<MicroOp>) -> Invocation {
     let value = |micro_op| match micro_op {
         MicroOp::Read { key } => Value::List(vec!["r".into(), key.into(), Value::Null]),
@@ -251,7 +256,7 @@ fn invocation(write: &str, micro_ops: Vec<MicroOp>) -> Invocation {
     Invocation::new("txn", micro_ops.into_iter().map(value).collect::<Value>())
 }
 
-/// Sends the transaction.
+/// Builds the request that carries a transaction.
 fn request(invocation: &Invocation) -> Step {
     Step::Request(format!(r#"{{"type":"txn","txn":{}}}"#, invocation.value))
 }
@@ -266,7 +271,7 @@ pub(super) mod tests {
     use super::super::simulation::{Answer, options};
     use super::*;
 
-    /// The reply to a transaction whose every micro-operation, `f key argument`, has this result.
+    /// Builds a `txn_ok` reply, in which `result(f, key, argument)` gives the value of each micro-operation.
     pub fn replied(request: &Value, mut result: impl FnMut(&str, i64, &Value) -> Value) -> Answer {
         let micro_op = |micro_op: &Value| {
             let [f, key, argument] = micro_op.as_list().unwrap() else { panic!("a triple, not {micro_op}") };

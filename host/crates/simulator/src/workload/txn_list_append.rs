@@ -1,4 +1,4 @@
-//! txn-list-append: transactions that read lists and append to them (spec §9.9).
+//! The `txn-list-append` workload: transactions that read lists and append to them (spec §9.9).
 
 use glomers_checker::checker::txn::list_append;
 
@@ -49,7 +49,7 @@ mod tests {
 
     type Lists = BTreeMap<i64, Vec<i64>>;
 
-    /// What each read of a transaction sees; its appends are applied unless `drops` them.
+    /// Executes a transaction on `lists`, and silently skips the appends that `drops` selects.
     fn execute(lists: &mut Lists, request: &Value, drops: impl Fn(i64, i64) -> bool) -> Answer {
         replied(request, |f, key, argument| {
             if f == "r" {

@@ -1,4 +1,4 @@
-//! txn-rw-register: transactions that read and write registers (spec §9.10).
+//! The `txn-rw-register` workload: transactions that read and write registers (spec §9.10).
 
 use glomers_checker::checker::txn::rw_register;
 
@@ -47,7 +47,7 @@ mod tests {
     use super::super::simulation::{Answer, Simulation};
     use super::super::txn::tests::replied;
 
-    /// Registers that execute each transaction at once; what a read sees passes through `seen`.
+    /// Simulates registers that execute each transaction atomically. `seen` can distort the result of a read.
     fn run(seen: impl Fn(i64, Option<i64>) -> Option<i64>) -> Simulation {
         let mut registers: BTreeMap<i64, i64> = BTreeMap::new();
         Simulation::of("txn-rw-register").run(200, |_, request| {

@@ -1,4 +1,4 @@
-//! unique-ids: the nodes make up identifiers that no other ever made up (spec §9.2).
+//! The `unique-ids` workload: nodes must generate globally unique IDs (spec §9.2).
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,7 @@ static OPERATIONS: [OperationKind; 1] = [OperationKind::writing("generate", Type
 
 static GENERATE_OK: Schema = Schema::with("generate_ok", "id", Type::Any);
 
-/// How many IDs of one client show how they are made.
+/// The number of IDs sampled from one client to estimate their entropy.
 const SAMPLE: usize = 200;
 
 /// Random IDs with more bits than this rarely collide among 100,000.
@@ -56,12 +56,13 @@ impl Workload for UniqueIds {
     }
 }
 
-/// A warning if the IDs look like short random numbers. It is no proof, because a shuffled counter looks the same.
+/// A warning if the IDs look like short random numbers. It is no proof, because a shuffled counter looks the
+/// same.
 fn collision_risk(history: &History) -> Option<Finding> {
     let process = history.oks("generate").next()?.process;
     let ids = history.oks("generate").filter(|op| op.process == process).take(SAMPLE);
     let ids: Vec<Vec<u8>> = ids.map(|op| op.value.to_string().into_bytes()).collect();
-    // Counters and clocks mostly grow, and half of all random numbers are below the previous one.
+    // Counters and timestamps mostly increase, whereas half of all random IDs are below their predecessor.
     let descents =
         ids.windows(2).filter(|pair| (pair[1].len(), &pair[1]) < (pair[0].len(), &pair[0])).count();
     (ids.len() == SAMPLE && descents > SAMPLE / 4).then_some(())?;
@@ -80,7 +81,7 @@ mod tests {
 
     use super::super::simulation::{Answer, Simulation};
 
-    /// Generates ids by counting through these.
+    /// Simulates a server that returns the given IDs in order.
     fn generating(ids: &[&str]) -> Simulation {
         let mut ids = ids.iter();
         Simulation::of("unique-ids").run(ids.len(), |_, _| {

@@ -1,4 +1,4 @@
-//! Whether a component fits `wit/workload.wit`, and the functions that are called in it.
+//! Checks a component against `wit/workload.wit`, and looks up its exported functions.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use super::types::{
 };
 use super::world::World;
 
-/// What this host offers to workloads.
+/// The WIT package and version that this host supports for workloads.
 pub(super) const CONTRACT: Contract =
     Contract { package: "glomers:workload", track: "0.1.", version: "0.1.0" };
 
@@ -34,7 +34,8 @@ type Judge = TypedFunc<(&'static [Entry<'static>],), (Vec<Finding>,)>;
 type Observe = TypedFunc<(i64, Event<'static>), (Vec<Finding>,)>;
 type ModelStep = TypedFunc<(&'static [u8], Asked<'static>, Option<Text>), (Vec<Transition>,)>;
 
-/// The functions of a component. The lifetimes stand for any: `TypedFunc` is covariant in its parameters.
+/// A component's exported functions. `'static` is a placeholder for any lifetime, because `TypedFunc` is
+/// covariant in its parameters.
 pub(super) struct Functions {
     pub describe: TypedFunc<(), (Description,)>,
     pub start: TypedFunc<(Context<'static>,), (Result<Behaviour, String>,)>,
@@ -54,7 +55,7 @@ pub(super) struct Functions {
     pub monitor: Option<Observe>,
 }
 
-/// `model`
+/// The functions of the optional `model` interface.
 pub(super) struct ModelFunctions {
     pub part: TypedFunc<(Asked<'static>,), (String,)>,
     pub initial: TypedFunc<(Text,), (Vec<u8>,)>,
@@ -105,8 +106,8 @@ pub(super) fn link(linker: &mut Linker<State<World>>, engine: &Engine, component
     Ok(())
 }
 
-/// Checks the types of what every workload exports, so that a misfit is found when it is loaded. Those of the rest are checked
-/// when it is first instantiated, which is then, too.
+/// Type-checks the main mandatory exports before instantiation. The other exports are checked at the first
+/// instantiation, which also happens during loading.
 pub(super) fn check(pre: &InstancePre<State<World>>, exports: &Exports) -> Result<(), Rejected> {
     let Exports { definition, client, .. } = exports;
     CONTRACT.check_export::<_, (), (Description,)>(pre, definition, "describe")?;

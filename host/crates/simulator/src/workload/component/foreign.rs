@@ -1,5 +1,5 @@
-//! An instance as a [`Workload`]: what the bench asks goes in, as JSON where it is a value, and what comes out is looked at
-//! before anybody relies on it.
+//! Adapts a component instance to the [`Workload`] trait. Values cross the boundary as JSON, and the
+//! component's results are validated before use.
 
 use glomers_checker::history::{History, Op, Value};
 use glomers_protocol::quote;
@@ -15,12 +15,13 @@ use crate::workload::{
     Checked, Clients, Draws, Final, Invocation, Malformed, OperationKind, Options, Step, Workload, told_error,
 };
 
-/// A workload in the sandbox. Where it fails it does nothing; the run loop looks at [`Workload::failure`].
+/// A sandboxed workload. After a failure its calls have no effect, and the event loop finds the cause through
+/// [`Workload::failure`].
 pub struct Foreign {
     pub(super) instance: Instance,
     pub(super) clients: Clients,
     pub(super) options: Options,
-    /// Whether it wants to be told of what has been completed.
+    /// Whether the component still wants `observe` calls for completed operations.
     pub(super) is_observing: bool,
 }
 
@@ -37,13 +38,14 @@ impl Foreign {
         Some(Invocation::new(kind.name.clone(), value))
     }
 
-    /// What a client does next; nothing any more if the workload has failed.
+    /// Validates and converts a client step that `function` returned. If the workload has failed, the result
+    /// is [`Step::Info`].
     fn step(&self, function: &str, step: Option<types::Step>) -> Step {
         let failed = || Step::Info("the workload has failed".to_owned());
         match step {
             None => failed(),
             Some(types::Step::Request(body)) => match self.instance.value(function, &body) {
-                // Written anew, so that it is one line, to which the bench can add a field.
+                // Re-serialize the body, so that it is one line to which the simulator can add a field.
                 Some(body @ Value::Map(_)) => Step::Request(body.to_string()),
                 Some(_) => {
                     let what = quote(&body);
@@ -162,7 +164,7 @@ impl Workload for Foreign {
         self.instance.call(|functions, store| functions.reconnect.call(store, (worker as u32,)));
     }
 
-    /// By an instance of its own, which has seen no run: so a history is judged here as it is anywhere.
+    /// Checks the history in a fresh instance, so that the verdict cannot depend on state left by the run.
     fn check(&self, history: &History) -> Checked {
         match Instance::begun(&self.instance.component, &self.options) {
             Ok((instance, _)) => judge::judge(&instance, history),

@@ -1,4 +1,4 @@
-//! One instance of a workload that is a component. After its first failure it is not called again, and answers nothing.
+//! One instance of a workload component. After its first failure, every call returns `None` without running.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -14,10 +14,11 @@ use super::types::{Behaviour, Context};
 use super::world::World;
 use crate::workload::{Draws, Options};
 
-/// How many times as long as any other call it may take to judge a whole history.
+/// The multiplier on the call timeout for checking a whole history.
 const JUDGEMENT: u32 = 12;
 
-/// A running instance. What judges a history must not change the workload, so calls need no exclusive access.
+/// A running instance. It uses interior mutability, because checkers have only a shared reference to the
+/// workload.
 pub(super) struct Instance {
     pub component: Arc<Component>,
     inner: RefCell<Inner>,
@@ -30,7 +31,7 @@ struct Inner {
 }
 
 impl Instance {
-    /// A fresh instance that has done nothing.
+    /// Instantiates the component, without calling `start`.
     pub fn new(component: &Arc<Component>) -> Result<Instance, Trap> {
         let find = |instance: &wasmtime::component::Instance, store: &mut Store<State<World>>| {
             Functions::find(instance, store, &component.exports)
@@ -41,7 +42,8 @@ impl Instance {
         Ok(Instance { component: component.clone(), inner })
     }
 
-    /// A fresh instance that has begun a run with these options. Fails, in words, if it does not want to.
+    /// Instantiates the component and calls its `start`. Returns an error message if it traps or rejects the
+    /// options.
     pub fn begun(component: &Arc<Component>, options: &Options) -> Result<(Instance, Behaviour), String> {
         let told = |trap: &Trap| format!("{} failed: {}", component.name(), told(trap));
         let instance = Instance::new(component).map_err(|trap| told(&trap))?;
@@ -84,7 +86,7 @@ impl Instance {
         }
     }
 
-    /// The same, for what has to look at a whole history at once.
+    /// Like [`Self::call`], with a longer timeout for functions that process a whole history.
     pub fn call_patiently<R>(
         &self,
         act: impl FnOnce(&Functions, &mut Store<State<World>>) -> wasmtime::Result<R>,
@@ -96,7 +98,7 @@ impl Instance {
         result
     }
 
-    /// The same, while random numbers may be drawn.
+    /// Like [`Self::call`], but the component may draw random numbers from `draws`.
     pub fn call_drawing<R>(
         &self,
         draws: &mut Draws,
@@ -108,7 +110,7 @@ impl Instance {
         result
     }
 
-    /// What the component handed over as JSON. If it is none, that is a failure of the workload.
+    /// Parses JSON that `function` returned. Invalid JSON marks the workload as failed.
     pub fn value(&self, function: &str, json: &str) -> Option<Value> {
         match Value::from_json(json) {
             Ok(value) => Some(value),
@@ -120,18 +122,18 @@ impl Instance {
         }
     }
 
-    /// Takes the workload for failed.
+    /// Marks the workload as failed. Only the first reason is kept.
     pub fn fail(&self, reason: String) {
         self.inner.borrow_mut().failure.get_or_insert_with(|| Trap::new(reason));
     }
 
-    /// Why it has failed, if it has.
+    /// The workload's first failure, if any.
     pub fn failure(&self) -> Option<Trap> {
         self.inner.borrow().failure.clone()
     }
 }
 
-/// A failure in one line: the reason, and the innermost of the author's own functions.
+/// Formats a trap as one line, with its reason and the innermost frame of user code.
 pub(super) fn told(trap: &Trap) -> String {
     let frame = trap.frames.first().map(|frame| format!(" (in {frame})"));
     format!("{}{}", trap.reason, frame.unwrap_or_default())

@@ -1,4 +1,5 @@
-//! The verdict on a history, as a component wants it: each of its checks by whom it names, on what it shows of the history.
+//! Runs the checks that a workload component declares. Each names a checker, and may first project the
+//! history.
 
 use std::borrow::Cow;
 
@@ -19,7 +20,8 @@ use crate::workload::monitor::Watched;
 
 const NS_PER_MS: u64 = 1_000_000;
 
-/// Whether the component has what its checks need. Fails, in words, if not.
+/// Verifies that the component exports the interfaces that its checks need, and names valid consistency
+/// models.
 pub(super) fn check(checks: &[Check], watched: Watched, exports: &Exports) -> Result<(), String> {
     if watched != Watched::default() && !exports.has_monitor() {
         return Err(
@@ -47,7 +49,7 @@ fn models(names: &[String]) -> Result<Models, String> {
     names.join(",").parse().map_err(|error| format!("{error}"))
 }
 
-/// Puts every question to the history.
+/// Runs every declared check on the history, and combines the results.
 pub(super) fn judge(instance: &Instance, history: &History) -> Checked {
     let mut judged: Vec<(&str, Checked)> = Vec::new();
     for check in &instance.component.checks {
@@ -64,7 +66,8 @@ pub(super) fn judge(instance: &Instance, history: &History) -> Checked {
     Checked::all(judged)
 }
 
-/// The history as a check is to see it, in which everything keeps its place. None if the workload fails.
+/// Maps the history through the component's `project` for one check, preserving every index. Returns `None`
+/// if the workload fails.
 fn project<'h>(instance: &Instance, check: &str, history: &'h History) -> Option<Cow<'h, History>> {
     let mut shown: Vec<Op> = Vec::with_capacity(history.ops().len());
     for op in history.ops() {
@@ -88,7 +91,7 @@ fn project<'h>(instance: &Instance, check: &str, history: &'h History) -> Option
                 let value = instance.value("project", &operation.value)?;
                 Op { f: operation.f.into(), value, ..op.clone() }
             }
-            // No checker looks at what the nemesis does.
+            // Hide the operation as a nemesis record, which all checkers ignore.
             None => Op { process: Process::Nemesis, kind: Kind::Info, ..op.clone() },
         });
     }
@@ -148,7 +151,7 @@ fn answer(instance: &Instance, judge: &Judge, history: &History) -> Checked {
     }
 }
 
-/// The component's own judgement.
+/// Runs the component's own checker.
 fn by_itself(instance: &Instance, history: &History) -> Checked {
     let written: Vec<(Written, &Op)> = history.client_ops().map(|op| (Written::of(op), op)).collect();
     let entries: Vec<Entry<'_>> = written.iter().map(|(written, op)| written.entry(op)).collect();
@@ -160,7 +163,7 @@ fn by_itself(instance: &Instance, history: &History) -> Checked {
     Checked::found(found.into_iter().map(|found| finding(found, history)).collect())
 }
 
-/// What a component has found, as everybody else finds it.
+/// Converts a component's finding to the checkers' type, dropping indices outside the history.
 fn finding(found: types::Finding, history: &History) -> Finding {
     let involved = found.involved.into_iter().map(|(index, part)| (index as usize, part));
     let involved: Vec<_> = involved.filter(|(index, _)| *index < history.ops().len()).collect();

@@ -1,5 +1,5 @@
-//! A workload that is a component: `wit/workload.wit` from the host's side. In front it is a [`Workload`] as
-//! any other; its verdict comes from one of our checkers, from a model that it has, or from itself.
+//! The host side of `wit/workload.wit`, which runs a WebAssembly component as a [`Workload`]. The verdict
+//! comes from a built-in checker, from a model that the component defines, or from its own checker.
 
 mod contract;
 mod foreign;
@@ -29,10 +29,11 @@ use self::types::{Check, Description, Watched};
 use self::world::World;
 use super::{Clients, Flags, Invocation, OperationKind, Options, Type, Workload, monitor};
 
-/// Memory that a workload may have at least: it has to hold a whole history.
+/// The lowest memory limit for a workload component, which must be able to hold a whole history.
 const LEAST_MEMORY: usize = 1 << 30;
 
-/// The option that names the read whose result must converge. Every component has it; one that declares it sets its default.
+/// The option that names the read whose result must converge. Every component accepts it, and may declare it
+/// to set a default.
 const CONVERGENT_READ: &str = "convergent-read";
 
 /// A component, compiled and checked: everything that its instances share.
@@ -49,8 +50,8 @@ pub struct Component {
 }
 
 impl Component {
-    /// Compiles a component, or takes it from the cache, and checks that it fits the contract. Fails, in a line, if it does not,
-    /// or if it cannot say what it is.
+    /// Compiles a component, or loads it from the cache. Returns a one-line error if it does not implement
+    /// the workload interface, or if `describe` fails.
     pub fn load(
         sandbox: &Sandbox,
         cache: &Cache,
@@ -93,7 +94,7 @@ impl Component {
         Ok(Arc::new(component))
     }
 
-    /// Takes note of what the component says of itself.
+    /// Stores and validates the result of the component's `describe`.
     fn take(&mut self, description: Description) -> Result<(), String> {
         let Description { operations, options, checks, has_final_phase, watches } = description;
         if operations.is_empty() {
@@ -111,32 +112,33 @@ impl Component {
         judge::check(&self.checks, self.watches(), &self.exports)
     }
 
-    /// Whether a file is meant to be a workload, whether it fits or not.
+    /// Whether a file mentions the workload interface. It may still fail to load.
     pub fn is_meant(wasm: &[u8]) -> bool {
         memchr::memmem::find(wasm, b"glomers:workload/definition@").is_some()
     }
 
-    /// What it is called.
+    /// The workload's name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// What clients do.
+    /// The kinds of operation that the workload's clients invoke.
     pub fn operations(&self) -> &[OperationKind] {
         &self.operations
     }
 
-    /// What can be chosen of it.
+    /// The options that the workload declares.
     pub fn options(&self) -> &[OptionKind] {
         &self.options
     }
 
-    /// What it watches that no client sees.
+    /// The internal events that the workload's monitor observes.
     pub fn watches(&self) -> monitor::Watched {
         self.watches.into()
     }
 
-    /// The value of each of its options. Fails, in words, if something else was said.
+    /// Resolves each declared option to the user's value or its default. Fails if the user passed an unknown
+    /// option.
     fn values(&self, flags: &Flags) -> Result<Vec<(&str, String)>, String> {
         let is_known =
             |name: &str| name == CONVERGENT_READ || self.options.iter().any(|option| option.name == name);
@@ -150,15 +152,15 @@ impl Component {
         Ok(self.options.iter().map(|option| (option.name.as_str(), value(option))).collect())
     }
 
-    /// The read whose result must eventually be the same on every node, if the component or the user names one. It is never
-    /// inferred, because the results of an arbitrary read may differ between correct nodes.
+    /// The read whose result must eventually be the same on every node, if the component or the user names
+    /// one. It is never inferred, because the results of an arbitrary read may differ between correct nodes.
     pub(crate) fn convergent_read(&self, flags: &Flags) -> Option<Invocation> {
         let declared = self.options.iter().find(|option| option.name == CONVERGENT_READ);
         let name = flags.named(CONVERGENT_READ).or_else(|| Some(declared?.default.clone()))?;
         (!name.is_empty()).then(|| Invocation::new(name, Value::Null))
     }
 
-    /// A workload that is ready to begin. Fails, in words, if it cannot work with the options.
+    /// Starts a workload instance for one run. Returns an error message if it rejects the options.
     pub(super) fn begin(self: &Arc<Component>, options: &Options) -> Result<Foreign, String> {
         let (instance, behaviour) = Instance::begun(self, options)?;
         let clients = Clients {

@@ -1,4 +1,4 @@
-//! The model that a component has, as the search for an order wants it.
+//! Adapts a component's sequential model to the linearizability checker.
 
 use glomers_checker::checker::linear::object::{self, Model, Transition};
 use glomers_checker::history::{Op, Value};
@@ -6,11 +6,11 @@ use glomers_checker::history::{Op, Value};
 use super::instance::{Instance, told};
 use super::types::Asked;
 
-/// The interface `model` of an instance.
+/// A [`Model`] that calls an instance's `model` interface.
 pub(super) struct ForeignModel<'i>(pub &'i Instance);
 
 impl ForeignModel<'_> {
-    /// Why there is no answer.
+    /// Explains why a call to the model returned nothing.
     fn failure(&self) -> String {
         self.0.failure().map_or_else(|| "it has no model".to_owned(), |trap| told(&trap))
     }

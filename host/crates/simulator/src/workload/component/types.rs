@@ -1,10 +1,10 @@
-//! The types of `wit/workload.wit`, as they cross between host and component. What goes in is borrowed, so it is copied only
-//! once, into the component's memory.
+//! Rust bindings for the types of `wit/workload.wit`. Arguments are borrowed, so they are copied only once,
+//! into the component's memory.
 
 use serde::Serialize;
 use wasmtime::component::{ComponentType, Lift, Lower};
 
-/// `types.operation` on its way in.
+/// The WIT type `types.operation`, as an argument to the component.
 #[derive(Clone, Copy, Debug, ComponentType, Lower)]
 #[component(record)]
 pub(super) struct Asked<'a> {
@@ -12,7 +12,7 @@ pub(super) struct Asked<'a> {
     pub value: &'a str,
 }
 
-/// `types.operation` on its way out.
+/// The WIT type `types.operation`, as a result from the component.
 #[derive(Clone, Debug, ComponentType, Lift)]
 #[component(record)]
 pub(super) struct Operation {
@@ -20,7 +20,7 @@ pub(super) struct Operation {
     pub value: String,
 }
 
-/// `types.kind`
+/// The WIT type `types.kind`.
 #[derive(Clone, Copy, Debug, ComponentType, Lower)]
 #[component(enum)]
 #[repr(u8)]
@@ -35,7 +35,7 @@ pub(super) enum Kind {
     Info,
 }
 
-/// `types.entry`
+/// The WIT type `types.entry`.
 #[derive(Clone, Copy, Debug, ComponentType, Lower)]
 #[component(record)]
 pub(super) struct Entry<'a> {
@@ -51,7 +51,7 @@ pub(super) struct Entry<'a> {
     pub is_final: bool,
 }
 
-/// `types.finding`
+/// The WIT type `types.finding`.
 #[derive(Clone, Debug, ComponentType, Lift)]
 #[component(record)]
 pub(super) struct Finding {
@@ -60,7 +60,7 @@ pub(super) struct Finding {
     pub involved: Vec<(u64, String)>,
 }
 
-/// `definition.operation-kind`
+/// The WIT type `definition.operation-kind`.
 #[derive(Clone, Debug, ComponentType, Lift)]
 #[component(record)]
 pub(super) struct OperationKind {
@@ -71,19 +71,19 @@ pub(super) struct OperationKind {
     pub may_always_fail: bool,
 }
 
-/// `definition.option-kind`
+/// The WIT type `definition.option-kind`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ComponentType, Lift)]
 #[component(record)]
 pub struct OptionKind {
-    /// Its name.
+    /// The option's name.
     pub name: String,
-    /// What it is for, in a sentence.
+    /// A one-sentence description.
     pub about: String,
-    /// Its value if nothing is said.
+    /// The default value.
     pub default: String,
 }
 
-/// `definition.freshness`
+/// The WIT type `definition.freshness`.
 #[derive(Clone, Copy, Debug, ComponentType, Lift)]
 #[component(variant)]
 pub(super) enum Freshness {
@@ -95,7 +95,7 @@ pub(super) enum Freshness {
     BySession,
 }
 
-/// `definition.judge`
+/// The WIT type `definition.judge`.
 #[derive(Clone, Debug, ComponentType, Lift)]
 #[component(variant)]
 pub(super) enum Judge {
@@ -121,7 +121,7 @@ pub(super) enum Judge {
     ByItself,
 }
 
-/// `definition.check`
+/// The WIT type `definition.check`.
 #[derive(Clone, Debug, ComponentType, Lift)]
 #[component(record)]
 pub(super) struct Check {
@@ -140,7 +140,7 @@ wasmtime::component::flags! {
     }
 }
 
-/// `definition.description`
+/// The WIT type `definition.description`.
 #[derive(Clone, Debug, ComponentType, Lift)]
 #[component(record)]
 pub(super) struct Description {
@@ -152,7 +152,7 @@ pub(super) struct Description {
     pub watches: Watched,
 }
 
-/// `client.context`
+/// The WIT type `client.context`.
 #[derive(Clone, Copy, Debug, ComponentType, Lower)]
 #[component(record)]
 pub(super) struct Context<'a> {
@@ -163,7 +163,7 @@ pub(super) struct Context<'a> {
     pub options: &'a [(&'a str, String)],
 }
 
-/// `client.behaviour`
+/// The WIT type `client.behaviour`.
 #[derive(Clone, Copy, Debug, ComponentType, Lift)]
 #[component(record)]
 pub(super) struct Behaviour {
@@ -175,7 +175,7 @@ pub(super) struct Behaviour {
     pub maps_errors: bool,
 }
 
-/// `client.step`
+/// The WIT type `client.step`.
 #[derive(Clone, Debug, ComponentType, Lift)]
 #[component(variant)]
 pub(super) enum Step {
@@ -191,7 +191,7 @@ pub(super) enum Step {
     Crash,
 }
 
-/// `client.final-operation`
+/// The WIT type `client.final-operation`.
 #[derive(Clone, Debug, ComponentType, Lift)]
 #[component(record)]
 pub(super) struct FinalOperation {
@@ -200,7 +200,7 @@ pub(super) struct FinalOperation {
     pub after_ms: u64,
 }
 
-/// `model.transition`
+/// The WIT type `model.transition`.
 #[derive(Clone, Debug, ComponentType, Lift)]
 #[component(record)]
 pub(super) struct Transition {
@@ -208,7 +208,7 @@ pub(super) struct Transition {
     pub outcome: String,
 }
 
-/// `monitor.message`
+/// The WIT type `monitor.message`.
 #[derive(Clone, Copy, Debug, ComponentType, Lower)]
 #[component(record)]
 pub(super) struct Message<'a> {
@@ -217,7 +217,7 @@ pub(super) struct Message<'a> {
     pub body: &'a str,
 }
 
-/// `monitor.node-state`
+/// The WIT type `monitor.node-state`.
 #[derive(Clone, Copy, Debug, ComponentType, Lower)]
 #[component(record)]
 pub(super) struct NodeState<'a> {
@@ -225,7 +225,7 @@ pub(super) struct NodeState<'a> {
     pub state: &'a str,
 }
 
-/// `monitor.event`
+/// The WIT type `monitor.event`.
 #[derive(Clone, Copy, Debug, ComponentType, Lower)]
 #[component(variant)]
 pub(super) enum Event<'a> {

@@ -1,4 +1,4 @@
-//! The monitor that a component has.
+//! Runs a workload component's monitor over the events of a run.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ impl From<types::Watched> for Watched {
     }
 }
 
-/// Has an instance of its own watch a run; `tell` tells it what happened.
+/// Runs the monitor in a fresh instance. `tell` feeds the run's events to the watcher that it is given.
 pub(super) fn watch(
     component: &Arc<Component>,
     options: &Options,
@@ -38,7 +38,7 @@ pub(super) fn watch(
             observe.call(store, (time_ns, event))
         });
         for Found { rule, text, .. } in found.map(|(found,)| found).into_iter().flatten() {
-            // What is wrong once is often wrong from there on.
+            // Keep only each rule's first violation, because later ones are often its consequences.
             if findings.iter().all(|earlier| earlier.which.as_ref() != Some(&rule)) {
                 let finding = Finding::overall(Anomaly::BrokenRule, text);
                 findings.push(Finding { which: Some(rule), time_ns: u64::try_from(time_ns).ok(), ..finding });

@@ -1,4 +1,5 @@
-//! What a component runs on that is a workload: random numbers while it generates, and a constant world otherwise.
+//! The host environment of a workload component. It provides seeded random numbers during `next`, and is
+//! otherwise identical in every run.
 
 use std::mem;
 
@@ -8,35 +9,36 @@ use wasmtime::{Result, format_err};
 
 use crate::workload::Draws;
 
-/// Lines of a workload that are shown. One that prints in each call would bury everything else.
+/// The maximum number of a workload's output lines to print. A workload that prints in every call would flood
+/// the terminal.
 const MAX_LINES: usize = 1_000;
 
 /// The imports of one instance.
 #[derive(Default)]
 pub(super) struct World {
-    /// What is drawn from, while the workload may.
+    /// The generator's random stream, which is present only during `next`.
     draws: Option<Draws>,
-    /// How often WASI has been asked for random numbers.
+    /// The state of the fixed sequence that WASI returns as random numbers.
     wasi_draws: u64,
-    /// What was printed in this call, and how much before.
+    /// The lines that the component has printed during the current call.
     printed: Vec<String>,
     shown: usize,
 }
 
 impl World {
-    /// Lends out the numbers that are drawn from.
+    /// Takes the generator's random stream for one call, and leaves a placeholder in `draws`.
     pub fn lend(&mut self, draws: &mut Draws) {
         self.draws = Some(mem::replace(draws, Draws::from_seed([0; 32])));
     }
 
-    /// Gives them back.
+    /// Returns the stream that [`Self::lend`] took.
     pub fn give_back(&mut self, draws: &mut Draws) {
         if let Some(lent) = self.draws.take() {
             *draws = lent;
         }
     }
 
-    /// `host.random`
+    /// Implements the import `host.random`.
     pub fn draw(&mut self) -> Result<u32> {
         let draws = self.draws.as_mut().ok_or_else(|| {
             format_err!("the workload drew a random number outside `next`, which a replay cannot reproduce")
@@ -44,7 +46,7 @@ impl World {
         Ok(draws?.next_u32())
     }
 
-    /// Shows what was printed, on standard error.
+    /// Writes the buffered output to stderr, with `name` as a prefix.
     pub fn show(&mut self, name: &str) {
         for line in self.printed.drain(..) {
             self.shown += 1;
@@ -54,13 +56,13 @@ impl World {
         }
     }
 
-    /// Forgets what was printed: it is told as the reason of a failure.
+    /// Discards the buffered output after a trap, whose reason already reports it.
     pub fn forget(&mut self) {
         self.printed.clear();
     }
 }
 
-/// The same each time: whatever differed from run to run would make a replay go another way.
+/// Clocks and WASI randomness are fixed, because any variation between runs would make a replay diverge.
 impl Surroundings for World {
     fn now_ns(&mut self) -> u64 {
         0
@@ -70,7 +72,7 @@ impl Surroundings for World {
         0
     }
 
-    /// Languages draw when they make a hash table.
+    /// Returns a fixed sequence. Language runtimes need random numbers to seed their hash tables.
     fn random(&mut self) -> u64 {
         self.wasi_draws = self.wasi_draws.wrapping_add(0x9e37_79b9_7f4a_7c15);
         self.wasi_draws

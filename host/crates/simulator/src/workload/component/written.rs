@@ -1,10 +1,10 @@
-//! An entry of a history on its way into a component.
+//! Serializes a history entry to pass it to a component.
 
 use glomers_checker::history::{Kind, Op, Process, Value};
 
 use super::types::{self, Entry};
 
-/// What an entry of a history says, as JSON.
+/// The value and error of a history entry as JSON text, from which an [`Entry`] borrows.
 pub(super) struct Written {
     value: String,
     error: String,

@@ -23,9 +23,9 @@ enum Fault {
     SharesOffset,
     /// The third message of every key is stored twice.
     StoresTwice,
-    /// Polls leave out the second message of what is there.
+    /// Polls omit the second available message.
     Skips,
-    /// The first offset ever committed of a key is the one that is listed.
+    /// Listings return each key's first committed offset instead of its latest.
     KeepsFirstCommit,
     /// Listed offsets are higher than those committed.
     ListsMore,
@@ -96,7 +96,7 @@ fn run(ops: usize, fault: Fault) -> Simulation {
     Simulation::of("kafka").run(ops, |_, request| logs.serve(request, fault))
 }
 
-/// A client of its own, driven by hand.
+/// Creates a workload that a test calls directly, without a simulation.
 fn kafka() -> Kafka {
     Kafka::new(&options())
 }
@@ -335,7 +335,8 @@ fn committed_offsets_that_cannot_be_right_are_warnings() {
         let mut checked = Simulation::of("kafka").run(2_000, |_, request| logs.serve(request, fault)).check();
         assert_eq!(checked.warnings.is_empty(), fault == Fault::None, "{:?}", checked.warnings.first());
         assert!(checked.warnings.iter().any(|warning| warning.text.contains(what)) || what.is_empty());
-        // Maelstrom asks nothing of committed offsets, and a replica may be behind.
+        // Strict mode ignores these warnings: Maelstrom does not check committed offsets, and a replica may
+        // lag.
         let before = checked.valid;
         checked.hold_strictly();
         assert_eq!(checked.valid, before);

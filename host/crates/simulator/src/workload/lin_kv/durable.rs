@@ -1,10 +1,12 @@
 //! The checker of the level `durable-writes`. Each key must satisfy three rules:
 //!
 //! 1. A read finds no value, or that of a write which began before the read ended and did not fail.
-//! 2. The acknowledged writes, with any subset of those of unknown outcome, are linearizable. A `cas` is a write.
+//! 2. The acknowledged writes, with any subset of those of unknown outcome, are linearizable. A `cas` is a
+//!    write.
 //! 3. The nodes' last final reads agree, and return the value that such an order leaves.
 //!
-//! The verdict is unknown unless some write of the load was acknowledged, and each key with such a write has a final read.
+//! The verdict is unknown unless some write of the load was acknowledged, and each key with such a write has
+//! a final read.
 
 mod register;
 #[cfg(test)]
@@ -20,7 +22,7 @@ use serde_json::value::to_raw_value;
 
 use self::register::{Ending, Read, Register, Write};
 
-/// How many violations of the first and the third rule are kept.
+/// The maximum number of findings about reads: unwritten values, lost writes and divergence.
 const MAX_FINDINGS: usize = 100;
 
 /// Checks a lin-kv history.
@@ -28,7 +30,7 @@ pub(super) fn check(history: &History) -> Checked {
     let writes = order_writes(history);
     let (registers, malformed) = Register::all(history);
     let reads = check_reads(history, &with_endings(registers, &writes), malformed);
-    // Its warnings are about reads, which may be stale here.
+    // Drop the linearizability checker's warnings. They concern reads, which may be stale at this level.
     let writes = Checked { warnings: Vec::new(), ..Checked::new(writes.valid, &writes) };
     Checked::all(vec![("reads", reads), ("writes", writes)])
 }
@@ -40,7 +42,8 @@ pub(super) fn unsettled_keys(history: &History) -> Vec<Value> {
     registers.into_iter().filter(|(_, ending)| is_unsettled(ending)).map(|(it, _)| it.key.clone()).collect()
 }
 
-/// Checks the second rule. Reads are marked as failed and not removed, so that findings keep their indices.
+/// Checks that the writes are linearizable (rule 2). Reads are marked as failed instead of removed, so that
+/// findings keep their indices.
 fn order_writes(history: &History) -> LinearResult {
     let without_result = |op: &Op| match (op.kind, &*op.f) {
         (Kind::Ok, "read") => Op { kind: Kind::Fail, ..op.clone() },
@@ -59,7 +62,8 @@ fn with_endings<'h>(registers: Vec<Register<'h>>, writes: &LinearResult) -> Vec<
     registers.into_iter().map(with_ending).collect()
 }
 
-/// Checks the first and the third rule, and that there is evidence.
+/// Checks that reads return written values (rule 1) and that final reads agree on a possible last value (rule
+/// 3). The verdict is unknown without acknowledged writes and their final reads.
 fn check_reads(history: &History, registers: &[(Register<'_>, Ending)], malformed: Option<&Op>) -> Checked {
     let with = |wanted: Ending| {
         registers.iter().filter(move |(_, ending)| *ending == wanted).map(|(register, _)| register)
@@ -123,7 +127,7 @@ fn diverged(history: &History, register: &Register<'_>) -> Finding {
         .involving(last.into_iter().chain(roles(&reads)))
 }
 
-/// The first read that breaks the first rule.
+/// Reports the first read of a value that no write could have stored by then (rule 1).
 fn unwritten(history: &History, register: &Register<'_>) -> Option<Finding> {
     let Read { invocation, completion, value } = *register.unwritten_reads().next()?;
     let read =

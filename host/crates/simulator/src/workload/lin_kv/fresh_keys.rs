@@ -1,5 +1,5 @@
-//! The load of the level `durable-writes`. Only the last write of a key can be missed in the end, so each key gets a few
-//! writes and is then left alone.
+//! The operation generator for `durable-writes`. A final read can reveal the loss of only a key's last write,
+//! so each key gets a few writes and is then retired.
 
 use glomers_checker::history::{Kind, Op, Value};
 use rand::RngExt;
@@ -7,13 +7,15 @@ use rand::RngExt;
 use super::keyed;
 use crate::workload::{Draws, Invocation};
 
-/// The most acknowledged writes that one of the first keys gets.
+/// The initial upper bound on the number of acknowledged writes after which a key is retired.
 const WRITES_PER_KEY: i64 = 3;
 
-/// That limit grows by one after this many keys, so that the final reads remain a small part of a long run.
+/// The bound on writes per key grows by one after this many keys, so that final reads remain a small part of
+/// a long run.
 const KEYS_PER_EXTRA_WRITE: i64 = 16;
 
-/// A key is also left after this many attempts beyond its limit, because each unknown outcome may hide a loss.
+/// A key is also retired after this many attempts beyond its write limit, because each unknown outcome may
+/// hide a loss.
 const SPARE_ATTEMPTS: i64 = 6;
 
 /// Reads choose among this many of the latest keys.
@@ -24,7 +26,8 @@ pub(super) struct FreshKeys {
     /// The first value of each key is below this. Later ones count up, so no key gets a value twice.
     first_values: i64,
     current: Option<Key>,
-    /// Whether a `cas` has succeeded. Until then each expects the latest value, so that a short test has one that does.
+    /// Whether any `cas` has succeeded. Until then, every `cas` expects the latest value, so that even a
+    /// short test has a successful one.
     has_swapped: bool,
 }
 
@@ -53,7 +56,7 @@ impl FreshKeys {
         let key = self.open_key(rng);
         let value = key.next_value;
         (key.next_value, key.attempts_left) = (value.wrapping_add(1), key.attempts_left - 1);
-        // A `cas` that expects a replaced value succeeds on a node that compares with a stale copy.
+        // Sometimes expect an overwritten value, to catch a node that compares against a stale copy.
         let is_outdated = has_swapped && rng.random_ratio(1, 4);
         let from = if is_outdated { key.acknowledged.first() } else { key.acknowledged.last() };
         match from.filter(|_| rng.random()) {

@@ -3,12 +3,12 @@
 use glomers_checker::checker::txn;
 use glomers_protocol::quote;
 
-/// What a key-value store promises.
+/// The consistency guarantee of a key-value store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RegisterLevel {
     /// Every operation takes effect between its request and its reply.
     Linearizable,
-    /// Reads may be stale, but acknowledged writes must last.
+    /// Reads may be stale, but acknowledged writes must never be lost.
     DurableWrites,
 }
 
@@ -16,7 +16,8 @@ impl RegisterLevel {
     /// The name of [`RegisterLevel::DurableWrites`].
     pub const DURABLE_WRITES: &str = "durable-writes";
 
-    /// The level that a value of the flag names. For single keys, strict serializability is linearizability.
+    /// Parses a value of `--consistency-models`. For single keys, strict serializability equals
+    /// linearizability.
     pub fn named(models: &str) -> Option<RegisterLevel> {
         match models {
             "linearizable" | "strict-serializable" => Some(RegisterLevel::Linearizable),
@@ -25,7 +26,8 @@ impl RegisterLevel {
         }
     }
 
-    /// The level of a test. Maelstrom's lin-kv ignores the models of transactions, so they select the default.
+    /// Like [`Self::named`], but transactional models select `Linearizable`, because Maelstrom's lin-kv
+    /// ignores them.
     pub(super) fn of(models: &str) -> Result<RegisterLevel, String> {
         let default = || models.parse::<txn::Options>().ok().map(|_| RegisterLevel::Linearizable);
         RegisterLevel::named(models).or_else(default).ok_or_else(|| {

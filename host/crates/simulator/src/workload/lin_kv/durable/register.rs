@@ -1,4 +1,4 @@
-//! The operations on one key, and what its final reads show.
+//! Groups a history's operations by key, and checks each key's final reads.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use rustc_hash::FxHashMap;
 pub(super) struct Write<'h> {
     pub invocation: &'h Op,
     pub completion: Option<&'h Op>,
-    /// The value that it leaves.
+    /// The value that the operation stores.
     pub value: &'h Value,
 }
 
@@ -25,18 +25,19 @@ pub(super) struct Read<'h> {
     pub value: &'h Value,
 }
 
-/// What the final reads of a key show.
+/// The outcome of checking a key's final reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ending {
-    /// The third rule holds, or the key has nothing to check, or it breaks another rule that makes this one meaningless.
+    /// The final reads are correct, or there is nothing to check, or another violation makes the check
+    /// meaningless.
     Settled,
     /// A write was acknowledged, and there is no final read.
     Unread,
-    /// No node has a value that the writes can leave.
+    /// No node returns a value with which a linearization of the writes can end.
     Lost,
-    /// A node has such a value, and another has a different one.
+    /// The nodes return different values, and no write is known to be lost.
     Diverged,
-    /// The search for an order reached its limit.
+    /// The linearizability search exhausted its budget.
     Undecided,
 }
 
@@ -47,12 +48,14 @@ pub(super) struct Register<'h> {
     writes: Vec<Write<'h>>,
     pub failed: Vec<Write<'h>>,
     reads: Vec<Read<'h>>,
-    /// Each node's last final read. If that has no result, the node's earlier ones do not count, because they may be stale.
+    /// Each node's last final read. If that has no result, the node's earlier ones do not count, because they
+    /// may be stale.
     last_reads: BTreeMap<String, Option<Read<'h>>>,
 }
 
 impl<'h> Register<'h> {
-    /// The registers in order of appearance, and the first operation that cannot be interpreted. Its key is left out.
+    /// Returns the registers in order of appearance, and the first malformed operation. A key with a
+    /// malformed operation is omitted.
     pub fn all(history: &'h History) -> (Vec<Register<'h>>, Option<&'h Op>) {
         let mut registers: Vec<Option<Register<'h>>> = Vec::new();
         let mut places: FxHashMap<&Value, usize> = FxHashMap::default();
@@ -118,14 +121,15 @@ impl<'h> Register<'h> {
             .filter_map(|write| Some((write, write.completion.filter(|op| op.kind == Kind::Ok)?)))
     }
 
-    /// Whether the load has an acknowledged write. The writes among the final reads only make the cluster catch up.
+    /// Whether a write was acknowledged during the load. Final-phase writes do not count, because they only
+    /// prompt replicas to catch up.
     pub fn needs_final_read(&self) -> bool {
         self.acknowledged().any(|(write, _)| !write.invocation.is_final)
     }
 
-    /// The reads that break the first rule.
+    /// The reads of a value that no write could have stored by the time they completed.
     pub fn unwritten_reads(&self) -> impl Iterator<Item = &Read<'h>> {
-        // The earliest write of a value is inserted last.
+        // Iterate in reverse, so that the map keeps the earliest write of each value.
         let written: FxHashMap<&Value, usize> =
             self.writes.iter().rev().map(|write| (write.value, write.invocation.index)).collect();
         self.reads.iter().filter(move |read| {
@@ -151,7 +155,8 @@ impl<'h> Register<'h> {
         self.acknowledged().filter(|(write, _)| reads.iter().all(|read| read.value != write.value)).last()
     }
 
-    /// Checks the third rule. `is_ordered` says whether the second one holds.
+    /// Checks that the final reads agree on a possible last value. `is_ordered` says whether the writes are
+    /// linearizable.
     pub fn ending(&self, is_ordered: bool) -> Ending {
         let mut values: Vec<&Value> = self.final_reads().iter().map(|read| read.value).collect();
         values.sort();
@@ -174,7 +179,8 @@ impl<'h> Register<'h> {
         }
     }
 
-    /// Whether an order of the writes ends with this value. At least one of them is acknowledged.
+    /// Whether some linearization of the writes ends with `value`. It assumes that at least one write was
+    /// acknowledged.
     fn can_leave(&self, value: &Value) -> Valid {
         if value.is_null() {
             return Valid::False;

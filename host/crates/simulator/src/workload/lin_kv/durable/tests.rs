@@ -104,7 +104,8 @@ impl Call {
     }
 }
 
-/// Up to six overlapping operations with arbitrary results, and then up to three final reads by two processes.
+/// Up to six overlapping operations with arbitrary results, and then up to three final reads by two
+/// processes.
 fn generate(rng: &mut ChaCha8Rng) -> (Vec<Call>, Vec<String>) {
     let (mut calls, mut lines, mut open) = (Vec::new(), Vec::new(), Vec::<Call>::new());
     let (load, usual) = (rng.random_range(1..=6), rng.random_range(0..=3));
@@ -148,7 +149,7 @@ fn possible_ends(value: u8, writes: &[Call]) -> BTreeSet<u8> {
     ends
 }
 
-/// The first rule that is broken, or else whether there is evidence.
+/// A reference checker that tries every order. Returns the first violation's name, "unknown" or "valid".
 fn brute_force(calls: &[Call]) -> &'static str {
     let (reads, mut writes): (Vec<Call>, Vec<Call>) =
         calls.iter().partition(|call| call.f.starts_with("read"));
