@@ -1,5 +1,5 @@
-//! The nodes of a cluster, whatever they are made of: plugins in this process and in virtual time, or processes on
-//! pipes and in real time. The run loop is the same for both.
+//! The interface between the event loop and the nodes. The same loop drives in-process plugins in virtual
+//! time and child processes in real time.
 
 use std::fmt;
 
@@ -13,38 +13,39 @@ use super::nemesis::Skew;
 use super::network::Links;
 use super::offence;
 
-/// Something that came out of a node.
+/// An event that a node produced.
 #[derive(Debug)]
 pub enum Output<'a> {
-    /// A message.
+    /// The node sent a message.
     Message {
-        /// Whom the node says it is from.
+        /// The sender that the node put in the message.
         src: &'a str,
-        /// To whom.
+        /// The recipient.
         dest: &'a str,
-        /// Its body, an object.
+        /// The body, a JSON object.
         body: &'a str,
     },
     /// The node is dead.
     Death(Death),
-    /// The node did something that it should not, and lives.
+    /// The node violated the protocol, but keeps running.
     Offence {
-        /// What kind of thing.
+        /// The kind of violation.
         kind: offence::Kind,
-        /// What, in words.
+        /// A description for the user.
         text: String,
-        /// The beginning of what it wrote.
+        /// The start of the offending output.
         quote: Option<String>,
     },
-    /// The node's plugin was swapped, with what is to be said about that, or was not, with the reason.
+    /// The outcome of a plugin swap: a summary if it succeeded, or the reason why it failed.
     Swap(Result<String, String>),
-    /// The node wants what it has written to last; [`Cluster::synced`] tells it when that is so.
+    /// The node requested a disk sync with this call ID. [`Cluster::synced`] reports its completion.
     Sync(u64),
-    /// What the node's plugin says of an assertion.
+    /// The node's plugin declared or evaluated an assertion.
     Assertion(Said),
 }
 
-/// A problem with a swap that the node survived. [`Output`] is released, and cannot gain a variant.
+/// A problem with a swap that the node survived. It is a separate type, because a new variant of [`Output`]
+/// would break the released API.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum SwapIncident {
@@ -63,18 +64,18 @@ pub enum SwapIncident {
 /// How a node died.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Death {
-    /// The reason in one line: the node's own words, if it had any.
+    /// A one-line reason, with the node's own error message if there is one.
     pub reason: String,
-    /// The author's own functions, innermost first (`at FUNCTION`), or the last lines a process wrote.
+    /// The stack frames in user code, innermost first (`at FUNCTION`), or a process's last lines of output.
     pub details: Vec<String>,
 }
 
-/// What a node has written since it was started, as far as it is kept.
+/// A summary of a node's output since its last start.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Written {
-    /// What came through its standard output; none if it is a plugin, whose messages do not go through a pipe.
+    /// A summary of stdout, or `None` if the node's messages do not go through a pipe, as with a plugin.
     pub pipe: Option<Pipe>,
-    /// The last lines of its standard output and error, or of its log; one without a line break is marked.
+    /// The last lines of the node's stdout and stderr, or of its log. An unterminated line is marked.
     pub tail: Vec<String>,
 }
 
@@ -85,27 +86,27 @@ impl Written {
     }
 }
 
-/// What came through a node's standard output.
+/// A summary of a node's stdout, for diagnosing framing errors.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Pipe {
-    /// How many bytes.
+    /// The number of bytes written.
     pub bytes: u64,
-    /// How it ends, if that is not with a line break.
+    /// The last line, if it lacks a newline.
     pub partial: Option<Partial>,
-    /// The first line that is no message, and why it is none.
+    /// The first line that is not a valid message, and the reason.
     pub junk: Option<(String, String)>,
 }
 
-/// The beginning of a line that has not been ended.
+/// A line of output that has no newline yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Partial {
-    /// How many bytes there are.
+    /// The line's length in bytes.
     pub bytes: usize,
-    /// The first of them, as text.
+    /// The start of the line, as text.
     pub begin: String,
 }
 
-/// How much there is, and what may have been meant to end it.
+/// Prints the length, with a hint if the line ends in a literal backslash and `n`.
 impl fmt::Display for Partial {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} bytes without a newline", self.bytes)?;
@@ -114,37 +115,39 @@ impl fmt::Display for Partial {
     }
 }
 
-/// Nodes, named by their index.
+/// A set of nodes that the event loop drives. Nodes are identified by index.
 pub trait Cluster {
-    /// Starts a node, which then waits for `init`. A node that was killed begins anew.
+    /// Starts or restarts a node, which then waits for `init`.
     fn start(&mut self, node: usize, now_ns: u64);
 
-    /// Ends a node at once.
+    /// Kills a node immediately.
     fn kill(&mut self, node: usize);
 
-    /// Stops a node from running, or lets it go on. The run loop holds back what is for it meanwhile.
+    /// Pauses or resumes a node. The event loop buffers a paused node's events.
     fn pause(&mut self, node: usize, paused: bool);
 
-    /// Makes a node's clocks wrong, or right again. Nothing happens if they are so already.
+    /// Sets a node's clock skew, or removes it for `None`. Setting the current skew again has no effect.
     fn skew(&mut self, node: usize, skew: Option<Skew>, now_ns: u64);
 
-    /// Swaps a node's plugin for its successor, now or as soon as it can be; [`Output::Swap`] tells of it. A node that is killed
-    /// starts with what it ran last. `again` swaps a successor for another instance of it.
+    /// Swaps a node's plugin for its successor as soon as possible, and reports the outcome as
+    /// [`Output::Swap`]. A killed node restarts with the version that it ran last. With `again`, a node that
+    /// already runs the successor gets a new instance of it.
     fn swap(&mut self, node: usize, again: bool, now_ns: u64);
 
-    /// Swaps a node that runs the successor for its first plugin.
+    /// Swaps a node back to its first plugin, if it runs the successor.
     fn swap_back(&mut self, _node: usize, _now_ns: u64) {}
 
-    /// Hands a message to a node. `id` is the message's number in the journal.
+    /// Delivers a message to a node.
     fn deliver(&mut self, node: usize, now_ns: u64, message: Delivery<'_>);
 
-    /// Announces that two messages are waiting for a node. It may leave the next one unread until the one after has arrived.
+    /// Announces that at least two messages are ready for a node, so it may defer reading the first until the
+    /// second is delivered.
     fn expect_more(&mut self, _node: usize) {}
 
-    /// Lets a node do what it wanted to be woken for.
+    /// Runs a node's timers that are due.
     fn fire(&mut self, node: usize, now_ns: u64);
 
-    /// When a node wants to be woken.
+    /// The time at which a node's next timer is due.
     fn next_alarm_ns(&mut self, node: usize) -> Option<u64>;
 
     /// False if [`Cluster::drain`] would hand over nothing. The event loop asks this twice for each event.
@@ -152,7 +155,7 @@ pub trait Cluster {
         true
     }
 
-    /// Hands over what has come out of nodes, in order, with the node's index.
+    /// Passes each pending output to `take`, in order, with its node's index.
     fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>));
 
     /// Takes the incidents of swaps since the last [`Cluster::drain`], with their nodes.
@@ -160,10 +163,10 @@ pub trait Cluster {
         Vec::new()
     }
 
-    /// Waits until a time, or until something comes out of a node before; returns what time it is then.
+    /// Waits until `until_ns` or until a node produces output, and returns the current time.
     fn wait(&mut self, until_ns: u64) -> u64;
 
-    /// What a node had written before this call lasts.
+    /// Notifies a node that a sync has completed, so the writes that it covers are durable.
     fn synced(&mut self, _node: usize, _now_ns: u64, _call: u64) {}
 
     /// Starts the timers of a plugin that still waits for its first message.
@@ -172,12 +175,12 @@ pub trait Cluster {
     /// Selects the plugin for a node's next start: the upgrade, or the one that it began with.
     fn choose_version(&mut self, _node: usize, _is_upgraded: bool) {}
 
-    /// A node's disk, if the bench has it.
+    /// A node's disk, if it is simulated.
     fn disk(&mut self, _node: usize) -> Option<&mut SimulatedDisk> {
         None
     }
 
-    /// What a node shows of its state, as JSON; none if it is down, or shows nothing.
+    /// A node's state as JSON, or `None` if the node is down or exposes no state.
     fn inspect(&mut self, _node: usize, _now_ns: u64) -> Option<String> {
         None
     }
@@ -203,29 +206,30 @@ pub trait Cluster {
         None
     }
 
-    /// How long a node has asked to sleep, if its next alarm is `delay_ns` away. It is `None` if that is unknown, or
-    /// if the alarm may end a delay that the simulator imposed.
+    /// How long a node has asked to sleep, if its next alarm is `delay_ns` away. It is `None` if that is
+    /// unknown, or if the alarm may end a delay that the simulator imposed.
     fn requested_sleep_ns(&mut self, _node: usize, delay_ns: u64) -> Option<u64> {
         Some(delay_ns)
     }
 
-    /// The places at which a node's tasks wait for each other, if they can be seen. Each has a clause, such as
-    /// "2 goroutines wait for a lock", and its stack frames, innermost first.
+    /// The code locations at which a node's tasks are blocked on each other, if known. Each has a
+    /// description, such as "2 goroutines wait for a lock", and its stack frames, innermost first.
     fn blocked_tasks(&mut self, _node: usize) -> Vec<(String, Vec<String>)> {
         Vec::new()
     }
 
-    /// What a node has written.
+    /// Summarizes a node's output since its last start.
     fn written(&mut self, node: usize) -> Written;
 
-    /// Closes a node's input, and gives it a moment to write what it holds back. A plugin holds nothing back.
+    /// Closes a node's stdin, and waits briefly for it to flush buffered output. Plugins have no such buffer.
     fn end_input(&mut self, _node: usize) {}
 
-    /// Ends all nodes and returns what each has logged.
+    /// Stops all nodes and returns their logs.
     fn stop(&mut self) -> Vec<Log>;
 }
 
-/// Real servers that carry the messages of a cluster, such as NATS. Each server is named by the nodes that connect to it.
+/// Real servers that carry the messages of a cluster, such as NATS. Each server is named by the nodes that
+/// connect to it.
 pub trait Broker {
     /// Whether the event loop only observes the messages between nodes, and does not deliver them.
     fn carries_messages(&self) -> bool {
@@ -268,7 +272,7 @@ impl dyn Cluster + '_ {
 /// A message to be handed to a node.
 #[derive(Clone, Copy, Debug)]
 pub struct Delivery<'a> {
-    /// Its number in the journal.
+    /// The message's ID in the journal.
     pub id: u32,
     /// The sender.
     pub src: &'a str,

@@ -1,4 +1,5 @@
-//! Disks that crash like real ones: what was synced lasts, and of the rest a crash keeps what it likes.
+//! Simulated disks with realistic crash behaviour. Synced writes are durable, and a crash may keep, lose or
+//! tear the others.
 
 mod archive;
 mod loss;
@@ -11,44 +12,45 @@ use rustc_hash::FxHashSet;
 use self::archive::{Archive, Revision};
 pub use self::loss::Loss;
 
-/// What one call has written.
+/// The changes of one write call.
 #[derive(Debug)]
 struct Write {
     changes: Vec<Change>,
-    /// Whether a crash keeps all of it or nothing.
+    /// Whether the write is atomic, so that a crash cannot tear it.
     is_whole: bool,
-    /// When, on the run's clock.
+    /// The time of the write, on the run's clock.
     time_ns: u64,
-    /// How many writes came before it.
+    /// The write's sequence number on this disk, from 0.
     number: u64,
 }
 
-/// What a crash keeps of what was not synced.
+/// The unsynced writes that survive a crash.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Kept {
-    /// These writes, by their places since the last sync, in ascending order.
+    /// The indices of the survivors among the unsynced writes, in ascending order.
     pub writes: Vec<u32>,
-    /// Of the last of them only this share of its value, from the beginning, unless it must be kept whole.
+    /// If set, the last surviving write is torn, and keeps only this leading fraction of each value. An
+    /// atomic write is never torn.
     pub torn_after: Option<f64>,
 }
 
-/// The disk of a simulated node, which outlives it.
+/// The disk of a simulated node. It persists across the node's restarts.
 #[derive(Default)]
 pub struct SimulatedDisk {
     contents: Contents,
-    /// What a crash cannot take away.
+    /// The contents that survive any crash.
     lasting: Contents,
-    /// What it can.
+    /// The writes that a crash may lose, oldest first.
     unsynced: VecDeque<Write>,
     /// Unfinished syncs, each with the numbers of the writes that it covers, in ascending order.
     syncs: VecDeque<(u64, Vec<u64>)>,
-    /// How many writes there have been.
+    /// The total number of writes so far.
     writes: u64,
     /// Whether a write survives only together with the earlier writes to its keys.
     orders_keys: bool,
-    /// The earlier states of `lasting`, if the run may restore one.
+    /// The earlier durable states, if the run may restore one.
     archive: Option<Box<Archive>>,
-    /// Syncs that have been asked for and nobody has heard of.
+    /// The call IDs of requested syncs that have not been reported to the event loop yet.
     pub asked: Vec<u64>,
     /// The time on the run's clock.
     pub now_ns: u64,
@@ -61,14 +63,15 @@ impl SimulatedDisk {
         SimulatedDisk { contents, lasting, ..SimulatedDisk::default() }
     }
 
-    /// An empty disk for a file system. A name or a sector goes through its states in order, so the removal of a file cannot
-    /// survive without the rename that gave the file its name.
+    /// Creates an empty disk for a file system. Writes to one key, such as a file name or a sector, become
+    /// durable in order. The removal of a file therefore cannot survive without the rename that gave the file
+    /// its name.
     #[cfg(any(test, feature = "wasm"))]
     pub(crate) fn with_ordered_keys(limits: DiskLimits) -> SimulatedDisk {
         SimulatedDisk { orders_keys: true, ..SimulatedDisk::new(limits) }
     }
 
-    /// The places of the selected unsynced writes and of the writes that they depend on, in ascending order.
+    /// The indices of the selected unsynced writes and of the writes that they depend on, in ascending order.
     fn with_dependencies(&self, is_selected: impl Fn(u32, &Write) -> bool) -> Vec<u32> {
         let (mut places, mut keys) = (Vec::new(), FxHashSet::default());
         for (place, write) in (0..self.unsynced()).zip(&self.unsynced).rev() {
@@ -114,24 +117,24 @@ impl SimulatedDisk {
         });
     }
 
-    /// A sync is done: the writes that it covers are durable.
+    /// Completes a sync, which makes the writes that it covers durable.
     pub fn finish(&mut self, call: u64) {
         let Some(place) = self.syncs.iter().position(|(sync, _)| *sync == call) else { return };
         let (_, numbers) = self.syncs.remove(place).expect("it is there");
         self.persist(&numbers);
     }
 
-    /// How many writes a crash could take away now.
+    /// The number of writes that a crash could lose now.
     pub fn unsynced(&self) -> u32 {
         u32::try_from(self.unsynced.len()).unwrap_or(u32::MAX)
     }
 
-    /// When each of them was written.
+    /// The time of each unsynced write.
     pub fn unsynced_ns(&self) -> Vec<u64> {
         self.unsynced.iter().map(|write| write.time_ns).collect()
     }
 
-    /// The node is gone, and with it what was not synced, but for what is kept.
+    /// Simulates a crash, which discards the unsynced writes except `kept`. Returns a summary of the loss.
     pub fn crash(&mut self, kept: &Kept) -> Loss {
         let mut loss = Loss::default();
         let mut kept = kept.clone();
@@ -176,7 +179,7 @@ impl SimulatedDisk {
         self.writes > 0
     }
 
-    /// Everything is gone.
+    /// Erases all data, including synced data.
     pub fn wipe(&mut self) {
         self.crash(&Kept::default());
         self.lasting.clear();
@@ -202,8 +205,8 @@ impl SimulatedDisk {
         }
     }
 
-    /// A value that lasts cannot be read any more: that of the how manyth key, counted in a circle. Returns the key, as people
-    /// read it.
+    /// Makes one durable value unreadable. `place` is the index of its key, modulo the number of keys.
+    /// Returns the key in printable form, or `None` if nothing is durable.
     pub fn spoil(&mut self, place: u64) -> Option<String> {
         let count = self.lasting.keys().count() as u64;
         let key = self.lasting.keys().nth(place.checked_rem(count)? as usize)?.to_vec();
@@ -250,7 +253,8 @@ mod tests {
         expected.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
     }
 
-    /// Of `a`, synced, and `b`, `c`, `d`, not synced, though a sync for `b` is under way.
+    /// Returns the contents after a crash at which `a` is synced, a sync of `b` is in flight, and `c` and `d`
+    /// are unsynced.
     fn after(kept: &[u32], torn_after: Option<f64>) -> Vec<(String, String)> {
         let mut disk = SimulatedDisk::default();
         write(&mut disk, "a", "first", false);

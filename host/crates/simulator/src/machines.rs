@@ -1,5 +1,5 @@
-//! What a cluster of programs has besides its nodes' processes: network stacks, files and, beside servers, client programs. These
-//! keep working while a process is paused or killed.
+//! The simulated machines on which programs run: their network stacks, files and, for servers, client
+//! programs. These keep working while a node's process is paused or killed.
 
 use std::net::SocketAddrV4;
 
@@ -10,11 +10,11 @@ use crate::nemesis::Fault;
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Ports {
-    /// Where it listens.
+    /// The addresses on which the node listens.
     pub listeners: Vec<SocketAddrV4>,
-    /// The ports of its own machine that it dialled, and on which nothing ever listened.
+    /// The local ports that the node dialled and on which nothing ever listened.
     pub missing: Vec<u16>,
-    /// The same for its client program.
+    /// Like `missing`, but for the ports that the node's client program dialled.
     pub missing_for_client: Vec<u16>,
 }
 
@@ -22,12 +22,13 @@ pub struct Ports {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Startup {
-    /// All start together, and every exit is a crash.
+    /// All nodes start together, and every exit is a crash.
     #[default]
     Unsupervised,
-    /// All start together, and a server that gives up before the load is restarted.
+    /// All nodes start together, and a server that exits deliberately before the load is restarted.
     Together,
-    /// Each starts once the one before it serves. All but the first are also restarted if they fail to rejoin after a fault.
+    /// Each node starts once the previous one is serving. All but the first are also restarted if they fail
+    /// to rejoin after a fault.
     InTurn,
 }
 
@@ -36,10 +37,12 @@ pub trait Machines {
     /// Whether the nodes' program can open sockets.
     fn has_sockets(&self) -> bool;
 
-    /// Whether the nodes are servers. Each then has a client program, which receives the node's Maelstrom messages.
+    /// Whether the nodes are servers. Each then has a client program, which receives the node's Maelstrom
+    /// messages.
     fn has_clients(&self) -> bool;
 
-    /// Whether disks and processors are fast before the load and after the faults, like the network between the machines.
+    /// Whether disk and scheduling delays are reduced during startup and final recovery, as network latency
+    /// is.
     fn can_calm(&self) -> bool {
         false
     }
@@ -49,12 +52,13 @@ pub trait Machines {
         Startup::Unsupervised
     }
 
-    /// Whether a node's last process chose to exit, as `log.Fatal` does. A panic or a limitation of the simulator is no choice.
+    /// Whether a node's last process exited deliberately, as with `log.Fatal`. A panic or a limitation of the
+    /// simulator does not count.
     fn has_given_up(&self, _node: usize) -> bool {
         false
     }
 
-    /// Hands over the segments that leave now, and each time at which a machine newly wants [`Machines::wake`].
+    /// Passes outgoing TCP segments to `send`, and newly requested times for [`Machines::wake`] to `plan`.
     fn flush(
         &mut self,
         now_ns: u64,
@@ -68,7 +72,8 @@ pub trait Machines {
     /// Hands a message to a node's client program, or a segment to its machine.
     fn deliver_to_client(&mut self, node: usize, now_ns: u64, message: Delivery<'_>);
 
-    /// Tells the machine that sent a segment that it was lost. It is that of `node`, or of its client program.
+    /// Notifies the sender of a segment that the segment was lost. The sender is the machine of `node` or of
+    /// its client program.
     fn note_loss(&mut self, node: usize, now_ns: u64, segment: Delivery<'_>);
 
     /// Ends a node's process, and leaves its operating system running.
@@ -77,7 +82,8 @@ pub trait Machines {
     /// Aborts a node's connections with other machines.
     fn reset_connections(&mut self, node: usize);
 
-    /// Applies a fault that damages files to one file of a node that is down. Returns what was done, if it has a file.
+    /// Damages one file of a stopped node. Returns a description of the damage, or `None` if the node has no
+    /// file.
     fn damage_file(&mut self, node: usize, fault: Fault, seed: u64) -> Option<String>;
 
     /// The ports of each node, if they are known.
@@ -85,10 +91,11 @@ pub trait Machines {
         Vec::new()
     }
 
-    /// The first node that was refused something which may work natively, and a clause about it that follows its name.
+    /// The first node that hit a limitation of the simulator, with a description to print after the node's
+    /// name.
     fn limitation(&mut self) -> Option<(usize, String)>;
 
-    /// The first node that dialled an absent service on its own machine. Returns it with a clause about that, and with advice.
+    /// The first node that dialled a missing service on its own machine, with a description and advice.
     fn local_refusal(&self) -> Option<(usize, String, String)> {
         None
     }

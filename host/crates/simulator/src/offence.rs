@@ -1,56 +1,57 @@
-//! What nodes do that they should not, and that does not end the run. Most of it is fatal under Maelstrom, which stops
-//! reading a node's output at such a message and says nothing (spec §3.4, §19); here the run goes on and the node is named.
+//! Offences: protocol violations by a node that do not end the run. At many of them, Maelstrom silently stops
+//! reading the node's output (spec §3.4, §19). The simulator continues, and reports the node.
 
 use glomers_checker::checker::Anomaly;
 use glomers_protocol::{excerpt, without_numbers};
 
 use super::journal::MessageId;
 
-/// How many different causes of one kind are reported for a node. Further ones are counted with the last.
+/// The maximum number of distinct causes reported per node and kind of offence. Further causes are counted
+/// with the last one.
 const MAX_CAUSES: usize = 8;
 
-/// What Maelstrom does about it, in words.
+/// The text that explains Maelstrom's reaction to a fatal violation.
 pub const MUTED: &str = "Maelstrom would stop reading this node's output";
 
-/// A kind of misbehaviour.
+/// A kind of protocol violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// A line of its output is not a message.
+    /// A line of the node's output is not a message.
     NotAMessage,
-    /// Something stands behind a message in its line. Maelstrom passes over that.
+    /// A line has trailing text after its message. Maelstrom ignores that text.
     MoreThanAMessage,
-    /// A line of its output is not UTF-8. Maelstrom replaces what it cannot read.
+    /// A line of the node's output is not UTF-8. Maelstrom replaces the invalid bytes.
     NotUtf8,
-    /// A message in the name of somebody who does not exist.
+    /// A message's `src` does not exist.
     UnknownSource,
-    /// A message in the name of somebody else who is there, and did not send it. Maelstrom believes it.
+    /// A message's `src` names another existing participant. Maelstrom accepts it.
     FalseSource,
-    /// A message to somebody who does not exist and never did.
+    /// A message's `dest` has never existed.
     UnknownDestination,
     /// A message to a node that has not been started yet.
     TooEarly,
-    /// A message to a client that has given up and is gone.
+    /// A message to a client that has timed out and closed.
     TooLate,
-    /// An answer to a client that is there and has given up. Maelstrom discards it in silence.
+    /// A reply to a client that is still open, after the request timed out. Maelstrom silently discards it.
     Late,
-    /// A message to a client that is there, which answers nothing the client waits for.
+    /// A message to an open client that matches none of its pending requests.
     AnswersNothing,
-    /// A request that a service cannot make sense of, refuses as malformed, or has to complete.
+    /// A service request that is unintelligible, malformed or incomplete.
     BadRequest,
-    /// A request to a service without a `msg_id`, though an answer is wanted.
+    /// A service request that needs a reply but has no `msg_id`.
     NamelessRequest,
-    /// More output than the bench can read.
+    /// The node writes more output than the test can process.
     Flood,
-    /// It does not read its input.
+    /// The node does not read its stdin.
     Deaf,
-    /// It did not get ready again after it was restarted.
+    /// The node did not become ready after a restart.
     NotRestarted,
-    /// It left every request unanswered to the end.
+    /// The node left every request unanswered until the end of the run.
     Mute,
 }
 
 impl Kind {
-    /// The same as findings name it.
+    /// The anomaly under which findings report this kind.
     pub fn anomaly(self) -> Anomaly {
         match self {
             Kind::NotAMessage | Kind::MoreThanAMessage => Anomaly::NotAMessage,
@@ -81,7 +82,7 @@ impl Kind {
         matches!(self, Kind::NotAMessage | Kind::UnknownSource | Kind::UnknownDestination)
     }
 
-    /// Whether it makes a run invalid under `--strict`.
+    /// Whether this kind makes a run invalid under `--strict`.
     pub fn is_invalid_if_strict(self) -> bool {
         self.is_fatal_under_maelstrom() || matches!(self, Kind::FalseSource | Kind::MoreThanAMessage)
     }
@@ -92,43 +93,45 @@ impl Kind {
     }
 }
 
-/// Something that should not have happened and did not end the run.
+/// A protocol violation that did not end the run, with a count of its occurrences.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offence {
-    /// Which node.
+    /// The name of the offending node.
     pub culprit: String,
-    /// The first time, on the run's clock.
+    /// The time of the first occurrence, on the run's clock.
     pub time_ns: u64,
-    /// What kind.
+    /// The kind of violation.
     pub kind: Kind,
-    /// What, the first time, in words.
+    /// A description of the first occurrence.
     pub text: String,
-    /// The beginning of what it wrote, the first time.
+    /// The start of the offending output, from the first occurrence.
     pub quote: Option<String>,
-    /// The first message that shows it.
+    /// The first message that demonstrates the violation.
     pub message: Option<MessageId>,
-    /// How often.
+    /// The number of occurrences.
     pub count: usize,
 }
 
 impl Offence {
-    /// What tells it from other offences of its kind: its description without numbers, or nothing if they are all alike.
+    /// The key that distinguishes offences of one kind: the description without its numbers. It is `None` for
+    /// kinds whose occurrences are all merged.
     pub(super) fn cause(&self) -> Option<String> {
         self.kind.has_causes().then(|| without_numbers(&self.text))
     }
 
-    /// The message that shows it, if none does yet.
+    /// Attaches a message as evidence, unless the offence already has one.
     pub(super) fn shown_by(&mut self, message: MessageId) {
         self.message.get_or_insert(message);
     }
 }
 
-/// All offences of a run: what a node does again is counted.
+/// All offences of a run. Repeats by one node are merged and counted.
 #[derive(Debug, Default)]
 pub(super) struct Offences(Vec<Offence>);
 
 impl Offences {
-    /// Notes what a node did. Returns the offence, which may have begun earlier, to add the message that shows it.
+    /// Records an offence. Returns its new or existing entry, so that the caller can attach a message as
+    /// evidence.
     pub fn note(
         &mut self,
         culprit: &str,
@@ -139,7 +142,7 @@ impl Offences {
         self.note_quoting(culprit, time_ns, kind, || (text(), None))
     }
 
-    /// The same, with what it wrote.
+    /// Like [`Self::note`], but `text` also returns a quotation of the node's output.
     pub fn note_quoting(
         &mut self,
         culprit: &str,
@@ -152,7 +155,7 @@ impl Offences {
         let is_full = !kind.has_causes() || self.0.iter().filter(is_alike).count() >= MAX_CAUSES;
         let at = last.filter(|_| is_full).unwrap_or_else(|| {
             let (text, quote) = text();
-            // Descriptions name what the node wrote, such as a destination.
+            // Escape the description, because it contains node output such as a destination.
             let (culprit, text) = (culprit.to_owned(), excerpt(&text, usize::MAX));
             let new = Offence { culprit, time_ns, kind, text, quote, message: None, count: 0 };
             let cause = new.cause();
@@ -165,7 +168,7 @@ impl Offences {
         &mut self.0[at]
     }
 
-    /// Whether a node is known to have done such a thing.
+    /// Whether an offence of this kind has been recorded for the node.
     pub fn have(&self, culprit: &str, kind: Kind) -> bool {
         self.0.iter().any(|offence| offence.culprit == culprit && offence.kind == kind)
     }

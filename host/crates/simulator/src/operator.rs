@@ -1,5 +1,5 @@
-//! Operator actions, such as adding a node or transferring leadership. They are ordinary messages from [`OPERATOR`], and a
-//! plugin lists the ones that it supports in a [`Declaration`].
+//! Operator actions, such as adding a node or transferring leadership. They are ordinary messages from
+//! [`OPERATOR`], and a plugin lists the ones that it supports in a [`Declaration`].
 
 use std::collections::BTreeMap;
 
@@ -22,19 +22,20 @@ pub const NO_ACTIONS: &str = "none";
 /// The longest name of an action, in bytes.
 const MAX_NAME: usize = 64;
 
-/// What a plugin offers to a hunt.
+/// The actions, settings, faults and invariants that a plugin declares for `host hunt`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Declaration {
-    /// The operator actions that it handles.
+    /// The operator actions that the plugin handles.
     pub actions: Vec<String>,
     /// The settings that a hunt may vary, each with its values.
     pub settings: BTreeMap<String, Vec<String>>,
-    /// The faults that it survives in addition to a hunt's usual ones.
+    /// The faults that the plugin claims to tolerate, in addition to a hunt's default faults.
     pub faults: Faults,
     /// The invariants that a hunt checks, as expressions by name.
     pub invariants: BTreeMap<String, String>,
-    /// Whether a node has declared its state, as a program does in place of `inspect`.
+    /// Whether a node has sent its state in a `declare` message, as programs do because they have no
+    /// `inspect`.
     pub has_state: bool,
 }
 
@@ -59,7 +60,8 @@ struct DeclareBody<'b> {
 }
 
 impl Declaration {
-    /// Adds the contents of a `declare` message, and returns the state in it. An invalid message adds nothing.
+    /// Adds the contents of a `declare` message, and returns the state in it. An invalid message adds
+    /// nothing.
     pub(crate) fn add<'b>(&mut self, body: &'b str) -> Result<Option<&'b str>, String> {
         let body: DeclareBody =
             serde_json::from_str(body).map_err(|error| super::schedule::complaint(&error))?;

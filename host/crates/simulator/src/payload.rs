@@ -1,5 +1,5 @@
-//! Binary payloads in a readable form. A binary payload is a message body `{"type":LABEL,"bytes":BASE64,"decoded":JSON}`, in which
-//! `decoded` is optional.
+//! Binary payloads in a readable form. A binary payload is a message body
+//! `{"type":LABEL,"bytes":BASE64,"decoded":JSON}`, in which `decoded` is optional.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -8,7 +8,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use serde_json::value::RawValue;
 
-/// The body with the size of a binary payload in place of its base64 text. Any other body is returned unchanged.
+/// The body with the size of a binary payload in place of its base64 text. Any other body is returned
+/// unchanged.
 pub fn readable(body: &str) -> Cow<'_, str> {
     let Some(Payload { bytes, size, .. }) = Payload::parse(body) else { return body.into() };
     // `bytes` is a slice of `body`, so everything else keeps its order and spelling.

@@ -1,6 +1,6 @@
-//! All the randomness of a run: one seed, and from it a stream of its own for each purpose, so that a draw
-//! added in one place reshuffles nothing elsewhere. The samplers use integers only and give the same numbers
-//! on every machine. To choose and to shuffle, use rand's `IndexedRandom` and `SliceRandom`.
+//! All randomness of a run derives from one seed. Each purpose has its own stream, so adding a draw in one
+//! place changes no other. The samplers use only integers, and give identical results on every machine. To
+//! choose and shuffle, use rand's `IndexedRandom` and `SliceRandom`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,14 +12,13 @@ use serde::{Deserialize, Serialize};
 /// A source of random numbers for one purpose.
 pub type Stream = ChaCha8Rng;
 
-/// What a whole run is drawn from.
+/// The seed from which all of a run's randomness derives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seed(pub u64);
 
 impl Seed {
-    /// The stream for a purpose, such as `latency` or `nemesis/partition`, and a number that tells equals
-    /// apart, such as a node's. The same arguments give the same stream; any other arguments an independent
-    /// one.
+    /// Returns the stream for a purpose, such as `latency` or `nemesis/partition`, and an index, such as a
+    /// node's. Equal arguments give equal streams, and different arguments give independent ones.
     pub fn stream(self, purpose: &str, index: u64) -> Stream {
         let mut key = blake3::Hasher::new();
         key.update(&self.0.to_le_bytes()).update(&index.to_le_bytes()).update(purpose.as_bytes());
@@ -41,13 +40,14 @@ impl FromStr for Seed {
     }
 }
 
-/// Uniform in [0, 2 × mean): the gaps between operations and between faults (spec §10.1, §11.1). In the unit
-/// of the mean; 0 when that is 0.
+/// Draws uniformly from [0, 2 × mean), or returns 0 if the mean is 0. The gaps between operations and between
+/// faults have this distribution (spec §10.1, §11.1).
 pub fn uniform(rng: &mut Stream, mean: u64) -> u64 {
     if mean == 0 { 0 } else { rng.random_range(0..mean.saturating_mul(2)) }
 }
 
-/// A factor for a limit that has no natural bound: mostly 1, and each doubling up to `most` is a sixth as likely as the last.
+/// Draws a power of two with which to scale a limit that has no natural bound. The factor starts at 1, and
+/// keeps doubling with probability 1/6 until it reaches `most`.
 #[doc(hidden)]
 pub fn heavy_tail(rng: &mut Stream, most: u32) -> u32 {
     let mut factor = 1;
@@ -57,9 +57,9 @@ pub fn heavy_tail(rng: &mut Stream, most: u32) -> u32 {
     factor
 }
 
-/// Exponential with this mean, rounded down, in the unit of the mean. By von Neumann's method ("Various
-/// techniques used in connection with random digits", 1951), which compares uniform numbers and needs no
-/// logarithm, whose last digits differ from one mathematical library to the next.
+/// Draws from the exponential distribution with this mean, rounding down. It uses von Neumann's comparison
+/// method ("Various techniques used in connection with random digits", 1951), because the last digits of a
+/// logarithm differ between math libraries.
 pub fn exponential(rng: &mut Stream, mean: u64) -> u64 {
     let mut whole = 0_u64;
     loop {
@@ -72,8 +72,8 @@ pub fn exponential(rng: &mut Stream, mean: u64) -> u64 {
     }
 }
 
-/// Whether the falling run of uniform numbers that begins with `first` = x × 2⁶⁴ has odd length: with
-/// probability e⁻ˣ.
+/// Draws numbers while they decrease from `first`, and returns whether that sequence has odd length. For
+/// `first` = x × 2⁶⁴, the probability is e⁻ˣ.
 fn has_odd_falling_run(rng: &mut Stream, first: u64) -> bool {
     let (mut last, mut is_odd) = (first, true);
     loop {
@@ -90,21 +90,21 @@ fn has_odd_falling_run(rng: &mut Stream, first: u64) -> bool {
 pub struct Probability(f64);
 
 impl Probability {
-    /// Of what does not happen.
+    /// Probability 0.
     pub const NEVER: Probability = Probability(0.0);
 
-    /// So many times in a hundred, at most 100.
+    /// Converts a percentage. Panics if it exceeds 100.
     pub const fn percent(percent: u8) -> Probability {
         assert!(percent <= 100);
         Probability(percent as f64 / 100.0)
     }
 
-    /// The number, if it is one from 0 to 1.
+    /// Creates a probability, or returns `None` if `number` is not between 0 and 1.
     pub fn new(number: f64) -> Option<Probability> {
         (0.0..=1.0).contains(&number).then_some(Probability(number))
     }
 
-    /// As a number from 0 to 1.
+    /// The probability as a number from 0 to 1.
     pub fn get(self) -> f64 {
         self.0
     }
@@ -114,7 +114,7 @@ impl Probability {
         Probability(self.0.max(other.0))
     }
 
-    /// Whether it happens this time. Draws nothing for [`Probability::NEVER`].
+    /// Returns true with this probability. [`Probability::NEVER`] consumes no random number.
     pub fn happens(self, rng: &mut Stream) -> bool {
         self != Probability::NEVER && rng.random_bool(self.0)
     }
@@ -145,7 +145,7 @@ mod tests {
         std::array::from_fn(|_| stream.next_u64())
     }
 
-    /// A seed that somebody wrote down must replay the same run years later, on any machine.
+    /// A recorded seed must reproduce its run years later, on any machine.
     #[test]
     fn the_numbers_of_a_seed_never_change() {
         assert_eq!(numbers(Seed(1).stream("latency", 0)), [7745764076742516564, 12948770128052690038]);

@@ -1,5 +1,5 @@
-//! Why a node did not become ready, so that the run could not begin. Such a run has no history: this is all that a
-//! person has to go by.
+//! Diagnoses why a node did not become ready, which keeps a run from starting. Such a run has no history, so
+//! this diagnosis is the user's only evidence.
 
 mod cause;
 pub(crate) mod server;
@@ -17,24 +17,24 @@ use crate::workload::{Malformed, told_error};
 pub use self::cause::Cause;
 pub(super) use self::cause::{Asked, examine, held_back, why_unanswered};
 
-/// How many nodes are named after the first.
+/// The maximum number of additional unready nodes that a diagnosis lists by name.
 const MAX_NAMED: usize = 5;
 
-/// Why a run could not begin or go on: the first node that did not become ready, and what is known of it.
+/// The reason why a run could not start or continue, with the first node that failed.
 #[derive(Clone, Debug)]
 pub struct Aborted {
-    /// Its name; empty if it is no node's fault.
+    /// The node's name, or an empty string if no node is at fault.
     pub node: String,
-    /// When it was given up, on the run's clock.
+    /// The time of the abort, on the run's clock.
     pub time_ns: u64,
-    /// What it did.
+    /// The kind of failure.
     pub failure: Failure,
-    /// What it wrote last, or a backtrace.
+    /// The node's last output, or a backtrace.
     pub details: Vec<String>,
 }
 
 impl Aborted {
-    /// What became of the test, in one line.
+    /// A one-line summary: the reason, prefixed with "the test cannot start" for a startup failure.
     pub fn sentence(&self) -> String {
         match self.failure {
             Failure::Workload { .. } | Failure::Storm { .. } | Failure::Unsupported { .. } => self.reason(),
@@ -42,12 +42,12 @@ impl Aborted {
         }
     }
 
-    /// Why, in one line.
+    /// The reason for the abort, in one line.
     pub fn reason(&self) -> String {
         self.failure.told_of(&self.node)
     }
 
-    /// The same as a finding with this text.
+    /// Converts the abort to a finding with the given text.
     pub(super) fn finding(&self, text: String) -> Finding {
         let time_ns = i64::try_from(self.time_ns).unwrap_or(i64::MAX);
         let (kind, others, message) = match &self.failure {
@@ -70,7 +70,7 @@ impl Aborted {
     }
 }
 
-/// As it stands in `results.json`: the node, the reason and the advice in words, and the details.
+/// Writes the form used in `results.json`, in which the reason and the advice are text.
 impl Serialize for Aborted {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Aborted { node, time_ns, failure, details } = self;
@@ -82,7 +82,7 @@ impl Serialize for Aborted {
     }
 }
 
-/// What a node must answer before it is ready.
+/// A request to which a node must reply before it counts as ready.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
     /// `init` (spec §4.1).
@@ -103,61 +103,61 @@ impl fmt::Display for Request {
 /// How a node failed to become ready.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Failure {
-    /// It did not answer in time.
+    /// The node did not reply in time.
     Unanswered {
-        /// What it was asked.
+        /// The unanswered request.
         request: Request,
-        /// How long it had, in seconds.
+        /// The timeout in seconds.
         within_s: u64,
-        /// What it did instead.
+        /// The diagnosis of the missing reply.
         cause: Cause,
         /// Other nodes that did not answer either.
         others: Vec<String>,
     },
-    /// It answered, but not as it must.
+    /// The node sent an invalid reply.
     Answered {
-        /// What it was asked.
+        /// The request to which the node replied.
         request: Request,
-        /// The answer's body.
+        /// The reply's body.
         body: String,
-        /// Why that is not a valid answer.
+        /// The reason why the reply is invalid.
         why: String,
     },
-    /// It answered with an error.
+    /// The node replied with an error.
     Refused {
-        /// What it was asked.
+        /// The request that the node refused.
         request: Request,
-        /// What was expected, and the error: its code and text as far as they are there.
+        /// A description of the expected reply and of the error, with its code and text if present.
         error: String,
     },
-    /// It died before.
+    /// The node died before it was ready.
     Died {
         /// The reason in one line.
         reason: String,
     },
-    /// Nodes send each other more and more messages.
+    /// The nodes produced a message storm.
     Storm {
-        /// The type of one of them.
+        /// The type of a sample message.
         kind: String,
-        /// To whom the node sent it.
+        /// The recipient of the sample message.
         dest: String,
-        /// Whether it is all at one moment, because messages take no time.
+        /// Whether virtual time stood still during the storm, because messages have no latency.
         is_timeless: bool,
     },
-    /// No node did anything wrong: the workload itself failed, before the load or in the middle of it.
+    /// The workload itself failed, before or during the load. No node is at fault.
     Workload {
         /// The reason in one line.
         reason: String,
     },
     /// A program exceeded a limit of the simulator, or used a feature that the simulator lacks.
     Unsupported {
-        /// What the program did, as a phrase that follows the node's name.
+        /// A description of the limitation, as a phrase that follows the node's name.
         reason: String,
     },
 }
 
 impl Failure {
-    /// An answer to `init` that is not `init_ok`.
+    /// Classifies a reply to `init` that is not `init_ok`.
     pub(super) fn not_init_ok(body: &Value) -> Failure {
         let request = Request::Init;
         if let Some(error) = told_error(body) {
@@ -170,7 +170,7 @@ impl Failure {
         Failure::Answered { request, body: body.to_string(), why }
     }
 
-    /// An answer to the workload's set-up that is not as it must be.
+    /// Classifies an invalid reply to the workload's setup request.
     pub(super) fn malformed_setup(body: &Value, malformed: &Malformed) -> Failure {
         let (request, why) = (Request::Setup, malformed.to_string());
         match told_error(body) {
@@ -179,7 +179,7 @@ impl Failure {
         }
     }
 
-    /// What happened, in words; `node` is its name.
+    /// Describes the failure of the node named `node`.
     pub fn told_of(&self, node: &str) -> String {
         match self {
             Failure::Unanswered { cause, .. } if cause.is_of_server() => format!("{node} {cause}"),
@@ -211,7 +211,7 @@ impl Failure {
         }
     }
 
-    /// The same for a node that the nemesis has restarted.
+    /// Describes the failure, with advice, for a node that the nemesis has restarted.
     pub(super) fn told_of_restarted(&self) -> String {
         let text = match self {
             Failure::Unanswered { request, within_s, cause, .. } => {
@@ -222,7 +222,7 @@ impl Failure {
         self.advice().into_iter().fold(text, |text, advice| format!("{text} ({advice})"))
     }
 
-    /// What to do about it, and who else needs that.
+    /// Lines that suggest a fix and list the other affected nodes.
     pub fn advice(&self) -> Vec<String> {
         match self {
             Failure::Unanswered { cause, others, .. } if cause.is_of_server() => {

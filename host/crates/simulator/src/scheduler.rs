@@ -1,28 +1,28 @@
-//! What will happen, in order of time; at the same time what the world begins comes first, and the rest in the order in
-//! which it was planned.
+//! The event queue. Events are ordered by time, then by rank, and then by insertion order. Ranks let inputs,
+//! such as new client operations, precede the other events of the same instant.
 
 use std::cmp::Ordering;
 use std::collections::{BinaryHeap, VecDeque};
 
-/// One for each sort of time-out, and one for what happens at once.
+/// The number of FIFO queues: one for each kind of timeout, and one for immediate events.
 const ROWS: usize = 3;
 
-/// Events that wait for their time, in nanoseconds on the run's clock.
+/// A priority queue of future events. Times are in nanoseconds on the run's clock.
 #[derive(Debug)]
 pub struct Scheduler<E> {
     heap: BinaryHeap<Planned<E>>,
-    /// Rows of events, each planned for after all before it in its row. A time-out comes with every request, and most take equally
-    /// long: in the heap thousands of these would be in the way of what really happens.
+    /// Sorted FIFO queues that bypass the heap. Every request schedules a timeout, and most timeouts have
+    /// equal durations, so they arrive in order. Thousands of them would otherwise slow down the heap.
     rows: [VecDeque<Planned<E>>; ROWS],
     planned: u64,
-    /// The key of the next event, and its row. [`ROWS`] stands for the heap.
+    /// The key of the next event, and the index of its queue. The index [`ROWS`] means the heap.
     next: Option<(u128, usize)>,
 }
 
 #[derive(Debug)]
 struct Planned<E> {
     at_ns: u64,
-    /// Among those of the same time: the rank in the highest byte, and in what is left how manyth it was planned.
+    /// The tie-breaker for equal times: the rank in the top byte, and the insertion number in the rest.
     order: u64,
     event: E,
 }
@@ -33,7 +33,7 @@ impl<E> Planned<E> {
     }
 }
 
-/// The heap gives out its greatest element, so the earliest event is the greatest.
+/// The order is reversed, because `BinaryHeap` is a max-heap and the earliest event must come first.
 impl<E> Ord for Planned<E> {
     fn cmp(&self, other: &Self) -> Ordering {
         other.key().cmp(&self.key())
@@ -61,16 +61,17 @@ impl<E> Default for Scheduler<E> {
 }
 
 impl<E> Scheduler<E> {
-    /// Plans an event that happens before all others at its time, whenever those are planned. So it does not matter when
-    /// this one is: the same decisions give the same run, whether they are drawn one by one or known from the beginning.
-    /// Of several, those of the lowest rank come first.
+    /// Schedules an event ahead of all ordinary events at `at_ns`, with lower ranks first. Its position does
+    /// not depend on when those were scheduled, so decisions give the same run whether they are drawn on
+    /// demand or known in advance.
     pub fn plan_first(&mut self, rank: u8, at_ns: u64, event: E) {
         self.planned += 1;
         self.insert(Planned { at_ns, order: u64::from(rank) << 56 | self.planned, event });
     }
 
-    /// Plans an event as if it had been planned when [`planned`](Self::planned) returned `ticket`. A decision that is made late
-    /// then gives the same order of events as its replay, which knows it from the start.
+    /// Schedules an event as if it had been inserted when [`planned`](Self::planned) returned `ticket`. A
+    /// decision that is made late then gives the same event order as its replay, which knows it from the
+    /// start.
     pub fn plan_as_of(&mut self, ticket: u64, at_ns: u64, event: E) {
         self.insert(Planned { at_ns, order: u64::from(u8::MAX) << 56 | ticket, event });
     }
@@ -94,7 +95,7 @@ impl<E> Scheduler<E> {
         }
     }
 
-    /// Plans an event.
+    /// Schedules an ordinary event, after those already scheduled for `at_ns`.
     pub fn plan(&mut self, at_ns: u64, event: E) {
         self.plan_first(u8::MAX, at_ns, event);
     }
@@ -104,7 +105,7 @@ impl<E> Scheduler<E> {
         self.next.map(|(key, _)| (key >> 64) as u64)
     }
 
-    /// Takes out the next event if it is due.
+    /// Removes and returns the next event if it is due.
     pub fn pop_due(&mut self, now_ns: u64) -> Option<E> {
         let (_, place) = self.next.filter(|(key, _)| (key >> 64) as u64 <= now_ns)?;
         let next = match self.rows.get_mut(place) {

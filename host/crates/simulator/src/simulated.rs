@@ -1,4 +1,5 @@
-//! A cluster of plugins in this process, in virtual time: waiting costs nothing, and one seed decides everything.
+//! A cluster of in-process plugins in virtual time. Waiting takes no real time, and the seed determines the
+//! whole run.
 
 mod wall_clock;
 
@@ -28,20 +29,21 @@ use super::versions::Versions;
 /// The wall clock at the beginning of every run: 2000-01-01T00:00:00Z.
 const EPOCH_NS: u64 = 946_684_800 * 1_000_000_000;
 
-/// Bytes of log kept of each node, as they are written to its file; what a node logs after that is lost.
+/// The limit on each node's log, in bytes of formatted text. Later lines are dropped.
 const MAX_LOG: usize = 64 << 20;
 
-/// A run ends when a degraded node has crashed this many more times. Each crash costs a replay, and the first has decided the verdict.
+/// A run ends when a degraded node, one that cannot roll back its swap, has crashed this many more times.
+/// Each crash costs a replay, and the first has already decided the verdict.
 const MAX_FURTHER_CRASHES: usize = 5;
 
-/// What a node has logged, in all its lives.
+/// A node's log, across all restarts.
 #[derive(Default)]
 struct Logged {
     lines: Vec<Line>,
     bytes: usize,
 }
 
-/// What a simulated node sees of the world.
+/// The [`Environment`] of a simulated node: its clocks, randomness, log and disk.
 pub struct Simulated {
     now_ns: u64,
     skew: Option<(Skew, u64)>,
@@ -55,7 +57,7 @@ pub struct Simulated {
     log_level: Level,
     log: Logged,
     disk: SimulatedDisk,
-    /// What the plugin has said of assertions and nobody has taken yet.
+    /// The assertion reports that the event loop has not taken yet.
     said: Vec<Said>,
     /// The bodies of `declare` messages that the run has not taken yet.
     declarations: Vec<String>,
@@ -101,7 +103,7 @@ impl Environment for Simulated {
     }
 }
 
-/// Last lines of a node's log that are told when it does not become ready.
+/// The number of trailing log lines reported for a node that does not become ready.
 const TAIL: usize = 32;
 
 /// How the nodes of a cluster are set up.
@@ -109,65 +111,66 @@ const TAIL: usize = 32;
 pub struct Setup {
     /// Bounds on each guest.
     pub limits: Limits,
-    /// How long nodes wait for what.
+    /// The timeouts of each node.
     pub timeouts: Timeouts,
     /// Settings for the plugin.
     pub settings: Vec<(String, String)>,
     /// Log lines below this level are not kept.
     pub log_level: Level,
-    /// How much each node's disk holds.
+    /// The capacity of each node's disk.
     pub disk: DiskLimits,
-    /// What becomes of a state that cannot be handed over in a swap.
+    /// The policy for a swap in which the state cannot be handed over.
     pub otherwise: Otherwise,
 }
 
-/// Plugins as nodes.
+/// A [`Cluster`] whose nodes are in-process plugins.
 pub struct SimulatedCluster<'p> {
     plugin: &'p Plugin,
-    /// For which plugin nodes are swapped.
+    /// The plugin that a swap installs.
     successor: Option<&'p Plugin>,
-    /// The plugin of each node that does not start with `plugin`. Empty if there is none.
+    /// Per-node overrides of `plugin`, by node index. The list may be empty.
     initial: Vec<Option<&'p Plugin>>,
     /// The plugin that an upgrade installs.
     upgrade: Option<&'p Plugin>,
     setup: Setup,
     swap_model: SwapModel,
-    /// `None` in the first run model, in which all nodes have equal clocks.
+    /// The shared wall clock. It is `None` in the oldest run model, where all nodes read equal times.
     wall_clock: Option<WallClock>,
     isolates_inspection: bool,
     /// The incidents that the event loop has not taken yet, with their nodes.
     swap_incidents: Vec<(usize, SwapIncident)>,
     seed: Seed,
     nodes: Vec<Slot>,
-    /// Nodes that have something to hand over, in the order in which they got it.
+    /// The nodes with pending output, in the order in which they produced it.
     busy: Vec<usize>,
 }
 
 #[derive(Default)]
 struct Slot {
     node: Option<Node<Simulated>>,
-    /// How often it has been started; each start has random numbers of its own.
+    /// The number of starts so far. Each start gets its own random stream.
     starts: u64,
     skew: Option<(Skew, u64)>,
     death: Option<Death>,
     trap_cause: Option<TrapCause>,
     log: Logged,
-    /// While the node runs, it has the disk.
+    /// The disk while the node is down. A running node's environment owns the disk.
     disk: SimulatedDisk,
-    /// Whether the successor has taken over. Then the next start is its own.
+    /// Whether the node has swapped to the successor, with which it then also restarts.
     runs_successor: bool,
-    /// Whether its last swap was requested back to the first plugin.
+    /// Whether the node's latest requested swap is back to the first plugin.
     is_returning: bool,
-    /// Whether it starts with the upgrade.
+    /// Whether the node starts with the upgraded plugin.
     is_upgraded: bool,
-    /// The outcome of a swap that has not been told.
+    /// The outcome of a swap that has not been reported yet.
     swap: Option<Result<String, String>>,
-    /// How often its version had crashed when it last became degraded.
+    /// The running version's crash count at the time when the node last became degraded.
     crashes_at_degradation: usize,
 }
 
 impl Slot {
-    /// Ends the node and its run without a verdict if the host was refused memory, also for the successor of a swap.
+    /// Ends the run without a verdict if the host failed to allocate memory for this node, including for a
+    /// swap.
     fn note_shortage(&mut self, shortage: Watch) {
         if let Some(reason) = shortage.refusal() {
             self.end_without_verdict(&reason);
@@ -180,7 +183,7 @@ impl Slot {
         self.trap_cause = Some(TrapCause::Unsupported);
     }
 
-    /// Keeps what outlives the node.
+    /// Takes back the log and the disk from a stopped node's environment, for its next start.
     fn keep(&mut self, world: &mut Simulated) {
         (self.log, self.disk) = (std::mem::take(&mut world.log), std::mem::take(&mut world.disk));
     }
@@ -211,12 +214,12 @@ impl Simulated {
     }
 }
 
-/// Selects the rules of swaps. It is not a method, which would become released API.
+/// Selects the version of the swap rules. It is a free function, because a method would become released API.
 pub fn set_swap_model(cluster: &mut SimulatedCluster<'_>, model: SwapModel) {
     cluster.swap_model = model;
 }
 
-/// Applies the run model of a test. A new cluster has the first model.
+/// Applies a test's run model, the versioned rules of the simulation. A new cluster uses the oldest model.
 pub fn set_run_model(cluster: &mut SimulatedCluster<'_>, test: &Test) {
     let model = test.variation.model;
     let inspects = test.inspection.looks() || !test.liveness.invariants.is_empty();
@@ -225,7 +228,7 @@ pub fn set_run_model(cluster: &mut SimulatedCluster<'_>, test: &Test) {
 }
 
 impl<'p> SimulatedCluster<'p> {
-    /// A cluster of so many nodes, none of them started.
+    /// Creates a cluster of `count` nodes, without starting any.
     pub fn new(plugin: &'p Plugin, count: usize, setup: Setup, seed: Seed) -> Self {
         let slot = |_| Slot { disk: SimulatedDisk::new(setup.disk), ..Slot::default() };
         let nodes = (0..count).map(slot).collect();
@@ -245,12 +248,12 @@ impl<'p> SimulatedCluster<'p> {
         }
     }
 
-    /// The same, with the plugin for which nodes can be swapped.
+    /// Sets the plugin that a swap installs.
     pub fn with_successor(self, successor: Option<&'p Plugin>) -> Self {
         SimulatedCluster { successor, ..self }
     }
 
-    /// The same, with other plugins for some of the nodes, which have these `names`.
+    /// Sets the per-node initial plugins and the upgrade. `names` lists all nodes in index order.
     pub fn with_versions(self, versions: &'p Versions, names: &[String]) -> Self {
         let initial = names.iter().map(|name| versions.initial_of(name)).collect();
         SimulatedCluster {
@@ -266,7 +269,7 @@ impl<'p> SimulatedCluster<'p> {
         upgrade.or(self.initial.get(node).copied().flatten()).unwrap_or(self.plugin)
     }
 
-    /// Runs one event of a node that lives.
+    /// Runs one event on a node, unless the node is down.
     fn event(
         &mut self,
         node: usize,
@@ -307,7 +310,7 @@ impl<'p> SimulatedCluster<'p> {
                     self.swap_incidents.push((node, SwapIncident::Degraded(death(trap), cause)));
                     self.busy.push(node);
                 }
-                // The simulator asks for no checks.
+                // The other events report swap checks, which the simulator never requests.
                 _ => {}
             }
         }
@@ -362,7 +365,8 @@ impl Cluster for SimulatedCluster<'_> {
         };
         let mut timeouts = self.setup.timeouts;
         if slot.starts > 0 {
-            // The cluster is up, and perhaps no client speaks for long.
+            // After a restart the cluster is already up, so the node need not hold its outgoing messages
+            // until it receives one, which could take long.
             timeouts.cluster_wait = Duration::ZERO;
         }
         slot.starts += 1;
@@ -412,7 +416,7 @@ impl Cluster for SimulatedCluster<'_> {
     fn skew(&mut self, node: usize, skew: Option<Skew>, now_ns: u64) {
         let slot = &mut self.nodes[node];
         if slot.skew.map(|(skew, _)| skew) == skew {
-            return; // It goes wrong as it did.
+            return; // Keep the start time of the current drift.
         }
         slot.skew = skew.map(|skew| (skew, now_ns));
         if let Some(running) = &mut slot.node {

@@ -9,7 +9,7 @@ use glomers_runtime::guest::Plugin;
 pub struct Version {
     /// A path, or a bare name.
     pub name: String,
-    /// The code.
+    /// The compiled plugin.
     pub plugin: Plugin,
 }
 

@@ -12,7 +12,7 @@ pub(super) struct Archive {
 pub(super) enum Revision {
     /// A write has become durable.
     Write(Change),
-    /// A fault has left these contents.
+    /// A fault has replaced the durable state with these contents.
     Replacement(Contents),
 }
 
@@ -25,7 +25,7 @@ impl Archive {
         self.revisions.push((time_ns, revision));
     }
 
-    /// The durable state at a time, or the first state if that is later.
+    /// The durable state at `time_ns`, or the first state if the archive began after that time.
     pub fn at(&self, time_ns: u64) -> Contents {
         let mut base = &self.first;
         let mut writes = Vec::new();

@@ -1,21 +1,21 @@
-//! What a crash took from a disk, in the words that people read.
+//! Describes the data that a disk lost in a crash.
 
 use std::fmt;
 
 use glomers_checker::checker::verdict::is_zero;
 use serde::{Deserialize, Serialize};
 
-/// Keys of lost writes that are named.
+/// The maximum number of lost keys that a description lists.
 const MAX_KEYS: usize = 5;
 
-/// What is gone from a node's disk.
+/// The data that a node's disk lost.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct Loss {
-    /// How many writes are gone that had not been synced.
+    /// The number of unsynced writes that were lost.
     #[serde(skip_serializing_if = "is_zero")]
     pub writes: usize,
-    /// The keys that they were about, each once; of many the first.
+    /// The first few distinct keys of the lost writes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub keys: Vec<String>,
     /// The key whose value was cut off.
@@ -27,11 +27,11 @@ pub struct Loss {
 }
 
 impl Loss {
-    /// A write is gone that was about these keys.
+    /// Records a lost write to the given keys.
     pub(super) fn add_write<'k>(&mut self, keys: impl Iterator<Item = &'k [u8]>) {
         self.writes += 1;
         for key in keys {
-            // One more than is told, to know that there are more.
+            // Keep one key more than is printed, to know when to add "and others".
             if self.keys.len() > MAX_KEYS {
                 return;
             }
@@ -43,7 +43,7 @@ impl Loss {
     }
 }
 
-/// A key as people read it.
+/// Escapes a key for display.
 pub fn name(key: &[u8]) -> String {
     match std::str::from_utf8(key) {
         Ok(text) => text.escape_debug().to_string(),
@@ -51,7 +51,7 @@ pub fn name(key: &[u8]) -> String {
     }
 }
 
-/// Words to follow "the disk has lost"; none if nothing is gone.
+/// Completes the phrase "the disk has lost". Prints nothing if no data was lost.
 impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let named = self.keys[..self.keys.len().min(MAX_KEYS)].join(", ");

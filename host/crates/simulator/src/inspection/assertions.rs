@@ -1,4 +1,4 @@
-//! What plugins say of their assertions in a run: `assert` in `wit/node.wit`.
+//! Collects the assertions that plugins report during a run, through `assert` in `wit/node.wit`.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -7,26 +7,26 @@ use glomers_protocol::interface::{Assertion, Claim};
 
 use super::turns::Cause;
 
-/// Which assertion it is.
+/// Identifies an assertion by its kind of claim and its name.
 pub type Name = (Claim, String);
 
-/// What a node said of an assertion.
+/// A node's report of one assertion.
 #[derive(Clone, Debug)]
 pub struct Said {
-    /// Which one.
+    /// The assertion's identity.
     pub name: Name,
-    /// What came of it.
+    /// The reported result.
     pub outcome: Outcome,
 }
 
-/// What came of an assertion.
+/// The result of one report of an assertion.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It is there.
+    /// The assertion exists, but this report neither satisfies nor violates it.
     Declared,
-    /// What it claims has been seen to be so.
+    /// The assertion was reached, and its condition was true.
     Seen,
-    /// It is wrong, with the details that the plugin adds.
+    /// The assertion was violated. The string has the plugin's details.
     Broken(String),
 }
 
@@ -43,36 +43,36 @@ impl From<&Assertion<'_>> for Said {
     }
 }
 
-/// An assertion that a node broke, the first time that this node did.
+/// A node's first violation of an assertion.
 #[derive(Clone, Debug)]
 pub struct Broken {
-    /// Which one.
+    /// The violated assertion.
     pub name: Name,
-    /// What the plugin adds, as JSON; empty if nothing.
+    /// The plugin's details as JSON, or an empty string.
     pub details: String,
-    /// Which node.
+    /// The name of the node that violated the assertion.
     pub node: String,
-    /// When, on the run's clock.
+    /// The time of the violation, on the run's clock.
     pub time_ns: u64,
-    /// What it was doing.
+    /// The event that the node was handling.
     pub cause: Cause,
-    /// What it held then, as JSON, if it shows anything.
+    /// The node's state at that time as JSON, if it exposes one.
     pub state: Option<String>,
-    /// How often it broke it.
+    /// How many times this node violated the assertion.
     pub count: usize,
 }
 
 /// All assertions of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Assertions {
-    /// Those that there are, and when and by whom each was first seen to be so.
+    /// Every reported assertion, with the node and time at which it was first satisfied, if it ever was.
     pub known: BTreeMap<Name, Option<(String, u64)>>,
-    /// Those that were broken, in the order in which that began.
+    /// The violations, in order of first occurrence.
     pub broken: Vec<Broken>,
 }
 
 impl Assertions {
-    /// Takes what a node said. `state` is asked for when a node breaks an assertion for the first time.
+    /// Records a node's report. `state` is called only on that node's first violation of the assertion.
     pub fn note(
         &mut self,
         said: Said,

@@ -1,5 +1,6 @@
-//! Conditions over the states of all nodes, in the Common Expression Language (<https://cel.dev>): `nodes` is the list of
-//! those that are up and show something, each with its `id` and `state`; `time` is in seconds since the load began.
+//! Conditions over the states of all nodes, in the Common Expression Language (<https://cel.dev>). `nodes`
+//! lists the running nodes that expose a state, each with its `id` and `state`. `time` is in seconds since
+//! the load began.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, LazyLock, PoisonError, RwLock};
@@ -13,22 +14,23 @@ use serde_json::Value as Json;
 
 use super::reads;
 
-/// What an expression can name.
+/// The variables that an expression can use.
 const VARIABLES: [&str; 2] = ["nodes", "time"];
 
-/// The length of an expression, in bytes.
+/// The maximum length of an expression, in bytes.
 const MAX_BYTES: usize = 16 << 10;
 
 /// How deep operations may nest. `a + b + c` is two deep; evaluation recurses once per level.
 const MAX_DEPTH: usize = 200;
 
-/// The parser recurses once per operator, before the depth is known. This is enough for any expression of [`MAX_BYTES`].
+/// The parser recurses once per operator, before the depth is known. This is enough for any expression of
+/// [`MAX_BYTES`].
 const PARSER_STACK_BYTES: usize = 256 << 20;
 
 /// How much of an expression an error quotes, in characters.
 const QUOTED: usize = 400;
 
-/// The inputs that a condition remembers.
+/// The maximum number of input hashes that a condition caches.
 const MAX_REMEMBERED: usize = 100_000;
 
 /// The standard functions and macros.
@@ -39,7 +41,7 @@ pub struct Condition {
     text: String,
     program: Program,
     fields: Option<BTreeSet<String>>,
-    /// The hashes of inputs for which it holds. The runs of a search mostly repeat the same few.
+    /// The hashes of inputs that satisfy the condition. The runs of a search mostly repeat a few inputs.
     satisfied: RwLock<FxHashSet<blake3::Hash>>,
 }
 
@@ -48,15 +50,15 @@ pub struct Condition {
 pub struct Seen(Value);
 
 impl Seen {
-    /// The state of the node with this name.
+    /// Converts the JSON state of node `id` to a CEL value.
     pub fn new(id: &str, state: &Json) -> Seen {
         let fields = [("id", Value::from(id)), ("state", value(state))];
         Seen(Value::from(HashMap::from(fields)))
     }
 }
 
-/// JSON as CEL has it. Whole numbers are of the type of a plain literal: CEL does not calculate with two types at a time, and the
-/// unsigned ones, which it has as well, have no differences below 0.
+/// Converts JSON to a CEL value. Integers become signed where they fit, like plain literals, because CEL has
+/// no mixed-type arithmetic and unsigned subtraction cannot go below 0.
 fn value(json: &Json) -> Value {
     match json {
         Json::Null => Value::Null,
@@ -75,7 +77,7 @@ fn value(json: &Json) -> Value {
 }
 
 impl Condition {
-    /// Reads an expression. Fails, in a line, with the column of what makes no sense.
+    /// Parses an expression. An error is one line, with the column of the problem if it has one.
     pub fn parse(text: &str) -> Result<Condition, String> {
         if text.len() > MAX_BYTES {
             let (start, length) = (excerpt(text, 40), text.len());
@@ -114,7 +116,7 @@ impl Condition {
         Ok(Condition { text: text.to_owned(), program, fields, satisfied: RwLock::default() })
     }
 
-    /// The top-level state fields that decide its value. `None` if any change may matter.
+    /// The top-level state fields that the condition reads, or `None` if any change may affect it.
     pub(crate) fn fields(&self) -> Option<&BTreeSet<String>> {
         self.fields.as_ref()
     }
@@ -140,7 +142,7 @@ impl Condition {
         Ok(holds)
     }
 
-    /// Whether it holds. Fails, in words, where it cannot be said: a field that a state does not have, for instance.
+    /// Evaluates the condition. Returns an error message if evaluation fails, for example on a missing field.
     pub fn holds<'s>(&self, nodes: impl Iterator<Item = &'s Seen>, seconds: f64) -> Result<bool, String> {
         let mut context = Context::with_env(Arc::clone(&STANDARD));
         let nodes: Vec<Value> = nodes.map(|Seen(node)| node.clone()).collect();
@@ -173,8 +175,8 @@ impl fmt::Debug for Condition {
     }
 }
 
-/// The first part of an expression that names something which is not there or is nested too deeply, by its number, and what is wrong with it.
-/// `names` are those that can be used there.
+/// Finds the first subexpression that uses an unknown name or is nested too deeply, and returns its ID with
+/// an error message. `names` are the variables in scope.
 fn misfit(part: &IdedExpr, names: &mut Vec<String>, depth: usize) -> Option<(u64, String)> {
     if depth > MAX_DEPTH {
         return Some((
@@ -216,7 +218,8 @@ fn misfit(part: &IdedExpr, names: &mut Vec<String>, depth: usize) -> Option<(u64
     }
 }
 
-/// Whether there is such a function, or such a method. Operators are functions whose names cannot be written.
+/// Whether CEL has a function or method of this name. Operators always pass: CEL represents them as functions
+/// whose names do not start with a letter.
 fn is_function(name: &str, is_method: bool) -> bool {
     if !name.starts_with(char::is_alphabetic) {
         return true;

@@ -1,5 +1,6 @@
-//! What a run has been through: which kind of message was answered with which, and what came of operations. A search that
-//! meets nothing new any more has little left to find in the same way.
+//! Behavioural coverage of a run: the kinds of messages that nodes sent in reaction to each other kind, and
+//! the outcomes of operations. Once coverage stops growing, a search is unlikely to find more with the same
+//! strategy.
 
 use std::hash::{Hash, Hasher};
 
@@ -10,10 +11,10 @@ use rustc_hash::{FxHashSet, FxHasher};
 use crate::inspection::turns::Cause;
 use crate::journal::MessageId;
 
-/// What has happened in a run, each kind of thing as a number that tells it apart.
+/// The distinct behaviours observed in a run.
 #[derive(Debug, Default)]
 pub struct Coverage {
-    /// The numbers.
+    /// One hash for each behaviour.
     pub features: FxHashSet<u64>,
 }
 
@@ -23,7 +24,7 @@ pub(super) fn feature(what: impl Hash) -> u64 {
     hasher.finish()
 }
 
-/// The shape of the message behind a cause, if there is one.
+/// The shape hash of the message that triggered a node's step, if a message did.
 pub(crate) fn shape_of(cause: Cause, shapes: &[u64]) -> Option<u64> {
     match cause {
         Cause::Message(message) | Cause::Sync(Some(message)) => Some(shapes[message as usize]),
@@ -32,14 +33,14 @@ pub(crate) fn shape_of(cause: Cause, shapes: &[u64]) -> Option<u64> {
 }
 
 impl Coverage {
-    /// Adds what a node did for this cause: each kind of message that it sent since there was a message `first`. `shapes` are
-    /// those of all messages.
+    /// Records one step of a node, by pairing its cause with each message from ID `first` onwards. `shapes`
+    /// has the shape hash of every message, indexed by ID.
     pub(crate) fn add_turn(&mut self, cause: Cause, first: MessageId, shapes: &[u64]) {
         let cause = shape_of(cause, shapes);
         self.features.extend(shapes[first as usize..].iter().map(|sent| feature((cause, sent))));
     }
 
-    /// Adds what came of an operation.
+    /// Records an operation's function, completion type and kind of error.
     pub(crate) fn add_outcome(&mut self, op: &Op) {
         let error = op.error.as_ref().map(|error| shape(&error.to_string()));
         self.features.insert(feature((&*op.f, op.kind as u8, error)));

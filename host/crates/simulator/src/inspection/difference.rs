@@ -1,12 +1,12 @@
-//! What changed from one JSON value to the next, as JSON. A state is remembered by its changes, so that a run of many
-//! events stays small.
+//! Differences between JSON values, themselves encoded as JSON. Node states are recorded as differences, so
+//! that a long run stays small.
 //!
 //! | difference | meaning |
 //! |---|---|
-//! | `[]` | there is no value any more |
-//! | `[value]` | it is this value now |
-//! | `{"key": difference, …}` | some members of an object, or elements of an array by their places, changed |
-//! | `[place, count, [elements…]]` | so many elements of an array, from this place on, gave way to these |
+//! | `[]` | the value was removed |
+//! | `[value]` | the value was replaced |
+//! | `{"key": difference, …}` | these object members, or array elements by index, changed |
+//! | `[index, count, [elements…]]` | `elements` replaced `count` array elements, starting at `index` |
 
 use serde_json::{Map, Value, json};
 
@@ -39,7 +39,8 @@ pub fn between(old: &Value, new: &Value) -> Option<Value> {
     })
 }
 
-/// Applies a difference to the value it was taken from; `None` is no value. A difference that does not fit is ignored.
+/// Applies a difference to the value from which it was computed. `None` represents an absent value. A
+/// difference that does not match the value's structure is ignored.
 pub fn apply(value: &mut Option<Value>, difference: &Value) {
     match (difference, &mut *value) {
         (Value::Array(parts), _) if parts.is_empty() => *value = None,

@@ -1,4 +1,5 @@
-//! Checks invariants during a run. Each one sees only the state fields that it reads, and is evaluated only when they change.
+//! Checks invariants during a run. Each one sees only the state fields that it reads, and is evaluated only
+//! when they change.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,7 @@ pub(crate) struct Checker<'t> {
 
 struct Watch<'t> {
     invariant: &'t Invariant,
-    /// What it last saw of each node.
+    /// The invariant's latest view of each node's state.
     views: Vec<Option<View>>,
     has_changed: bool,
 }
@@ -26,16 +27,16 @@ struct Watch<'t> {
 /// The fields of a state that one invariant reads.
 struct View {
     text: String,
-    /// The same as a value, once an evaluation has needed it.
+    /// `text` as a CEL value, parsed on first use.
     seen: Option<Seen>,
 }
 
-/// A state as a value. Text that serde_json rejects, for its depth for instance, becomes a string.
+/// Parses a node's state. Text that serde_json rejects, for example as too deep, becomes a JSON string.
 pub(crate) fn parse(state: &str) -> Value {
     serde_json::from_str(state).unwrap_or_else(|_| Value::from(state))
 }
 
-/// Writes an object with only these fields.
+/// Copies a JSON object to `out`, keeping only the members named in `fields`.
 fn project(object: &str, members: &[Member<'_>], fields: &BTreeSet<String>, out: &mut String) {
     out.clear();
     out.push('{');
@@ -52,7 +53,7 @@ impl<'t> Checker<'t> {
         Checker { names, watches: invariants.iter().map(watch).collect(), buffer: String::new() }
     }
 
-    /// Takes a node's new state.
+    /// Records a node's new state, and marks the invariants whose input has changed.
     pub fn update(&mut self, node: usize, state: Option<&str>) {
         let mut members = SmallVec::<[_; 16]>::new();
         let object = state.filter(|text| scan_object(text, |member| members.push(member)).is_ok());
@@ -69,7 +70,8 @@ impl<'t> Checker<'t> {
         }
     }
 
-    /// Returns the invariants that are now false, or cannot be evaluated and why. They are not checked again.
+    /// Returns the invariants that are now false or cannot be evaluated, the latter with their error. They
+    /// are not checked again.
     pub fn check(&mut self, seconds: f64) -> Vec<(&'t Invariant, Option<String>)> {
         let mut failed = Vec::new();
         self.watches.retain_mut(|watch| {
@@ -92,7 +94,7 @@ impl Watch<'_> {
         let input = condition.fields().map(|_| {
             for (name, view) in names.iter().zip(&self.views) {
                 let Some(View { text, .. }) = view else { continue };
-                // Neither JSON nor a name contains a NUL.
+                // NUL is a safe separator, because neither JSON nor a node name contains it.
                 hasher.update(name.as_bytes()).update(&[0]).update(text.as_bytes()).update(&[0]);
             }
             hasher.finalize()

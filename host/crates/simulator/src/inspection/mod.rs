@@ -1,5 +1,5 @@
-//! Looking inside nodes while they run: what they did and held, event by event; what their plugins assert; and what must
-//! hold over all of them at every moment. A run goes the same way whether somebody looks or not.
+//! Inspects running nodes: their steps and states, their plugins' assertions, and cluster-wide invariants.
+//! Inspection does not change the course of a run.
 
 pub mod assertions;
 pub mod condition;
@@ -14,21 +14,21 @@ use std::sync::Arc;
 
 use self::condition::Condition;
 
-/// What is to be looked at in a run.
+/// Selects the data that a run records and the invariants that it checks.
 #[derive(Clone, Debug, Default)]
 pub struct Inspection {
-    /// Whether turns and states are remembered.
+    /// Whether to record each node's steps and states.
     pub remembers: bool,
-    /// Whether turns are remembered without states, so that `inspect` is not called for them.
+    /// Whether to record steps without states, which avoids calling `inspect` for them.
     pub omits_states: bool,
-    /// Whether it is noted what the run has been through.
+    /// Whether to collect coverage.
     pub covers: bool,
-    /// What must hold after every event that changes a state.
+    /// The invariants to check after every event that changes a node's state.
     pub invariants: Arc<[Invariant]>,
 }
 
 impl Inspection {
-    /// Whether nodes have to show their states.
+    /// Whether recording or an invariant needs the nodes to be inspected.
     pub fn looks(&self) -> bool {
         self.remembers || !self.invariants.is_empty()
     }
@@ -37,25 +37,25 @@ impl Inspection {
 /// A condition over the states of all nodes that must hold at every moment.
 #[derive(Debug)]
 pub struct Invariant {
-    /// What it is called; by default as its expression reads.
+    /// The name in reports. It defaults to the text of the expression.
     pub name: String,
-    /// What must hold.
+    /// The condition that must hold.
     pub condition: Condition,
 }
 
-/// An invariant that did not hold, or of which that cannot be said. The first time only.
+/// The first moment at which an invariant was false or could not be evaluated.
 #[derive(Clone, Debug)]
 pub struct Breach {
-    /// Its name.
+    /// The invariant's name.
     pub name: String,
-    /// The node whose change shows it.
+    /// The node whose state change triggered the check.
     pub node: String,
-    /// When, on the run's clock.
+    /// The time of the violation, on the run's clock.
     pub time_ns: u64,
-    /// What that node did.
+    /// The event that the node was handling.
     pub cause: turns::Cause,
-    /// What all nodes held then, by their names.
+    /// Each node's name and state at that time.
     pub states: Vec<(String, serde_json::Value)>,
-    /// Why nobody can say whether it held, if so.
+    /// The error, if the invariant could not be evaluated.
     pub undecided: Option<String>,
 }

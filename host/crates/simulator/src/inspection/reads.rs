@@ -1,11 +1,11 @@
-//! Finds the top-level state fields that a condition reads. The analysis is conservative: any use of a node or a state
-//! that it does not understand counts as reading everything.
+//! Finds the top-level state fields that a condition reads. The analysis is conservative: any use of a node
+//! or a state that it does not understand counts as reading everything.
 
 use std::collections::BTreeSet;
 
 use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, LiteralValue, operators};
 
-/// What an expression evaluates to.
+/// The kind of value to which an expression evaluates.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     /// A value that depends only on the fields found so far.
@@ -23,7 +23,8 @@ struct Analysis<'e> {
     variables: Vec<(&'e str, Kind)>,
 }
 
-/// The fields that decide the value of `expression`. `None` if any change of a state may matter, or if it reads the time.
+/// The fields that decide the value of `expression`. `None` if any change of a state may matter, or if it
+/// reads the time.
 pub(super) fn fields(expression: &IdedExpr) -> Option<BTreeSet<String>> {
     let mut analysis = Analysis { variables: vec![("nodes", Kind::Nodes)], ..Analysis::default() };
     analysis.plain(expression)?;
@@ -85,7 +86,7 @@ impl<'e> Analysis<'e> {
                 Expr::Literal(LiteralValue::Int(_)) => self.combined([operand]),
                 _ => self.plain(operand).and(self.plain(index)),
             },
-            // `filter` and `map` build their lists with these two.
+            // The `filter` and `map` macros expand to these two operators.
             (operators::ADD | operators::CONDITIONAL, _) => self.combined(parts),
             ("size", _) => self.combined(parts).and(Some(Kind::Plain)),
             _ => parts.try_fold(Kind::Plain, |_, part| self.plain(part)),
@@ -102,7 +103,7 @@ impl<'e> Analysis<'e> {
         let outer = self.variables.len();
         self.variables.extend([(&*each.iter_var, element), (&*each.accu_var, Kind::Plain)]);
         self.plain(&each.loop_cond)?;
-        // Only a macro's own step can name the accumulator, and it merely extends it.
+        // Only a macro's generated loop step can refer to the accumulator, and that step only extends it.
         self.variables[outer + 1].1 = self.combined([&each.loop_step])?;
         let result = self.kind(&each.result);
         self.variables.truncate(outer);

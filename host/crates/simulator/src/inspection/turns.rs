@@ -1,4 +1,4 @@
-//! What nodes did, event by event, and what it changed in them.
+//! Records of turns. A turn is one step of a node: it handles an event, sends messages and changes its state.
 
 use std::ops::Range;
 
@@ -6,38 +6,39 @@ use serde::{Deserialize, Serialize};
 
 use crate::journal::MessageId;
 
-/// Why a node had its turn.
+/// The event that triggered a node's step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Cause {
-    /// It was started.
+    /// The node was started.
     Start,
-    /// A message was handed to it.
+    /// The node received this message.
     Message(MessageId),
-    /// A timer fired, or a call had waited long enough.
+    /// A timer fired, or a call timed out.
     Timer,
-    /// What it had written lasts. It wrote it for this message, if it was for one.
+    /// A disk sync completed. The ID is that of the message that led to the write, if any.
     Sync(Option<MessageId>),
-    /// Its plugin was to be swapped.
+    /// A swap of the node's plugin was requested.
     Swap,
-    /// It was killed, or is dead.
+    /// The node was killed or died.
     End,
 }
 
-/// One event of a node.
+/// One step of a node, in which it handles one event.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Turn {
-    /// When, in nanoseconds on the run's clock.
+    /// The time of the step, in nanoseconds on the run's clock.
     #[serde(rename = "time")]
     pub time_ns: u64,
-    /// The node's place in the cluster's list.
+    /// The node's index in the cluster.
     pub node: usize,
-    /// Why.
+    /// The event that triggered the step.
     pub cause: Cause,
-    /// The messages it sent, by their numbers in the journal: from the first up to the second, without that.
+    /// The journal IDs of the messages that the node sent, as a half-open range.
     #[serde(default, skip_serializing_if = "is_empty")]
     pub sent: [MessageId; 2],
-    /// How the node's state [differs](super::difference) from before; none if it is the same.
+    /// The [difference](super::difference) from the node's previous state, or `None` if the state is
+    /// unchanged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<serde_json::Value>,
 }
@@ -47,7 +48,7 @@ fn is_empty([start, end]: &[MessageId; 2]) -> bool {
 }
 
 impl Turn {
-    /// The messages it sent.
+    /// The IDs of the messages that the node sent in this step.
     pub fn messages(&self) -> Range<MessageId> {
         self.sent[0]..self.sent[1]
     }

@@ -1,10 +1,11 @@
-//! Records when a run first reaches each kind of situation during its rounds, so that a search can continue from the rare ones.
+//! Records when a run first reaches each situation, such as an assertion or a kind of message exchange, so
+//! that a search can continue from the rare ones.
 
 use rustc_hash::FxHashMap;
 
 use super::coverage::feature;
 
-/// Larger counts are not told apart.
+/// The cap on the counts that distinguish situations, which keeps the number of situations small.
 const MAX_COUNT: u32 = 4;
 
 /// The kinds of situations. A search gives each kind the same share, however many situations it has.
@@ -13,7 +14,7 @@ const MAX_COUNT: u32 = 4;
 pub enum Class {
     /// The nodes reach a state that an assertion marks, for the n-th time.
     Assertion,
-    /// A node sends a shape of message, or syncs some number of writes, after its n-th pause in doing so.
+    /// A node begins its n-th burst of sending one shape of message, or of syncing a given number of writes.
     Episode,
     /// A node reacts to one shape of message with another, or with a sync.
     Exchange,
@@ -29,7 +30,7 @@ pub struct Visit {
     pub situation: u64,
     /// Nanoseconds since the load began.
     pub time_ns: u64,
-    /// The events of the run until then.
+    /// The number of events that the run had processed by then.
     pub events: u64,
 }
 
@@ -39,7 +40,7 @@ pub(crate) type Moment = (u64, u64);
 /// The situations of one run.
 pub(crate) struct Visits {
     firsts: FxHashMap<(Class, u64), Moment>,
-    /// The pause after which an action begins a new episode.
+    /// The idle time after which repeating an action begins a new episode (a burst of that action).
     pause_ns: u64,
     /// For each node and action, the number of episodes and the time of the latest action.
     episodes: FxHashMap<(usize, u64), (u32, u64)>,
@@ -69,7 +70,7 @@ impl Visits {
         }
     }
 
-    /// Adds a sync of so many writes.
+    /// Records a disk sync that covers `writes` writes.
     pub fn add_sync(&mut self, node: usize, cause: Option<u64>, writes: u32, moment: Moment) {
         self.add_message(node, cause, feature(("sync", writes.min(MAX_COUNT))), moment);
     }

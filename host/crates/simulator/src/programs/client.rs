@@ -1,4 +1,5 @@
-//! The client program of a server. It is an ordinary Maelstrom program on a machine of its own, which no fault hits.
+//! The client program of a simulated server. It is an ordinary Maelstrom program on a separate machine, which
+//! faults never target.
 
 use glomers_runtime::node::disk::Contents;
 use glomers_runtime::program::{self, DiskCommand, Options, Process, SharedStack, Stop};
@@ -11,11 +12,11 @@ use crate::cluster::{Death, Output};
 use crate::log::Line;
 
 pub(super) struct Client {
-    /// The name of its machine.
+    /// The host name of the client's machine.
     pub name: SmolStr,
     pub stack: SharedStack,
     pub streams: Streams,
-    /// How often it has run.
+    /// The number of events that the client has handled.
     pub events: u64,
     process: Option<Process>,
     clock: Clock,
@@ -63,7 +64,8 @@ impl Client {
         self.process.as_ref()?.limitation()
     }
 
-    /// Passes on its messages. If it has ended, returns why, as a clause that follows the node's name.
+    /// Passes the client's messages to `take`. If the client has exited, returns the reason as a phrase that
+    /// follows the node's name.
     pub fn drain(
         &mut self,
         server: &Server,
@@ -74,7 +76,7 @@ impl Client {
         self.streams.read_stdout(&server.client, &self.output.stdout, exit.is_some(), take);
         self.output.stdout.clear();
         let Ending { predicate, details, .. } = self.streams.ending(exit?, &server.client);
-        // The built-in client exits like this if one of its checks fails, and its last line says which.
+        // The built-in client exits with status 1 if a check fails, and its last line names the check.
         let is_mismatch = setup.has_built_in_client && matches!(exit?.stop, Stop::Status(1));
         if let Some(line) = self.streams.log.last().filter(|_| is_mismatch) {
             self.process = None;
@@ -86,7 +88,7 @@ impl Client {
         Some(Death { reason: format!("lost its client program, which {predicate}{cause}"), details })
     }
 
-    /// Adds its log to that of its node.
+    /// Merges the client's log into its node's log, in chronological order.
     pub fn add_log(self, node: &SmolStr, log: &mut Vec<Line>) {
         let label = |line: Line| Line { node: node.clone(), text: format!("client: {}", line.text), ..line };
         log.extend(self.streams.log.into_iter().map(label));

@@ -1,11 +1,12 @@
-//! The clocks of a simulated program. A skew makes the wall clock jump and both clocks drift. The monotonic clock never jumps,
-//! because no operating system allows that and language runtimes rely on it.
+//! The clocks of a simulated program. A skew makes the wall clock jump and both clocks drift. The monotonic
+//! clock never jumps, because no operating system allows that and language runtimes rely on it.
 
 use glomers_runtime::program::Time;
 
 use crate::nemesis::Skew;
 
-/// The wall clock at the start of a run: 2030-01-01T00:00:00Z. ID generators subtract recent epochs of their own from it.
+/// The wall clock at the start of a run: 2030-01-01T00:00:00Z. It must be later than the custom epochs that
+/// ID generators subtract from it.
 const EPOCH_NS: u64 = 1_893_456_000 * 1_000_000_000;
 
 const MILLION: u128 = 1_000_000;
@@ -16,7 +17,8 @@ pub(super) struct Clock {
     /// The run's time and the monotonic reading when the skew last changed.
     since_ns: u64,
     reading_ns: u64,
-    /// A small constant error of the wall clock. Without it, nodes that act at the same virtual time would read equal timestamps.
+    /// A small constant error of the wall clock. Without it, nodes that act at the same virtual time would
+    /// read equal timestamps.
     offset_ns: u64,
 }
 
@@ -46,7 +48,8 @@ impl Clock {
         }
     }
 
-    /// The earliest time of the run at which the monotonic clock shows a reading. `None` if that is beyond any run.
+    /// The earliest run time at which the monotonic clock reaches `reading_ns`, or `None` if no run lasts
+    /// that long.
     pub fn time_of(&self, reading_ns: u64) -> Option<u64> {
         let elapsed_ns =
             (u128::from(reading_ns.saturating_sub(self.reading_ns)) * MILLION).div_ceil(self.rate());

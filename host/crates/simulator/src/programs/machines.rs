@@ -10,12 +10,13 @@ use crate::compat;
 use crate::machines::{Machines, Ports, Startup};
 use crate::nemesis::{Fault, FileDamage};
 
-/// For a port on which no other node listens either, perhaps because all have given up.
+/// The advice for a server that dials a local port on which no node listens, perhaps because all have exited.
 const LOCALHOST_ADVICE: &str = "Each node has a machine of its own, so a cluster that hard-codes localhost ports cannot be \
     simulated. If that port is a peer's, pass the peers' addresses in host.toml, as in {peers:{node}:7000}";
 
 impl ProgramCluster<'_> {
-    /// Gives a segment to a stack. Returns false if the message is none.
+    /// Delivers a TCP segment to a network stack. Returns false if the message is not a segment, or there is
+    /// no stack.
     pub(super) fn receive_segment(&self, stack: Option<&SharedStack>, message: Delivery<'_>) -> bool {
         let receive = |stack: &SharedStack| {
             let (segment, sender) = (Segment::parse(message.body)?, self.hosts.address(message.src)?);
@@ -185,7 +186,7 @@ impl Machines for ProgramCluster<'_> {
 }
 
 impl Slot {
-    /// Turns a clause about its client program into one about the node.
+    /// Rewrites a phrase about the node's client program so that it can follow the node's name.
     fn of_client(&self, clause: &str) -> String {
         format!("has a client program, {}, that {clause}", client_of(&self.name))
     }

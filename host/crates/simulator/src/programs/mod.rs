@@ -1,5 +1,6 @@
-//! A cluster of ordinary stdio programs in virtual time. Each node is a [`Process`] whose standard input and output carry the
-//! messages, and whose files are on the node's simulated disk. If the program is a [`Server`], a client program carries the messages instead.
+//! A cluster of ordinary stdio programs in virtual time. Each node is a [`Process`] whose standard input and
+//! output carry the messages, and whose files are on the node's simulated disk. If the program is a
+//! [`Server`], a client program carries the messages instead.
 
 mod client;
 mod clock;
@@ -45,7 +46,7 @@ use super::stdio::line_of;
 /// How threads are delayed on an idle machine: rarely, and too briefly to change a latency figure.
 const IDLE_MACHINE: Preemption = Preemption { one_in: 16, max_delay_ns: 200_000 };
 
-/// With `--scheduling-jitter`, one in this many locks is delayed by up to the jitter.
+/// With `--scheduling-jitter`, one in this many lock acquisitions is delayed by up to the jitter.
 const BUSY_ONE_IN: u32 = 4;
 
 /// The bound on the error of a wall clock that is not skewed.
@@ -59,13 +60,13 @@ const GO_PANIC_STATUS: u32 = 2;
 pub struct SimulatedProgram {
     /// The compiled program.
     pub executable: Executable,
-    /// Its arguments, environment and limits.
+    /// The program's arguments, environment and limits.
     pub options: Options,
     /// The sentence that tells the user how to test the program if the simulator cannot run it.
     pub fallback: String,
 }
 
-/// Programs as nodes.
+/// A [`Cluster`] whose nodes are simulated programs.
 pub struct ProgramCluster<'p> {
     program: &'p SimulatedProgram,
     server: Option<&'p Server>,
@@ -84,7 +85,7 @@ pub struct ProgramCluster<'p> {
     busy: Vec<usize>,
     has_synced: bool,
     has_read_back: bool,
-    /// How often a node has run.
+    /// The total number of events that the nodes have handled.
     events: u64,
     /// The thread's CPU time when the cluster was created.
     began: Duration,
@@ -94,7 +95,7 @@ struct Slot {
     name: SmolStr,
     process: Option<Process>,
     starts: u64,
-    /// The time of its last run.
+    /// The time at which the node last ran.
     now_ns: u64,
     clock: Clock,
     disk: SimulatedDisk,
@@ -102,24 +103,25 @@ struct Slot {
     output: program::Output,
     streams: Streams,
     trap_cause: Option<TrapCause>,
-    /// Whether its last process exited without a panic.
+    /// Whether the node's last process exited without a panic.
     has_given_up: bool,
-    /// Present once it has started, if the program has sockets.
+    /// The node's network stack. It is created at the first start, if the program uses sockets.
     stack: Option<SharedStack>,
     client: Option<Client>,
-    /// When its stacks or its client are planned to be woken.
+    /// The next scheduled wake-up for the node's network stacks or client program.
     wake_ns: Option<u64>,
-    /// What an earlier process was refused.
+    /// The first limitation of the simulator that an earlier process of this node hit.
     limitation: Option<String>,
 }
 
 impl<'p> ProgramCluster<'p> {
-    /// The nodes of a test, none of them started.
+    /// Creates the cluster for a test, without starting any node.
     pub fn new(program: &'p SimulatedProgram, test: &Test) -> Self {
         ProgramCluster::with_server(program, None, test)
     }
 
-    /// The same. With a `server`, the program is one, and does not speak Maelstrom's protocol itself.
+    /// Like [`Self::new`]. If `server` is given, `program` is a network server, and a client program speaks
+    /// Maelstrom's protocol for it.
     #[doc(hidden)]
     pub fn with_server(program: &'p SimulatedProgram, server: Option<&'p Server>, test: &Test) -> Self {
         // An operation takes about a message and a reply for each node.
@@ -227,7 +229,8 @@ impl<'p> ProgramCluster<'p> {
         self.touch(node);
     }
 
-    /// A node's next process, on the machine that it has or gets now.
+    /// Creates a node's next process. The first call also creates its network stack and client program, if it
+    /// needs them.
     fn create_process(&mut self, node: usize, seed: u64) -> Process {
         let (slot, executable) = (&mut self.nodes[node], &self.program.executable);
         let placeholders = Placeholders { nodes: &self.names, node };
@@ -278,12 +281,13 @@ impl<'p> ProgramCluster<'p> {
     }
 }
 
-/// Whether a program keeps state in files: it syncs them, or it reads them when it starts again. A log needs neither.
+/// Runs the test to detect whether a program keeps state in files, that is, syncs them or reads them after a
+/// restart. Merely writing a log file does not count.
 pub fn keeps_state(program: &SimulatedProgram, test: &Test) -> bool {
     cluster_keeps_state(|| ProgramCluster::new(program, test), test)
 }
 
-/// The same for the clusters that `new` creates.
+/// Like [`keeps_state`], for the clusters that `new` creates.
 #[doc(hidden)]
 pub fn cluster_keeps_state<'p>(new: impl Fn() -> ProgramCluster<'p>, test: &Test) -> bool {
     let run = |cluster: &mut ProgramCluster<'_>| {
@@ -377,7 +381,7 @@ impl Cluster for ProgramCluster<'_> {
                 (slot.process, slot.trap_cause) = (None, cause);
                 take(node, Output::Death(death));
             }
-            // The server is what is tested, so a run without its client has no verdict.
+            // Only the server is under test, so its client's death ends the run without a verdict.
             if let (Some(client), Some(server)) = (&mut slot.client, self.server)
                 && let Some(death) = client.drain(server, self.setup, &mut |output| take(node, output))
             {

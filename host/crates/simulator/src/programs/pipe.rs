@@ -1,7 +1,7 @@
-//! Decides how messages fall into the reads of a program's standard input.
+//! Decides how messages are split or merged across the reads of a program's stdin.
 //!
-//! Each choice depends on the seed and the time, and not on earlier choices. A bug therefore survives when the shrinker removes the
-//! operations before it.
+//! Each choice depends on the seed and the time, and not on earlier choices. A bug therefore still reproduces
+//! when the shrinker removes the operations before it.
 
 use glomers_runtime::program::{PIPE_BYTES, ProcessModel, mix, properties};
 use rand::Rng;
@@ -12,16 +12,18 @@ use crate::Test;
 /// Maelstrom writes a long line in parts of this size, which is that of Java's buffers.
 const WRITE_BYTES: usize = 8192;
 
-/// In one of this many turns, a node reads its waiting messages one at a time.
+/// In one of this many steps, a node reads its waiting messages one at a time.
 const SEPARATE_ONE_IN: u64 = 4;
 
 /// The standard input of one node.
 pub(super) struct Pipe {
-    /// `None` in the first process model, in which each line gets one read.
+    /// The seed of the read boundaries. It is `None` in the oldest [`ProcessModel`], where each line gets one
+    /// read.
     seed: Option<u64>,
-    /// Whether the node runs as soon as a message arrives. Otherwise the schedule decides how long it waits.
+    /// Whether the test has no scheduling jitter. With jitter, the schedule decides how long a message waits
+    /// to be read.
     is_idle: bool,
-    /// Whether another message follows the next one at once.
+    /// Whether the next message will be followed immediately by another.
     pub has_more: bool,
     /// When the process wakes up for input that it has not read.
     pub wake_up_ns: Option<u64>,

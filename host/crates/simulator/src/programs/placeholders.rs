@@ -5,9 +5,9 @@ use glomers_runtime::program::Hosts;
 /// Fills in the placeholders for one node of a cluster.
 #[derive(Clone, Copy)]
 pub struct Placeholders<'a> {
-    /// All nodes.
+    /// The names of all nodes.
     pub nodes: &'a [String],
-    /// The index of this one.
+    /// The index of the node for which placeholders are expanded.
     pub node: usize,
 }
 
@@ -15,15 +15,15 @@ pub struct Placeholders<'a> {
 struct Placeholder<'t> {
     name: &'t str,
     separator: Option<&'t str>,
-    /// Whether it has the dots, which make it several arguments.
+    /// Whether the placeholder has `...`, which expands it to several arguments.
     is_spread: bool,
     format: Option<&'t str>,
-    /// In bytes, with the braces.
+    /// The placeholder's length in bytes, including the braces.
     length: usize,
 }
 
 impl<'t> Placeholder<'t> {
-    /// The placeholder with which the text begins, if it does. Its name may be unknown.
+    /// Parses a placeholder at the start of `text`. It does not check that the name is known.
     fn parse(text: &'t str) -> Option<Placeholder<'t>> {
         let inside = text.strip_prefix('{')?;
         let (name, rest) = inside.split_at(inside.bytes().take_while(u8::is_ascii_lowercase).count());
@@ -43,7 +43,8 @@ impl<'t> Placeholder<'t> {
 }
 
 impl Placeholders<'_> {
-    /// The text with its placeholders replaced. Other braces stay, because configuration files are full of them.
+    /// The text with its placeholders replaced. Other braces stay, because configuration files are full of
+    /// them.
     pub fn expand(self, mut text: &str) -> String {
         let mut expanded = String::new();
         while let Some(start) = text.find('{') {
@@ -60,7 +61,8 @@ impl Placeholders<'_> {
         expanded + text
     }
 
-    /// The arguments that one stands for. `{nodes...:FORMAT}` gives one for each word of the format and each node.
+    /// Expands one argument into a list. `{nodes...:FORMAT}` yields one argument per node and word of the
+    /// format.
     pub fn expand_argument(self, text: &str) -> Vec<String> {
         let spread = Placeholder::parse(text).filter(|found| found.is_spread && found.length == text.len());
         let words = spread.and_then(|Placeholder { name, format, .. }| {
@@ -95,7 +97,7 @@ impl Placeholders<'_> {
         }
     }
 
-    /// The nodes of the list with this name, if it is a list.
+    /// The members of the list `nodes` or `peers`, or `None` for any other name.
     fn members(self, list: &str) -> Option<impl Iterator<Item = Self>> {
         let left_out = match list {
             "nodes" => None,
@@ -107,7 +109,7 @@ impl Placeholders<'_> {
     }
 }
 
-/// The text up to the brace that closes one which is already open.
+/// Returns the text before the first unmatched `}`.
 fn closed(text: &str) -> Option<&str> {
     let mut depth = 1;
     let end = text.bytes().position(|byte| {

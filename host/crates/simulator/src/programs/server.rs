@@ -7,7 +7,8 @@ use glomers_runtime::program::Options;
 use super::{Placeholders, ProgramCluster, SimulatedProgram, Startup};
 use crate::Test;
 
-/// What a server needs besides its own [`SimulatedProgram`], whose arguments and variables may have placeholders.
+/// The client program and files that accompany a server's [`SimulatedProgram`]. The server's arguments and
+/// environment may contain placeholders.
 #[derive(Clone)]
 pub struct Server {
     /// The program that turns each node's Maelstrom requests into calls to the server.
@@ -16,23 +17,24 @@ pub struct Server {
     pub files: Vec<(String, Vec<u8>)>,
 }
 
-/// How the nodes and the clients of a [`Server`] start. It is a separate type because a released struct cannot gain fields.
+/// How the nodes and the clients of a [`Server`] start. It is a separate type because a released struct
+/// cannot gain fields.
 #[derive(Clone, Default)]
 pub struct ServerSetup {
     /// Whether the client is the built-in one, whose arguments have placeholders too.
     pub has_built_in_client: bool,
-    /// What differs on the first node.
+    /// The overrides for the first node.
     pub first: FirstNode,
     /// How the nodes are started.
     pub startup: Startup,
 }
 
-/// The configuration of the first node, as changes to that of the others.
+/// Overrides of the shared configuration that apply only to the first node.
 #[derive(Clone, Default)]
 pub struct FirstNode {
-    /// Its whole command line, if that differs.
+    /// A replacement for the whole command line.
     pub arguments: Option<Vec<String>>,
-    /// Variables that replace those of the same name. An empty one is removed.
+    /// Environment variables that override those of the same name. An empty value unsets the variable.
     pub environment: Vec<(String, String)>,
     /// Files that replace those with the same path.
     pub files: Vec<(String, Vec<u8>)>,
@@ -42,7 +44,8 @@ pub struct FirstNode {
 pub(super) static DEFAULT_SETUP: LazyLock<ServerSetup> = LazyLock::new(ServerSetup::default);
 
 impl ServerSetup {
-    /// The nodes of a test with this setup. The caller decides when their code is optimized.
+    /// Creates a test's cluster with this setup. The caller decides when to compile the programs with
+    /// optimization.
     pub fn cluster<'p>(
         &'p self,
         program: &'p SimulatedProgram,
@@ -52,7 +55,8 @@ impl ServerSetup {
         ProgramCluster::with_setup(program, server, self, test)
     }
 
-    /// How one node is started. `common` has the placeholders.
+    /// Builds one node's options from `common`, by applying the first node's overrides and expanding
+    /// placeholders.
     pub(super) fn options_of(&self, placeholders: Placeholders<'_>, common: &Options) -> Options {
         let mut options = common.clone();
         if placeholders.node == 0 {
@@ -67,7 +71,8 @@ impl ServerSetup {
         options
     }
 
-    /// How one node's client is started. The built-in one derives its timeout from the latency, as the workload does.
+    /// Builds the options of one node's client. The built-in client gets the latency, from which it derives
+    /// its timeout as the workload does.
     pub(super) fn client_options(
         &self,
         server: &Server,

@@ -1,4 +1,4 @@
-//! Turns what a simulated program writes into messages, log lines and the report of its death.
+//! Converts a simulated program's output into messages, log lines and a crash report.
 
 use glomers_runtime::guest::TrapCause;
 use glomers_runtime::program::{self, Exit, Process, Stop, output_order, properties};
@@ -12,7 +12,7 @@ use crate::stdio::{Capture, LineBuffer, read_exact_line, read_line};
 /// Bytes of standard error kept for each node. Later lines are dropped.
 const MAX_LOG: usize = 64 << 20;
 
-/// How Rust's standard library describes an operation that WASI lacks.
+/// The error texts of Rust's standard library for an operation that WASI lacks.
 const RUST_UNSUPPORTED: [&str; 8] = [
     "not supported on this platform",
     "no filesystem on wasm",
@@ -24,18 +24,19 @@ const RUST_UNSUPPORTED: [&str; 8] = [
     "(os error 52)",
 ];
 
-/// How Go describes `ENOSYS`, which the stubs of a package for WASI return.
+/// Go's error text for `ENOSYS`, which a package's WASI stubs return.
 const GO_UNSUPPORTED: &str = "Not implemented on wasip1";
 
-/// How Rust and serde describe a number that is too large for its type, which may be `usize`.
+/// The error texts of Rust and serde for a number that is too large for its type, which may be a 32-bit
+/// `usize`.
 const RUST_OVERFLOW: [&str; 5] =
     [" with overflow", "capacity overflow", "PosOverflow", "TryFromIntError", "`, expected usize"];
 
 /// Why a program ended.
 pub(super) struct Ending {
-    /// What the program did, without a subject: "exited with status 1".
+    /// A description without a subject, such as "exited with status 1".
     pub predicate: String,
-    /// Its backtrace.
+    /// The program's backtrace.
     pub details: Vec<String>,
     /// The cause, if it is a limitation of the simulator.
     pub cause: Option<TrapCause>,
@@ -59,7 +60,8 @@ impl Streams {
             Streams { log: std::mem::take(&mut self.log), log_bytes: self.log_bytes, ..Streams::default() };
     }
 
-    /// Passes on the messages in these bytes. `is_end` also ends an unfinished line.
+    /// Parses stdout bytes, and passes the messages to `take`. With `is_end`, an unterminated last line is
+    /// parsed too.
     pub fn read_stdout(
         &mut self,
         program: &SimulatedProgram,
@@ -87,8 +89,8 @@ impl Streams {
         self.read_log(Origin::Stderr, bytes, is_end, node, now_ns);
     }
 
-    /// Logs what a server has written in its last run, in that order. Its standard output is a log too, and may hold the reason
-    /// for its exit.
+    /// Logs the stdout and stderr of a server's latest step, in the order of the writes. A server's stdout is
+    /// a log too, and may hold the reason for its exit.
     pub fn read_both(&mut self, process: &Process, output: &program::Output, node: &SmolStr, now_ns: u64) {
         let (mut stdout, mut stderr) = (&output.stdout[..], &output.stderr[..]);
         for (origin, length) in output_order(process) {
@@ -110,7 +112,7 @@ impl Streams {
             if *log_bytes < MAX_LOG {
                 *log_bytes += line.len() + size_of::<Line>();
                 let text = String::from_utf8_lossy(line).trim_end_matches('\r').to_owned();
-                // Programs log everything to standard error, so a line is no warning.
+                // Programs log everything to stderr, so that stream does not imply a warning.
                 log.push(Line {
                     time_ns: now_ns as i64,
                     node: node.clone(),
@@ -132,7 +134,8 @@ impl Streams {
         self.capture.written()
     }
 
-    /// Explains the exit of a node. The reason for a limitation follows the node's name, and any other is a sentence.
+    /// Explains a node's exit. For a limitation of the simulator, the reason is a phrase that follows the
+    /// node's name. Otherwise it is a full sentence.
     pub fn death(&self, exit: &Exit, program: &SimulatedProgram) -> (Death, Option<TrapCause>) {
         let Ending { predicate, details, cause } = self.ending(exit, program);
         let reason = if cause.is_some() { predicate } else { format!("it {predicate}") };
@@ -146,7 +149,7 @@ impl Streams {
             words.reason.as_ref().is_some_and(|reason| phrases.iter().any(|phrase| reason.contains(phrase)))
         };
         let (is_unported, is_stubbed) = (mentions(&RUST_UNSUPPORTED), mentions(&[GO_UNSUPPORTED]));
-        // A negative number fits no `usize`.
+        // A negative number would not fit a 64-bit `usize` either, so it is not the simulator's fault.
         let has_overflowed = properties(program.executable.model()).checks_integer_overflow
             && mentions(&RUST_OVERFLOW)
             && !mentions(&["integer `-"]);

@@ -1,4 +1,4 @@
-//! What a node did instead of answering: what it has written or sent since it was asked, and why that is not an answer.
+//! Diagnoses a missing reply from the node's output and from the messages sent since the request.
 
 use std::cmp::Reverse;
 use std::fmt;
@@ -11,47 +11,50 @@ use glomers_protocol::{Envelope, is_client, json, quote, services};
 use crate::cluster::{Cluster, Partial, Written};
 use crate::journal::{Journal, MessageId};
 
-/// What a node did instead of answering.
+/// The diagnosis of a missing reply.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Cause {
-    /// It sent this to the client that asked, without `in_reply_to`.
+    /// The node sent the client a message without `in_reply_to`.
     NoInReplyTo(Sent),
-    /// It sent this to the client that asked, with another `in_reply_to`: that, and the right one.
+    /// The node sent the client a message with the wrong `in_reply_to`. Holds the actual and the expected
+    /// value.
     OtherInReplyTo(Sent, Value, i64),
-    /// It sent the client that asked a body that cannot be read, for this reason.
+    /// The node sent the client a body that cannot be parsed. Holds the parse error.
     Unreadable(Sent, String),
-    /// It sent the answer too late.
+    /// The node replied too late.
     Late(Sent),
-    /// It sent its answer to another participant: that one, and the client that asked.
+    /// The node sent its reply to the wrong recipient. Holds the actual and the expected `dest`.
     OtherDest(Sent, String, String),
-    /// It sent this the way that the request went: from the client that asked to itself.
+    /// The node did not swap the request's `src` and `dest`. Holds the names of the client and the node.
     NotSwapped(Sent, String, String),
-    /// A participant that does not exist sent this: its name, and the one it should have.
+    /// A message has a `src` that does not exist. Holds that `src` and the node's name.
     OtherSrc(Sent, String, String),
-    /// It has not ended a line.
+    /// The node's last line lacks a newline.
     NoLineBreak(Partial),
-    /// It wrote a line that is not a message: the line, and why it is not one.
+    /// The node wrote a line that is not a message. Holds the line and the parse error.
     NoMessage(String, String),
-    /// It answered other clients, and not this request.
+    /// The node replied only to other clients. Holds one such reply and the type of the unanswered request.
     OnlyOtherRequests(Sent, String),
-    /// It sent messages, none of them to the client that asked: how many, the first, its receiver, the client.
+    /// The node sent messages, but none to the client. Holds their count, the first one, its recipient and
+    /// the client's name.
     OnlyOthers(usize, Sent, String, String),
-    /// It wrote this, and only when its input was closed.
+    /// The node wrote this line only after its stdin was closed.
     HeldBack(String),
-    /// It has written nothing since; of a plugin: sent nothing. The type of the request.
+    /// The node has been silent since the request. Holds whether the node uses stdout, and the request's
+    /// type.
     Nothing(bool, String),
 }
 
 /// A message that was sent instead of the answer.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sent {
-    /// Its number in the journal.
+    /// The message's ID in the journal.
     pub message: MessageId,
-    /// Its body.
+    /// The message's body.
     pub body: String,
 }
 
-/// The beginning of the body.
+/// Prints the start of the body.
 impl fmt::Display for Sent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&quote(&self.body))
@@ -118,8 +121,8 @@ impl fmt::Display for Cause {
 }
 
 impl Cause {
-    /// Why a server is not ready, as a predicate that follows its name. The released enum cannot gain a variant, so this is
-    /// an unreadable message without a body, which no node can send.
+    /// Wraps the reason why a server is not ready, a phrase that follows its name. The released enum cannot
+    /// gain a variant, so this is encoded as `Unreadable` with an empty body, which no node can send.
     pub(super) fn of_server(predicate: String) -> Cause {
         Cause::Unreadable(Sent { message: 0, body: String::new() }, predicate)
     }
@@ -128,7 +131,7 @@ impl Cause {
         matches!(self, Cause::Unreadable(sent, _) if sent.body.is_empty())
     }
 
-    /// The message that shows it, if there is one.
+    /// The message on which the diagnosis is based, if any.
     pub fn message(&self) -> Option<MessageId> {
         match self {
             _ if self.is_of_server() => None,
@@ -145,7 +148,7 @@ impl Cause {
         }
     }
 
-    /// What to do about it.
+    /// A suggested fix, if there is one.
     pub(crate) fn advice(&self) -> Option<String> {
         let text = match self {
             Cause::NoInReplyTo(_) | Cause::OtherInReplyTo(..) => {
@@ -156,7 +159,7 @@ impl Cause {
             Cause::NotSwapped(..) => "a reply must swap the `src` and `dest` of its request",
             Cause::OtherSrc(..) => "a message's `src` must be the node's own name, the `node_id` from `init`",
             Cause::NoLineBreak(_) => "end each message with a newline, and flush standard output",
-            // Why it is none says what to do.
+            // The parse error already implies the fix.
             Cause::NoMessage(line, _) if is_meant_as_message(line) => return None,
             Cause::NoMessage(..) => {
                 "standard output is for messages, one JSON object per line; write logs to standard error"
@@ -177,37 +180,37 @@ impl Cause {
     }
 }
 
-/// What a body has that was to be `in_reply_to`: `inReplyTo`, `InReplyTo`, `in-reply-to`.
+/// Finds a misspelling of the key `in_reply_to`, such as `inReplyTo`, `InReplyTo` or `in-reply-to`.
 fn lookalike(body: &str) -> Option<String> {
     let members: serde_json::Map<String, serde_json::Value> = serde_json::from_str(body).ok()?;
     let letters = |key: &str| key.replace(['_', '-'], "").to_lowercase();
     members.into_iter().map(|(key, _)| key).find(|key| letters(key) == "inreplyto")
 }
 
-/// Whether a line that is no message was to be one. Zeros are of UTF-16.
+/// Whether an invalid line looks like an attempt at a message. NULs are ignored, to recognize UTF-16 text.
 fn is_meant_as_message(line: &str) -> bool {
     line.replace(r"\u{0}", "").to_lowercase().contains("\"dest\"")
 }
 
-/// The `in_reply_to` of a body as it was written: `1.0`, which as a number would be shown as `1`.
+/// A body's `in_reply_to` as JSON text. It preserves `1.0`, which would otherwise be printed as `1`.
 fn spelt(body: &str) -> Option<String> {
     let members: serde_json::Map<String, serde_json::Value> = serde_json::from_str(body).ok()?;
     members.get("in_reply_to").map(ToString::to_string)
 }
 
-/// Which client a node has to answer.
+/// The participants of an unanswered request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Asked<'a> {
-    /// The node.
+    /// The node that received the request.
     pub node: &'a str,
-    /// The client that asked it. It has asked nothing else.
+    /// The client that sent the request. It has no other pending request.
     pub client: &'a str,
-    /// All nodes.
+    /// The names of all nodes.
     pub nodes: &'a [String],
 }
 
-/// Finds out why a node has not answered, and what it wrote last. Its input is closed to find out, if nothing else
-/// explains it.
+/// Diagnoses a missing reply, and also returns the node's last output. If the node was silent, this closes
+/// its stdin to reveal unflushed output.
 pub(crate) fn examine(
     cluster: &mut dyn Cluster,
     node: usize,
@@ -223,7 +226,7 @@ pub(crate) fn examine(
     (held_back.map_or(cause, Cause::HeldBack), cluster.written(node).tail)
 }
 
-/// The first line that a node writes only when its input is closed.
+/// Closes a node's stdin, and returns the first new line that the node then flushes, if any.
 pub(crate) fn held_back(cluster: &mut dyn Cluster, node: usize, before: &Written) -> Option<String> {
     cluster.end_input(node);
     let after = cluster.written(node);
@@ -236,11 +239,12 @@ pub(crate) fn held_back(cluster: &mut dyn Cluster, node: usize, before: &Written
     Some(line.unwrap_or_default().to_owned())
 }
 
-/// Why a node has not answered, by what it has sent since it was asked and what it has written.
+/// Diagnoses a missing reply from the messages since the request and from the node's output.
 pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Written) -> Cause {
     let Asked { node, client, nodes } = asked;
     let is_forth = |message: &MessageId| journal.src(*message) == client && journal.dest(*message) == node;
-    // A node that does not swap `src` and `dest` sends in the client's name, perhaps the request itself.
+    // A node that does not swap `src` and `dest` appears as the client, and may even echo the request.
+    // Therefore take the earliest message with the highest `msg_id`.
     let msg_id = |message: MessageId| {
         let body = Value::from_json(&journal.body(message)).ok()?;
         body.get("msg_id").and_then(Value::as_i64).filter(|_| body.get("in_reply_to").is_none())
@@ -253,7 +257,7 @@ pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Writ
         request.and_then(|request| Value::from_json(&journal.body(request)).ok()).unwrap_or_default();
     let msg_id = request_body.get("msg_id").and_then(Value::as_i64).unwrap_or_default();
     let kind = request_body.get("type").and_then(Value::as_str).unwrap_or_default();
-    // The traffic of sockets is no attempt at a reply.
+    // TCP segments are not attempts to reply.
     let is_segment =
         |message: MessageId| journal.has_segments() && Segment::parse(&journal.body(message)).is_some();
     let later = request.map_or(0..0, |request| request + 1..journal.messages().end);
@@ -267,7 +271,7 @@ pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Writ
     let junk = pipe.and_then(|pipe| pipe.junk.clone());
     if let Some(message) = since().find(|message| journal.dest(*message) == client) {
         let cause = no_answer(sent(message), msg_id);
-        // The journal has bodies only.
+        // The journal omits stray envelope keys, so look for a misplaced `in_reply_to` in the raw line.
         let is_beside = |(line, _): &(String, String)| {
             Envelope::parse_output(line).is_ok_and(|(_, stray)| stray.as_deref() == Some("in_reply_to"))
         };
@@ -321,7 +325,7 @@ pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Writ
     Cause::Nothing(pipe.is_some(), kind.to_owned())
 }
 
-/// Why a message to the client that asked is not an answer.
+/// Explains why a message to the requesting client did not count as its reply.
 fn no_answer(sent: Sent, msg_id: i64) -> Cause {
     let read = match Value::from_json(&sent.body) {
         Ok(read) => read,

@@ -5,19 +5,20 @@
 //! between two nodes' readings. It never goes back, so timestamps keep the order of events, and no timer
 //! seems early.
 
-/// The step before a reading in `init`. It separates seeds with a resolution of a microsecond.
+/// The clock's advance before a reading during `init`. It keeps seeds distinct even at microsecond
+/// resolution.
 const INIT_STEP_NS: u64 = 1_000;
 
 #[derive(Clone, Copy, Default)]
 pub(super) struct WallClock {
-    /// How far it is ahead of virtual time.
+    /// The clock's lead over virtual time.
     pub lead_ns: u64,
-    /// The node that read it last, and the virtual time of that reading.
+    /// The node that last read the clock, and the virtual time of that reading.
     last_reading: Option<(usize, u64)>,
 }
 
 impl WallClock {
-    /// The clock when `node` reads it at this virtual time.
+    /// Returns the clock's state after `node` reads it at virtual time `now_ns`.
     pub fn read_by(self, node: usize, now_ns: u64, is_starting: bool) -> WallClock {
         let is_tie = self.last_reading.is_some_and(|(other, time_ns)| other != node && time_ns == now_ns);
         let step_ns = if is_starting { INIT_STEP_NS } else { 1 };

@@ -8,7 +8,8 @@ const MAX_LINE: usize = 64 << 20;
 pub struct LineBuffer(Vec<u8>);
 
 impl LineBuffer {
-    /// Adds bytes, and passes each complete line to `take` without its line break. A line that is too long comes in pieces.
+    /// Adds bytes, and passes each complete line to `take` without its line break. A line that is too long
+    /// comes in pieces.
     pub fn add(&mut self, mut bytes: &[u8], mut take: impl FnMut(&[u8])) {
         while let Some(end) = memchr::memchr(b'\n', bytes) {
             if self.0.is_empty() {
@@ -30,7 +31,7 @@ impl LineBuffer {
         &self.0
     }
 
-    /// Ends the last line. Maelstrom does the same at the end of a stream.
+    /// Passes any unterminated line to `take`, as Maelstrom does at the end of a stream.
     pub fn finish(&mut self, take: impl FnOnce(&[u8])) {
         if !self.0.is_empty() {
             take(&std::mem::take(&mut self.0));

@@ -7,16 +7,16 @@ use glomers_protocol::interface::{LastWords, Origin};
 
 use crate::cluster::{Partial, Pipe, Written};
 
-/// Lines kept of both streams together (spec §3.4).
+/// The number of trailing lines kept from stdout and stderr combined (spec §3.4).
 const TAIL: usize = 32;
 
-/// Lines kept of standard error. A stack trace may be long, and there may be one for each thread.
+/// The number of trailing stderr lines kept. A stack trace may be long, and each thread may print one.
 const ERROR_TAIL: usize = 512;
 
-/// Characters kept of each line.
+/// The number of characters kept from each line.
 const MAX_EXCERPT: usize = 400;
 
-/// What one incarnation of a program has written.
+/// The captured output of one incarnation of a program.
 #[derive(Debug, Default)]
 pub struct Capture {
     tail: VecDeque<(Origin, Vec<u8>)>,
@@ -44,7 +44,7 @@ impl Capture {
     pub fn set_partial(&mut self, stream: Origin, rest: &[u8]) {
         let partial =
             if stream == Origin::Stderr { &mut self.partial_stderr } else { &mut self.pipe.partial };
-        // A single 0 is the other half of a line break in UTF-16.
+        // A lone NUL is the second byte of a UTF-16 newline, not the start of a line.
         *partial = (!matches!(rest, [] | [0])).then(|| Partial { bytes: rest.len(), begin: excerpt(rest) });
     }
 
@@ -71,7 +71,7 @@ impl Capture {
         words
     }
 
-    /// The summary that diagnoses use.
+    /// Summarizes the captured output for failure diagnosis.
     pub fn written(&self) -> Written {
         let lines = self.tail.iter().map(|(stream, line)| format!("{}: {}", stream.name(), excerpt(line)));
         let streams = [("stdout", &self.pipe.partial), ("stderr", &self.partial_stderr)];
@@ -91,7 +91,7 @@ fn push(lines: &mut VecDeque<(Origin, Vec<u8>)>, most: usize, stream: Origin, li
     lines.push_back((stream, kept));
 }
 
-/// Enough bytes for an excerpt. A character has up to four.
+/// Truncates a line to enough bytes for an excerpt, at up to four bytes per character.
 fn start(line: &[u8]) -> &[u8] {
     &line[..line.len().min(4 * MAX_EXCERPT)]
 }

@@ -1,4 +1,4 @@
-//! Messages as processes read and write them, a line each, and what is wrong with a line that is none.
+//! Encodes and parses messages as lines of JSON, and explains invalid lines.
 
 use std::borrow::Cow;
 
@@ -7,7 +7,7 @@ use glomers_protocol::{Envelope, Malformed, json, quote};
 use crate::cluster::Output;
 use crate::offence::Kind;
 
-/// A message as a line.
+/// Encodes a message as a line of JSON, including the newline.
 pub fn line_of(id: u32, src: &str, dest: &str, body: &str) -> Vec<u8> {
     let mut line = format!(r#"{{"id":{id},"src":"#).into_bytes();
     json::write_string(&mut line, src);
@@ -19,9 +19,10 @@ pub fn line_of(id: u32, src: &str, dest: &str, body: &str) -> Vec<u8> {
     line
 }
 
-/// What a line of a process's output amounts to (spec §3.1, §3.4), and why it is no message, if it is none.
+/// Parses a line of a process's stdout, and passes its messages and protocol violations to `take` (spec §3.1,
+/// §3.4). Returns the reason if the line is malformed.
 pub fn read_line(line: &[u8], take: &mut dyn FnMut(Output<'_>)) -> Option<String> {
-    // For Java, a carriage return ends a line too.
+    // Maelstrom's Java reader also ends a line at a carriage return.
     let mut rest = line.strip_suffix(b"\r").unwrap_or(line);
     let mut fault = None;
     while let Some(end) = memchr::memchr(b'\r', rest) {
@@ -31,7 +32,8 @@ pub fn read_line(line: &[u8], take: &mut dyn FnMut(Output<'_>)) -> Option<String
     fault.or(read_bytes(rest, take))
 }
 
-/// Like [`read_line`], but drops a line that is not exactly one message in standard JSON, as the first two process models do.
+/// Like [`read_line`], but drops a line that is not exactly one message in standard JSON, as the first two
+/// process models do.
 #[cfg(feature = "wasm")]
 pub(crate) fn read_exact_line(line: &[u8], take: &mut dyn FnMut(Output<'_>)) -> Option<String> {
     let text = String::from_utf8_lossy(line);
@@ -91,7 +93,8 @@ fn stray_key(key: &str, line: &str) -> String {
     }
 }
 
-/// A JSON object with escapes for the control characters in its strings, if it has any. Maelstrom's parser accepts them unescaped.
+/// Escapes raw control characters in the strings of a JSON object, because Maelstrom's parser accepts them.
+/// Returns `None` if there are none.
 fn with_escaped_controls(line: &str) -> Option<String> {
     line.trim_start().starts_with('{').then_some(())?;
     let (mut escaped, mut is_in_string, mut is_after_backslash) = (String::new(), false, false);

@@ -1,5 +1,5 @@
-//! The standard streams of a node program, whether it is a native process or a simulated one: framing messages as lines, and
-//! keeping enough of the output to explain a failure.
+//! The standard streams of a node program, whether it is a native process or a simulated one: framing
+//! messages as lines, and keeping enough of the output to explain a failure.
 
 mod buffer;
 mod capture;

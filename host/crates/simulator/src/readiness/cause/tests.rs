@@ -1,9 +1,9 @@
-//! Each way not to answer is told from the others.
+//! Tests that each cause of a missing reply gets its own diagnosis.
 
 use super::*;
 use crate::cluster::Pipe;
 
-/// Why n1 has not answered `init` of c0, when these messages came since: source, destination, body.
+/// Diagnoses why n1 has not replied to c0's `init`, given the later messages as `(src, dest, body)`.
 fn why(messages: &[(&str, &str, &str)], written: &Written) -> Cause {
     let mut journal = Journal::default();
     journal.send(0, "c0", "n1", r#"{"type":"init","msg_id":1}"#);
