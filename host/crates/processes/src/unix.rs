@@ -31,7 +31,7 @@ use glomers_simulator::{log, offence};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use self::kin::Kin;
+use self::kin::ProcessTree;
 use self::pipes::Log;
 use self::swaps::Swaps;
 
@@ -45,7 +45,7 @@ pub use self::program::{CannotRun, Engine, Program, in_path};
 const MAX_UNREAD: usize = 1 << 14;
 
 /// The capacity of the event queue that all processes share. A full queue blocks their stdout readers.
-const MAX_UNSEEN: usize = 1 << 12;
+const MAX_QUEUED_EVENTS: usize = 1 << 12;
 
 /// The maximum number of queued events that `wait` takes in one batch, so that a flood cannot delay timers.
 const BATCH: usize = 256;
@@ -54,7 +54,7 @@ const BATCH: usize = 256;
 const MAX_LINES_PER_SECOND: usize = 50_000;
 
 /// How long to wait for a process to exit, or to flush its buffered output.
-const PATIENCE: Duration = Duration::from_millis(500);
+const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The environment variable that names the run's data directory. The directory survives node restarts and is
 /// removed after the run.
@@ -69,10 +69,10 @@ pub struct Processes {
     names: Vec<String>,
     nodes: Vec<Slot>,
     began: Instant,
-    heard: Receiver<Heard>,
-    tell: SyncSender<Heard>,
+    events: Receiver<NodeEvent>,
+    sender: SyncSender<NodeEvent>,
     /// Events that were received but not yet passed to the event loop.
-    pending: VecDeque<Heard>,
+    pending: VecDeque<NodeEvent>,
     /// The directory for data that must survive node restarts. See [`DATA`].
     data: Option<TempDir>,
     /// Counts this cluster as running, until `stop` drops the registration.
@@ -84,14 +84,14 @@ pub struct Processes {
 struct Slot {
     /// Command-line arguments specific to this node.
     arguments: Vec<OsString>,
-    child: Option<(Child, Kin)>,
+    child: Option<(Child, ProcessTree)>,
     /// The queue of lines for the node's stdin.
     input: Option<SyncSender<Vec<u8>>>,
     /// Increases at every start and kill, so that late output of an earlier process can be ignored.
-    life: u64,
+    incarnation: u64,
     log: Arc<Log>,
     /// The thread that reads the node's stderr until EOF.
-    log_keeper: Option<thread::JoinHandle<()>>,
+    stderr_reader: Option<thread::JoinHandle<()>>,
     lines: u64,
     /// Whether the node ran the host's own executable and exited because it could not allocate memory.
     lacked_memory: bool,
@@ -104,39 +104,39 @@ struct Flood {
     lines: usize,
 }
 
-struct Heard {
+struct NodeEvent {
     node: usize,
     /// The incarnation of the node that caused the event. An event with `None` is never discarded as stale.
-    life: Option<u64>,
-    what: What,
+    incarnation: Option<u64>,
+    kind: EventKind,
 }
 
-enum What {
+enum EventKind {
     Line(Vec<u8>),
     /// The node's stdout has reached EOF.
     End,
     /// The node's process could not be started.
-    NoStart(io::Error),
+    StartFailed(io::Error),
     /// The node's swap could not be requested.
-    NoSwap(io::Error),
+    SwapFailed(io::Error),
     /// The node's stdin queue is full, because the node is not reading.
     Deaf,
     /// Cluster setup failed with this error, so no node can start.
-    NeverMore(String),
+    SetupFailed(String),
 }
 
 impl Processes {
     /// Creates a cluster with the given node names, without starting any node.
     pub fn new(program: Program, names: Vec<String>) -> Processes {
         files::allow(names.len() as u64);
-        let (tell, heard) = sync_channel(MAX_UNSEEN);
+        let (sender, events) = sync_channel(MAX_QUEUED_EVENTS);
         let slot = |_: &String| Slot {
             arguments: Vec::new(),
             child: None,
             input: None,
-            life: 0,
+            incarnation: 0,
             log: Arc::default(),
-            log_keeper: None,
+            stderr_reader: None,
             lines: 0,
             lacked_memory: false,
             flood: Flood { second: 0, lines: 0 },
@@ -144,7 +144,7 @@ impl Processes {
         let nodes = names.iter().map(slot).collect();
         let (began, pending, data) = (Instant::now(), VecDeque::new(), kin::temporary_directory().ok());
         let registration = Some(kin::Registration::new());
-        Processes { program, nodes, names, began, heard, tell, pending, data, registration, swaps: None }
+        Processes { program, nodes, names, began, events, sender, pending, data, registration, swaps: None }
     }
 
     fn now_ns(&self) -> u64 {
@@ -166,25 +166,25 @@ impl Processes {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
-        let life = self.nodes[node].life;
-        let (mut child, kin) = Kin::spawn(&mut command, &format!("{node}-{life}"))?;
-        let log = Arc::new(self.nodes[node].log.of_next_life());
+        let incarnation = self.nodes[node].incarnation;
+        let (mut child, kin) = ProcessTree::spawn(&mut command, &format!("{node}-{incarnation}"))?;
+        let log = Arc::new(self.nodes[node].log.for_restart());
         let stdin = child.stdin.take().expect("stdin is piped");
         let stdout = child.stdout.take().expect("stdout is piped");
         let stderr = child.stderr.take().expect("stderr is piped");
         let (input, lines) = sync_channel::<Vec<u8>>(MAX_UNREAD);
         thread::spawn(move || pipes::feed(stdin, &lines));
         let (name, echo, kept) = (self.names[node].clone(), self.program.echo_stderr, Arc::clone(&log));
-        let keeper = thread::spawn(move || pipes::keep_log(stderr, &kept, echo.then_some(&name)));
-        let (tell, kept) = (self.tell.clone(), Arc::clone(&log));
+        let keeper = thread::spawn(move || pipes::capture_stderr(stderr, &kept, echo.then_some(&name)));
+        let (sender, kept) = (self.sender.clone(), Arc::clone(&log));
         thread::spawn(move || {
-            let tell = |what| tell.send(Heard { node, life: Some(life), what }).is_ok();
-            pipes::listen(stdout, &kept, |line| tell(What::Line(line)));
-            tell(What::End);
+            let report = |kind| sender.send(NodeEvent { node, incarnation: Some(incarnation), kind }).is_ok();
+            pipes::listen(stdout, &kept, |line| report(EventKind::Line(line)));
+            report(EventKind::End);
         });
         let slot = &mut self.nodes[node];
         (slot.child, slot.input) = (Some((child, kin)), Some(input));
-        (slot.log, slot.log_keeper) = (log, Some(keeper));
+        (slot.log, slot.stderr_reader) = (log, Some(keeper));
         Ok(())
     }
 
@@ -200,18 +200,18 @@ impl Processes {
         let signal =
             |is_needed| if is_needed { kill_process(Pid::from_child(child), Signal::HUP) } else { Ok(()) };
         if let Err(error) = prepare(swaps).and_then(|is_needed| Ok(signal(is_needed)?)) {
-            self.pending.push_back(Heard { node, life: None, what: What::NoSwap(error) });
+            self.pending.push_back(NodeEvent { node, incarnation: None, kind: EventKind::SwapFailed(error) });
         }
     }
 
-    fn hear(&mut self, heard: Heard) {
-        if self.is_of_now(&heard) {
-            self.pending.push_back(heard);
+    fn on_receive(&mut self, event: NodeEvent) {
+        if self.is_current(&event) {
+            self.pending.push_back(event);
         }
     }
 
-    fn is_of_now(&self, heard: &Heard) -> bool {
-        heard.life.is_none_or(|life| life == self.nodes[heard.node].life)
+    fn is_current(&self, event: &NodeEvent) -> bool {
+        event.incarnation.is_none_or(|incarnation| incarnation == self.nodes[event.node].incarnation)
     }
 
     /// Counts one line of output, and returns whether the node has exceeded [`MAX_LINES_PER_SECOND`].
@@ -225,32 +225,32 @@ impl Processes {
         flood.lines > MAX_LINES_PER_SECOND
     }
 
-    fn hand_over(&mut self, heard: Heard, take: &mut dyn FnMut(usize, Output<'_>)) {
-        if !self.is_of_now(&heard) {
+    fn dispatch(&mut self, event: NodeEvent, take: &mut dyn FnMut(usize, Output<'_>)) {
+        if !self.is_current(&event) {
             return;
         }
-        let Heard { node, what, .. } = heard;
-        let line = match what {
-            What::Line(line) => line,
-            What::NoStart(error) => {
+        let NodeEvent { node, kind, .. } = event;
+        let line = match kind {
+            EventKind::Line(line) => line,
+            EventKind::StartFailed(error) => {
                 let reason = self.program.cannot_start(&error);
                 return take(node, Output::Death(Death { reason, details: Vec::new() }));
             }
-            What::NoSwap(error) => {
+            EventKind::SwapFailed(error) => {
                 return take(node, Output::Swap(Err(format!("the test cannot request the swap: {error}"))));
             }
-            What::NeverMore(reason) => {
+            EventKind::SetupFailed(reason) => {
                 return take(node, Output::Death(Death { reason, details: Vec::new() }));
             }
-            What::Deaf => {
+            EventKind::Deaf => {
                 let text = format!(
                     "it is not reading its input; messages beyond the first {MAX_UNREAD} unread ones \
                          are dropped"
                 );
                 return take(node, Output::Offence { kind: offence::Kind::Deaf, text, quote: None });
             }
-            What::End => {
-                let death = self.bury(node);
+            EventKind::End => {
+                let death = self.collect_exit(node);
                 return take(node, Output::Death(death));
             }
         };
@@ -274,9 +274,9 @@ impl Processes {
 
     /// Reaps a process whose stdout has reached EOF, and returns the cause of its death. Kills the process if
     /// it only closed stdout.
-    fn bury(&mut self, node: usize) -> Death {
+    fn collect_exit(&mut self, node: usize) -> Death {
         self.nodes[node].input = None;
-        let status = self.await_exit(node, PATIENCE);
+        let status = self.await_exit(node, EXIT_TIMEOUT);
         self.kill(node);
         let lacked_memory = status.and_then(|status| status.code()) == Some(shortage::EXIT_STATUS.into())
             && std::env::current_exe().is_ok_and(|host| host == self.program.file);
@@ -298,21 +298,21 @@ impl Processes {
 
     /// Waits until a dead process's stderr has been read to EOF. The wait is bounded, because a surviving
     /// child may hold the pipe open.
-    fn await_log(&mut self, node: usize, patience: Duration) {
-        let Some(keeper) = self.nodes[node].log_keeper.take() else { return };
+    fn await_log(&mut self, node: usize, timeout: Duration) {
+        let Some(keeper) = self.nodes[node].stderr_reader.take() else { return };
         let began = Instant::now();
-        while !keeper.is_finished() && began.elapsed() < patience {
+        while !keeper.is_finished() && began.elapsed() < timeout {
             thread::sleep(Duration::from_millis(1));
         }
     }
 
-    fn await_exit(&mut self, node: usize, patience: Duration) -> Option<ExitStatus> {
+    fn await_exit(&mut self, node: usize, timeout: Duration) -> Option<ExitStatus> {
         let (child, _) = self.nodes[node].child.as_mut()?;
         let began = Instant::now();
         loop {
             match child.try_wait() {
                 Ok(Some(status)) => return Some(status),
-                _ if began.elapsed() > patience => return None,
+                _ if began.elapsed() > timeout => return None,
                 _ => thread::sleep(Duration::from_millis(5)),
             }
         }
@@ -321,10 +321,10 @@ impl Processes {
 
 impl Cluster for Processes {
     fn start(&mut self, node: usize, _now_ns: u64) {
-        self.nodes[node].life += 1;
+        self.nodes[node].incarnation += 1;
         if let Err(error) = self.spawn(node) {
-            let life = Some(self.nodes[node].life);
-            self.pending.push_back(Heard { node, life, what: What::NoStart(error) });
+            let incarnation = Some(self.nodes[node].incarnation);
+            self.pending.push_back(NodeEvent { node, incarnation, kind: EventKind::StartFailed(error) });
         }
     }
 
@@ -332,10 +332,10 @@ impl Cluster for Processes {
         self.swaps.iter_mut().for_each(|swaps| swaps.end(node));
         let slot = &mut self.nodes[node];
         slot.input = None;
-        slot.life += 1;
+        slot.incarnation += 1;
         if let Some((mut child, kin)) = slot.child.take() {
             kin.kill(&mut child);
-            self.await_log(node, PATIENCE);
+            self.await_log(node, EXIT_TIMEOUT);
         }
     }
 
@@ -363,7 +363,11 @@ impl Cluster for Processes {
         let Some(input) = &slot.input else { return };
         let line = line_of(message.id, message.src, message.dest, message.body);
         if let Err(TrySendError::Full(_)) = input.try_send(line) {
-            self.pending.push_back(Heard { node, life: Some(slot.life), what: What::Deaf });
+            self.pending.push_back(NodeEvent {
+                node,
+                incarnation: Some(slot.incarnation),
+                kind: EventKind::Deaf,
+            });
         }
     }
 
@@ -374,21 +378,21 @@ impl Cluster for Processes {
     }
 
     fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>)) {
-        while let Some(heard) = self.pending.pop_front() {
-            self.hand_over(heard, take);
+        while let Some(event) = self.pending.pop_front() {
+            self.dispatch(event, take);
         }
     }
 
     fn wait(&mut self, until_ns: u64) -> u64 {
         if self.pending.is_empty() {
-            let patience = Duration::from_nanos(until_ns.saturating_sub(self.now_ns()));
-            if let Ok(heard) = self.heard.recv_timeout(patience) {
-                self.hear(heard);
+            let timeout = Duration::from_nanos(until_ns.saturating_sub(self.now_ns()));
+            if let Ok(event) = self.events.recv_timeout(timeout) {
+                self.on_receive(event);
             }
         }
         for _ in 0..BATCH {
-            let Ok(heard) = self.heard.try_recv() else { break };
-            self.hear(heard);
+            let Ok(event) = self.events.try_recv() else { break };
+            self.on_receive(event);
         }
         self.now_ns()
     }
@@ -404,7 +408,7 @@ impl Cluster for Processes {
     fn end_input(&mut self, node: usize) {
         self.nodes[node].input = None;
         let began = Instant::now();
-        while !self.nodes[node].log.has_output_ended() && began.elapsed() < PATIENCE {
+        while !self.nodes[node].log.has_output_ended() && began.elapsed() < EXIT_TIMEOUT {
             thread::sleep(Duration::from_millis(1));
         }
     }

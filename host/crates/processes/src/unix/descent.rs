@@ -26,7 +26,7 @@ struct Stat {
 }
 
 /// Makes this process a subreaper, so that it adopts orphaned descendants in place of `init`.
-pub(super) fn take_in_orphans() {
+pub(super) fn adopt_orphans() {
     #[cfg(target_os = "linux")]
     // This fails on old kernels, where daemonized descendants then go undetected.
     let _ = rustix::process::set_child_subreaper(Some(rustix::process::getpid()));

@@ -21,14 +21,14 @@ for leader in $live; do kill -9 "-$leader"; done
 "#;
 
 /// The watchdog shell, or `None` if it could not be started.
-pub(super) struct Guard(Option<Child>);
+pub(super) struct Watchdog(Option<Child>);
 
-impl Guard {
-    pub fn start() -> Guard {
+impl Watchdog {
+    pub fn start() -> Watchdog {
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", SCRIPT]).current_dir("/").stdin(Stdio::piped());
         shell.stdout(Stdio::null()).stderr(Stdio::null()).process_group(0);
-        Guard(shell.spawn().ok())
+        Watchdog(shell.spawn().ok())
     }
 
     pub fn id(&self) -> Option<Pid> {

@@ -15,7 +15,7 @@ use signal_hook::iterator::Signals;
 use tempfile::TempDir;
 
 use super::descent::{self, Process};
-use super::guard::Guard;
+use super::guard::Watchdog;
 
 /// The environment variable whose value identifies the node that a process belongs to.
 const MARK: &str = "GLOMERS_NODE";
@@ -36,7 +36,7 @@ static IS_ENDING: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 struct Nodes {
     /// The processes that the host has spawned. Each leads its own session.
     leaders: Vec<Pid>,
-    guard: Option<Guard>,
+    guard: Option<Watchdog>,
     /// How many clusters are running.
     clusters: usize,
 }
@@ -68,26 +68,26 @@ fn nodes() -> MutexGuard<'static, Nodes> {
 
 /// A node's processes.
 #[derive(Debug)]
-pub(super) struct Kin {
+pub(super) struct ProcessTree {
     leader: Pid,
     mark: String,
 }
 
-impl Kin {
+impl ProcessTree {
     /// Starts a node's root process. The value of [`MARK`] is unique, because several clusters may run at
     /// once.
-    pub fn spawn(command: &mut Command, name: &str) -> io::Result<(Child, Kin)> {
+    pub fn spawn(command: &mut Command, name: &str) -> io::Result<(Child, ProcessTree)> {
         static SPAWNED: AtomicU64 = AtomicU64::new(0);
         let mark = format!("{}-{name}-{}", std::process::id(), SPAWNED.fetch_add(1, Relaxed));
         command.env(MARK, &mark);
         lead_a_session(command);
         let mut nodes = nodes();
-        descent::take_in_orphans();
+        descent::adopt_orphans();
         let child = command.spawn()?;
         let leader = Pid::from_child(&child);
         nodes.leaders.push(leader);
-        nodes.guard.get_or_insert_with(Guard::start).watch(leader);
-        Ok((child, Kin { leader, mark: format!("{MARK}={mark}") }))
+        nodes.guard.get_or_insert_with(Watchdog::start).watch(leader);
+        Ok((child, ProcessTree { leader, mark: format!("{MARK}={mark}") }))
     }
 
     fn has(&self, process: &Process) -> bool {
@@ -124,7 +124,7 @@ impl Kin {
 /// Kills every descendant of this process except the watchdog, whether or not it can be traced to a node. The
 /// caller holds the lock on [`NODES`], so no node starts meanwhile.
 fn kill_descendants(nodes: &Nodes) {
-    let guard = nodes.guard.as_ref().and_then(Guard::id);
+    let guard = nodes.guard.as_ref().and_then(Watchdog::id);
     for leader in &nodes.leaders {
         let _ = kill_process_group(*leader, Signal::KILL);
     }
@@ -173,11 +173,11 @@ pub(super) fn temporary_directory() -> io::Result<TempDir> {
 }
 
 /// Kills all descendants that match the predicate, and rescans to catch those that were forked meanwhile.
-fn kill_all(is_meant: impl Fn(&Process) -> bool) {
+fn kill_all(is_target: impl Fn(&Process) -> bool) {
     let mut killed = Vec::new();
     for _ in 0..MAX_ROUNDS {
         let mut living = descent::descendants();
-        living.retain(|process| !process.is_dead && !killed.contains(&process.id) && is_meant(process));
+        living.retain(|process| !process.is_dead && !killed.contains(&process.id) && is_target(process));
         if living.is_empty() {
             return;
         }

@@ -26,7 +26,7 @@ use self::links::Network;
 use self::servers::Servers;
 use self::wire::Wire;
 use super::program::{Engine, Program};
-use super::{Heard, Processes, What, kin};
+use super::{EventKind, NodeEvent, Processes, kin};
 
 /// Nodes that talk over NATS.
 pub struct OverNats {
@@ -60,13 +60,13 @@ impl OverNats {
                 };
                 slot.arguments = arguments(&cluster, &names, node, &urls);
             }
-            let listener = wire::Listener { tell: processes.tell.clone(), names: names.clone() };
+            let listener = wire::Listener { sender: processes.sender.clone(), names: names.clone() };
             let homes = own.as_ref().map(|(servers, _)| servers.urls());
             let wire = Wire::new(&runtime, &cluster, &homes.unwrap_or_else(|| vec![urls]), &listener);
             let wire = Arc::new(wire);
             if own.is_none() {
                 let wire = Arc::downgrade(&wire);
-                kin::at_end(move || wire.upgrade().into_iter().for_each(|wire| wire.tidy_up()));
+                kin::at_end(move || wire.upgrade().into_iter().for_each(|wire| wire.delete_buckets()));
             }
             Machines { wire, own, runtime }
         });
@@ -114,8 +114,8 @@ impl Cluster for OverNats {
         match &self.machines {
             Ok(_) => self.processes.start(node, now_ns),
             Err(reason) => {
-                let what = What::NeverMore(reason.clone());
-                self.processes.pending.push_back(Heard { node, life: None, what });
+                let kind = EventKind::SetupFailed(reason.clone());
+                self.processes.pending.push_back(NodeEvent { node, incarnation: None, kind });
             }
         }
     }
@@ -173,7 +173,7 @@ impl Cluster for OverNats {
         if let Ok(machines) = &self.machines
             && machines.own.is_none()
         {
-            machines.wire.tidy_up();
+            machines.wire.delete_buckets();
         }
         logs
     }
@@ -182,7 +182,7 @@ impl Cluster for OverNats {
 impl Broker for OverNats {
     fn cut(&mut self, links: Option<&Links>) {
         if let Ok(machines) = &self.machines {
-            machines.wire.go_home();
+            machines.wire.reconnect_home();
         }
         if let Some((_, network)) = self.own() {
             network.cut(links);

@@ -18,10 +18,10 @@ const MAX_LOG: usize = 64 << 20;
 
 /// The captured output of a process.
 #[derive(Default)]
-pub(super) struct Log(Mutex<Kept>);
+pub(super) struct Log(Mutex<LogState>);
 
 #[derive(Default)]
-struct Kept {
+struct LogState {
     /// The node's stderr, across all restarts.
     stderr: String,
     capture: Capture,
@@ -30,12 +30,12 @@ struct Kept {
 
 impl Log {
     /// Creates the log for a restarted process, and moves only the accumulated stderr into it.
-    pub fn of_next_life(&self) -> Log {
-        Log(Mutex::new(Kept { stderr: std::mem::take(&mut self.kept().stderr), ..Kept::default() }))
+    pub fn for_restart(&self) -> Log {
+        Log(Mutex::new(LogState { stderr: std::mem::take(&mut self.kept().stderr), ..LogState::default() }))
     }
 
     /// Locks the log. Poisoning is ignored, because a panicking thread leaves the contents usable.
-    fn kept(&self) -> MutexGuard<'_, Kept> {
+    fn kept(&self) -> MutexGuard<'_, LogState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -89,7 +89,7 @@ pub(super) fn listen(stdout: impl Read, log: &Log, mut tell: impl FnMut(Vec<u8>)
 }
 
 /// Records a process's stderr. If `echo_as` is set, it also prints each line with that prefix.
-pub(super) fn keep_log(stderr: impl Read, log: &Log, echo_as: Option<&String>) {
+pub(super) fn capture_stderr(stderr: impl Read, log: &Log, echo_as: Option<&String>) {
     read_lines(stderr, |read| {
         match read {
             Piece::Bytes(_) => {}
@@ -178,9 +178,9 @@ mod tests {
     }
 
     /// A stream that records the log's unterminated line before each read.
-    struct Asking<'l>(Pieces, &'l Log, Vec<Option<Partial>>);
+    struct ObservingStream<'l>(Pieces, &'l Log, Vec<Option<Partial>>);
 
-    impl Read for &mut Asking<'_> {
+    impl Read for &mut ObservingStream<'_> {
         fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
             self.2.push(self.1.written().pipe.unwrap_or_default().partial);
             self.0.read(buffer)
@@ -190,7 +190,8 @@ mod tests {
     #[test]
     fn a_line_that_is_not_ended_is_known_while_it_grows() {
         let log = Log::default();
-        let mut stream = Asking(Pieces([&b"first\n{\"a"[..], b"\":", b"1}\n"].into()), &log, Vec::new());
+        let mut stream =
+            ObservingStream(Pieces([&b"first\n{\"a"[..], b"\":", b"1}\n"].into()), &log, Vec::new());
         listen(&mut stream, &log, |_| true);
         let partial = |begin: &str| Some(Partial { bytes: begin.len(), begin: begin.to_owned() });
         assert_eq!(stream.2, [None, partial(r#"{"a"#), partial(r#"{"a":"#), None]);

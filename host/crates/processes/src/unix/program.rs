@@ -50,17 +50,17 @@ pub enum Engine {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CannotRun {
     file: PathBuf,
-    why: Why,
+    why: Reason,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Why {
+enum Reason {
     Missing,
     Directory,
     /// The path is a socket, a pipe or a device.
-    NoFile,
+    NotRegularFile,
     Empty,
-    NoRunBit,
+    NotExecutable,
     /// The file has an execute bit, but this user lacks permission or the file system is mounted `noexec`.
     Forbidden,
     ByteOrderMark,
@@ -120,26 +120,26 @@ impl Program {
 
 fn check(file: &Path, depth: usize) -> Result<(), CannotRun> {
     let cannot = |why| Err(CannotRun { file: file.to_owned(), why });
-    let Ok(metadata) = fs::metadata(file) else { return cannot(Why::Missing) };
+    let Ok(metadata) = fs::metadata(file) else { return cannot(Reason::Missing) };
     if metadata.is_dir() {
-        return cannot(Why::Directory);
+        return cannot(Reason::Directory);
     }
     if !metadata.is_file() {
-        return cannot(Why::NoFile);
+        return cannot(Reason::NotRegularFile);
     }
     if metadata.permissions().mode() & 0o111 == 0 {
-        return cannot(Why::NoRunBit);
+        return cannot(Reason::NotExecutable);
     }
     if access(file, Access::EXEC_OK).is_err() {
-        return cannot(Why::Forbidden);
+        return cannot(Reason::Forbidden);
     }
     // A native program need not be readable.
     let Some(head) = head(file) else { return Ok(()) };
     if head.is_empty() {
-        return cannot(Why::Empty);
+        return cannot(Reason::Empty);
     }
     if head.starts_with(b"\xef\xbb\xbf#!") {
-        return cannot(Why::ByteOrderMark);
+        return cannot(Reason::ByteOrderMark);
     }
     match first_line(&head) {
         Some(line) => match check_interpreter(line, depth) {
@@ -147,8 +147,8 @@ fn check(file: &Path, depth: usize) -> Result<(), CannotRun> {
             Ok(()) => Ok(()),
         },
         None => match format::check(&head, file) {
-            Err(format::Refused::Foreign(foreign)) => cannot(Why::Foreign(foreign)),
-            Err(format::Refused::NoLoader(loader)) => cannot(Why::NoLoader(loader)),
+            Err(format::Refused::Foreign(foreign)) => cannot(Reason::Foreign(foreign)),
+            Err(format::Refused::NoLoader(loader)) => cannot(Reason::NoLoader(loader)),
             Ok(()) => Ok(()),
         },
     }
@@ -166,7 +166,7 @@ fn first_line(head: &[u8]) -> Option<&[u8]> {
 }
 
 /// Checks the interpreter of a `#!` line and, if that is `env`, the program that `env` runs.
-fn check_interpreter(line: &[u8], depth: usize) -> Result<(), Why> {
+fn check_interpreter(line: &[u8], depth: usize) -> Result<(), Reason> {
     let is_blank = |byte: &u8| matches!(byte, b' ' | b'\t');
     let begin = line.iter().position(|byte| !is_blank(byte)).unwrap_or(line.len());
     let line = &line[begin..];
@@ -182,16 +182,16 @@ fn check_interpreter(line: &[u8], depth: usize) -> Result<(), Why> {
     let interpreter = std::env::temp_dir().join(OsStr::from_bytes(name));
     if let Err(reason) = check(&interpreter, depth + 1) {
         return Err(if name.contains(&b'\r') {
-            Why::CarriageReturn(lossy(name))
+            Reason::CarriageReturn(lossy(name))
         } else {
-            Why::Interpreter(Box::new(reason))
+            Reason::Interpreter(Box::new(reason))
         });
     }
     if interpreter.file_name() == Some(OsStr::new("env")) { check_env(&lossy(argument)) } else { Ok(()) }
 }
 
 /// Checks that `env` can find its program. Linux passes the rest of the `#!` line as a single argument.
-fn check_env(argument: &str) -> Result<(), Why> {
+fn check_env(argument: &str) -> Result<(), Reason> {
     let word = argument.trim_end_matches([' ', '\t']);
     if word.is_empty() {
         return Ok(());
@@ -215,11 +215,11 @@ fn check_env(argument: &str) -> Result<(), Why> {
         return Ok(());
     }
     Err(if program.contains('\r') {
-        Why::CarriageReturn(program.to_owned())
+        Reason::CarriageReturn(program.to_owned())
     } else if cfg!(target_os = "linux") && program.contains([' ', '\t']) {
-        Why::OneWord(program.to_owned())
+        Reason::OneWord(program.to_owned())
     } else {
-        Why::NotInPath(program.to_owned())
+        Reason::NotInPath(program.to_owned())
     })
 }
 
@@ -242,31 +242,31 @@ impl fmt::Display for CannotRun {
         let file = self.file.display();
         write!(f, "cannot run {file}: ")?;
         match &self.why {
-            Why::Missing => write!(f, "no such file"),
-            Why::Directory => {
+            Reason::Missing => write!(f, "no such file"),
+            Reason::Directory => {
                 write!(f, "it is a directory; pass the executable in it, or pass source code to --program")
             }
-            Why::NoFile => write!(f, "it is not a regular file; pass an executable"),
-            Why::Empty => write!(f, "the file is empty; build or copy it again"),
-            Why::NoRunBit if self.file.extension().is_some_and(|end| end == "wasm") => {
+            Reason::NotRegularFile => write!(f, "it is not a regular file; pass an executable"),
+            Reason::Empty => write!(f, "the file is empty; build or copy it again"),
+            Reason::NotExecutable if self.file.extension().is_some_and(|end| end == "wasm") => {
                 write!(f, "it is WebAssembly; pass a WASI command to --program, or a plugin to --plugin")
             }
-            Why::NoRunBit => write!(f, "it is not executable; run: chmod +x {file}"),
-            Why::Forbidden => {
+            Reason::NotExecutable => write!(f, "it is not executable; run: chmod +x {file}"),
+            Reason::Forbidden => {
                 write!(
                     f,
                     "this user may not execute it, or its file system is mounted noexec; check ls -l and \
                      mount"
                 )
             }
-            Why::ByteOrderMark => {
+            Reason::ByteOrderMark => {
                 write!(
                     f,
                     "a byte-order mark hides its #! line from the system; save it as UTF-8 without a \
                      byte-order mark"
                 )
             }
-            Why::CarriageReturn(word) => {
+            Reason::CarriageReturn(word) => {
                 let word = word.trim_end_matches('\r');
                 write!(
                     f,
@@ -274,25 +274,25 @@ impl fmt::Display for CannotRun {
                      to Unix line endings, for example with: sed -i 's/\\r$//' {file}"
                 )
             }
-            Why::Interpreter(reason) => match reason.why {
-                Why::Missing => write!(
+            Reason::Interpreter(reason) => match reason.why {
+                Reason::Missing => write!(
                     f,
                     "the interpreter in its #! line, {}, does not exist; install it or change that line",
                     reason.file.display()
                 ),
                 _ => write!(f, "the interpreter in its #! line is unusable: {reason}"),
             },
-            Why::NotInPath(program) => {
+            Reason::NotInPath(program) => {
                 write!(f, "its #! line runs {program}, which is not in PATH; install it or change that line")
             }
-            Why::OneWord(words) => {
+            Reason::OneWord(words) => {
                 write!(
                     f,
                     "its #! line passes `{words}` to env as a single program name; change it to: \
                      #!/usr/bin/env -S {words}"
                 )
             }
-            Why::NoLoader(loader) => {
+            Reason::NoLoader(loader) => {
                 write!(
                     f,
                     "its dynamic loader, {}, does not exist; rebuild it for this system, or link it \
@@ -300,7 +300,7 @@ impl fmt::Display for CannotRun {
                     loader.display()
                 )
             }
-            Why::Foreign(foreign) => write!(f, "{foreign}"),
+            Reason::Foreign(foreign) => write!(f, "{foreign}"),
         }
     }
 }

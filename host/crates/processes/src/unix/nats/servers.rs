@@ -13,11 +13,11 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::super::kin::{Kin, temporary_directory};
+use super::super::kin::{ProcessTree, temporary_directory};
 use super::links::Network;
 
 /// How long to wait for the servers to elect a leader.
-const PATIENCE: Duration = Duration::from_secs(30);
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The ports for servers. They are below the ephemeral range, so a restarted server finds its ports still
 /// free.
@@ -39,7 +39,7 @@ struct Server {
     port: u16,
     /// The port for connections from other servers.
     route_port: u16,
-    child: Option<(Child, Kin)>,
+    child: Option<(Child, ProcessTree)>,
 }
 
 impl Servers {
@@ -74,7 +74,7 @@ impl Servers {
 
     /// Starts every stopped server, except the home servers of the nodes in `but`.
     pub fn start(&mut self, network: &Network, but: &[usize]) -> Result<()> {
-        let is_due = |number: &usize| self.all[*number].child.is_none() && !self.is_of(*number, but);
+        let is_due = |number: &usize| self.all[*number].child.is_none() && !self.is_home_of(*number, but);
         for number in (0..self.len()).filter(is_due).collect::<Vec<_>>() {
             let config = self.folder.path().join(format!("{}.conf", name(number)));
             fs::write(&config, self.config(number, network))?;
@@ -82,7 +82,7 @@ impl Servers {
             let mut command = Command::new(&self.program);
             command.arg("--config").arg(&config).stdin(Stdio::null());
             command.stdout(log.try_clone()?).stderr(log);
-            let started = Kin::spawn(&mut command, &name(number));
+            let started = ProcessTree::spawn(&mut command, &name(number));
             let started = started.with_context(|| format!("cannot run {}", self.program.display()))?;
             self.all[number].child = Some(started);
         }
@@ -117,7 +117,7 @@ impl Servers {
 
     /// Waits until JetStream responds on every server and can create a stream.
     pub async fn await_ready(&mut self) -> Result<()> {
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + READY_TIMEOUT;
         for number in 0..self.len() {
             let url = format!("nats://127.0.0.1:{}", self.all[number].port);
             while !is_ready(&url, self.len()).await {
@@ -135,24 +135,24 @@ impl Servers {
     }
 
     /// Whether server `number` is the home server of any of `nodes`.
-    fn is_of(&self, number: usize, nodes: &[usize]) -> bool {
+    fn is_home_of(&self, number: usize, nodes: &[usize]) -> bool {
         nodes.iter().any(|node| node % self.len() == number)
     }
 
     pub fn kill(&mut self, nodes: &[usize]) {
-        for number in (0..self.len()).filter(|number| self.is_of(*number, nodes)).collect::<Vec<_>>() {
+        for number in (0..self.len()).filter(|number| self.is_home_of(*number, nodes)).collect::<Vec<_>>() {
             self.all[number].kill();
         }
     }
 
     pub fn pause(&mut self, nodes: &[usize]) {
-        let paused = (0..self.len()).filter(|number| self.is_of(*number, nodes));
+        let paused = (0..self.len()).filter(|number| self.is_home_of(*number, nodes));
         paused.for_each(|number| self.all[number].signal(Signal::STOP));
     }
 
     /// Resumes every server, except the home servers of the nodes in `but`.
     pub fn resume(&mut self, but: &[usize]) {
-        let resumed = (0..self.len()).filter(|number| !self.is_of(*number, but));
+        let resumed = (0..self.len()).filter(|number| !self.is_home_of(*number, but));
         resumed.for_each(|number| self.all[number].signal(Signal::CONT));
     }
 }

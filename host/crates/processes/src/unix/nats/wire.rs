@@ -13,10 +13,10 @@ use glomers_simulator::cluster::Delivery;
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
 
-use super::super::{Heard, What, line_of};
+use super::super::{EventKind, NodeEvent, line_of};
 
 /// The time allowed for a server to finish creating a bucket.
-const BUCKET_MADE: Duration = Duration::from_millis(200);
+const BUCKET_CREATION_TIME: Duration = Duration::from_millis(200);
 
 /// The capacity of a connection's send queue. Further messages are dropped, as on a congested network.
 const MAX_WAITING: usize = 1 << 14;
@@ -25,15 +25,15 @@ const MAX_WAITING: usize = 1 << 14;
 const INTERVAL: Duration = Duration::from_millis(20);
 
 /// The timeout of one status request.
-const ANSWER: Duration = Duration::from_millis(500);
+const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How long to poll a starting node before giving up.
-const PATIENCE: Duration = Duration::from_secs(30);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Forwards observed messages to the event loop.
 #[derive(Clone)]
 pub(super) struct Listener {
-    pub tell: SyncSender<Heard>,
+    pub sender: SyncSender<NodeEvent>,
     /// The names of all nodes.
     pub names: Vec<String>,
 }
@@ -41,10 +41,10 @@ pub(super) struct Listener {
 /// One connection to each server. The connections bypass partitions, because a client is modelled as being on
 /// the machine of its node's server.
 pub(super) struct Wire {
-    connections: Vec<mpsc::Sender<Order>>,
+    connections: Vec<mpsc::Sender<Instruction>>,
 }
 
-enum Order {
+enum Instruction {
     Send {
         src: String,
         dest: String,
@@ -57,9 +57,9 @@ enum Order {
         msg_id: i64,
     },
     /// Reconnect, if the connection has failed over from its home server.
-    GoHome,
+    ReconnectHome,
     /// Delete the run's buckets from external servers.
-    TidyUp(std::sync::mpsc::Sender<()>),
+    DeleteBuckets(std::sync::mpsc::Sender<()>),
 }
 
 impl Wire {
@@ -67,7 +67,7 @@ impl Wire {
     /// server first.
     pub fn new(runtime: &Runtime, cluster: &Names, homes: &[Vec<String>], listener: &Listener) -> Wire {
         let connect = |(number, urls): (usize, &Vec<String>)| {
-            let (order, orders) = mpsc::channel(MAX_WAITING);
+            let (instruction, instructions) = mpsc::channel(MAX_WAITING);
             let connection = Connection {
                 number,
                 count: homes.len(),
@@ -75,8 +75,8 @@ impl Wire {
                 cluster: cluster.clone(),
                 listener: listener.clone(),
             };
-            runtime.spawn(connection.serve(orders));
-            order
+            runtime.spawn(connection.serve(instructions));
+            instruction
         };
         let connections = homes.iter().enumerate().map(connect).collect();
         Wire { connections }
@@ -86,27 +86,27 @@ impl Wire {
     /// polling until the node is up.
     pub fn send(&self, node: usize, Delivery { src, dest, body, .. }: Delivery<'_>) {
         let fields = Body::scan(body).unwrap_or_default();
-        let order = match fields.msg_id {
+        let instruction = match fields.msg_id {
             Some(MsgId::Int(msg_id)) if fields.is("init") => {
-                Order::Await { client: src.to_owned(), node: dest.to_owned(), msg_id }
+                Instruction::Await { client: src.to_owned(), node: dest.to_owned(), msg_id }
             }
-            _ => Order::Send { src: src.to_owned(), dest: dest.to_owned(), body: body.to_owned() },
+            _ => Instruction::Send { src: src.to_owned(), dest: dest.to_owned(), body: body.to_owned() },
         };
-        let _ = self.connections[node % self.connections.len()].try_send(order);
+        let _ = self.connections[node % self.connections.len()].try_send(instruction);
     }
 
     /// Returns connections that have failed over to their home servers, so that a partition leaves each
     /// client on its node's side.
-    pub fn go_home(&self) {
+    pub fn reconnect_home(&self) {
         for connection in &self.connections {
-            let _ = connection.try_send(Order::GoHome);
+            let _ = connection.try_send(Instruction::ReconnectHome);
         }
     }
 
     /// Removes the run's buckets.
-    pub fn tidy_up(&self) {
+    pub fn delete_buckets(&self) {
         let (done, is_done) = std::sync::mpsc::channel();
-        let _ = self.connections[0].try_send(Order::TidyUp(done));
+        let _ = self.connections[0].try_send(Instruction::DeleteBuckets(done));
         let _ = is_done.recv_timeout(Duration::from_secs(5));
     }
 }
@@ -120,7 +120,7 @@ struct Connection {
 }
 
 impl Connection {
-    async fn serve(self, mut orders: mpsc::Receiver<Order>) {
+    async fn serve(self, mut instructions: mpsc::Receiver<Instruction>) {
         let Ok((client, mut events)) = self.access.stay_connected("bench").await else { return };
         while !matches!(events.recv().await, Some(Event::Connected) | None) {}
         let Ok(mut messages) = client.subscribe(self.cluster.everybody()).await else { return };
@@ -129,49 +129,49 @@ impl Connection {
         loop {
             tokio::select! {
                 message = messages.next() => match message.map(|message| reassembler.push(message)) {
-                    Some(Some(message)) => self.hear(&message).await,
+                    Some(Some(message)) => self.on_receive(&message).await,
                     Some(None) => {}
                     None => return,
                 },
-                order = orders.recv() => match order {
-                    Some(order) => self.obey(&client, &home, order).await,
+                instruction = instructions.recv() => match instruction {
+                    Some(instruction) => self.execute(&client, &home, instruction).await,
                     None => return,
                 }
             }
         }
     }
 
-    async fn obey(&self, client: &Client, home: &str, order: Order) {
-        match order {
-            Order::Send { src, dest, body } => {
+    async fn execute(&self, client: &Client, home: &str, instruction: Instruction) {
+        match instruction {
+            Instruction::Send { src, dest, body } => {
                 let (Some(to), Some(from)) = (self.cluster.subject(&dest), self.cluster.subject(&src)) else {
                     return;
                 };
                 let _ = fragments::publish(client, to.into(), from.into(), body.as_bytes()).await;
             }
-            Order::Await { client: asker, node, msg_id } => {
+            Instruction::Await { client: asker, node, msg_id } => {
                 let (client, listener) = (client.clone(), self.listener.clone());
                 let status = self.cluster.status(&node);
                 tokio::spawn(async move {
-                    let until = tokio::time::Instant::now() + PATIENCE;
+                    let until = tokio::time::Instant::now() + STARTUP_TIMEOUT;
                     while tokio::time::Instant::now() < until {
                         let asked = client.request(status.clone(), "".into());
-                        if let Ok(Ok(_)) = tokio::time::timeout(ANSWER, asked).await {
+                        if let Ok(Ok(_)) = tokio::time::timeout(STATUS_TIMEOUT, asked).await {
                             let body = format!(r#"{{"type":"init_ok","in_reply_to":{msg_id}}}"#);
-                            return listener.tell(&node, &asker, &body).await;
+                            return listener.report(&node, &asker, &body).await;
                         }
                         tokio::time::sleep(INTERVAL).await;
                     }
                 });
             }
-            Order::GoHome => {
+            Instruction::ReconnectHome => {
                 if client.server_info().server_name != home {
                     let _ = client.force_reconnect().await;
                 }
             }
-            Order::TidyUp(done) => {
+            Instruction::DeleteBuckets(done) => {
                 // Delete twice, because a bucket that a node requested at the end may not exist yet.
-                for pause in [Duration::ZERO, BUCKET_MADE] {
+                for pause in [Duration::ZERO, BUCKET_CREATION_TIME] {
                     tokio::time::sleep(pause).await;
                     for service in services::NAMES {
                         let subject =
@@ -186,25 +186,25 @@ impl Connection {
 
     /// Reports an observed message. Every connection receives every message, so only the connection to the
     /// sender's home server reports it.
-    async fn hear(&self, message: &Message) {
+    async fn on_receive(&self, message: &Message) {
         let Some(src) = self.cluster.sender(message.reply.as_deref()) else { return };
         let Some(node) = self.listener.names.iter().position(|name| *name == src) else { return };
         let dest = message.subject.rsplit('.').next().unwrap_or_default();
         if node % self.count == self.number {
-            self.listener.tell(&src, dest, &String::from_utf8_lossy(&message.payload)).await;
+            self.listener.report(&src, dest, &String::from_utf8_lossy(&message.payload)).await;
         }
     }
 }
 
 impl Listener {
     /// Queues a node's message for the event loop, and waits while the queue is full.
-    async fn tell(&self, src: &str, dest: &str, body: &str) {
+    async fn report(&self, src: &str, dest: &str, body: &str) {
         let Some(node) = self.names.iter().position(|name| name == src) else { return };
         let mut line = line_of(0, src, dest, body);
         line.pop();
-        let mut heard = Heard { node, life: None, what: What::Line(line) };
-        while let Err(TrySendError::Full(back)) = self.tell.try_send(heard) {
-            heard = back;
+        let mut event = NodeEvent { node, incarnation: None, kind: EventKind::Line(line) };
+        while let Err(TrySendError::Full(back)) = self.sender.try_send(event) {
+            event = back;
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     }
