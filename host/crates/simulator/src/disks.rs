@@ -39,7 +39,7 @@ pub struct Kept {
 pub struct SimulatedDisk {
     contents: Contents,
     /// The contents that survive any crash.
-    lasting: Contents,
+    durable: Contents,
     /// The writes that a crash may lose, oldest first.
     unsynced: VecDeque<Write>,
     /// Unfinished syncs, each with the numbers of the writes that it covers, in ascending order.
@@ -59,8 +59,8 @@ pub struct SimulatedDisk {
 impl SimulatedDisk {
     /// An empty disk.
     pub fn new(limits: DiskLimits) -> SimulatedDisk {
-        let (contents, lasting) = (Contents::new(limits), Contents::new(limits));
-        SimulatedDisk { contents, lasting, ..SimulatedDisk::default() }
+        let (contents, durable) = (Contents::new(limits), Contents::new(limits));
+        SimulatedDisk { contents, durable, ..SimulatedDisk::default() }
     }
 
     /// Creates an empty disk for a file system. Writes to one key, such as a file name or a sector, become
@@ -108,7 +108,7 @@ impl SimulatedDisk {
         self.unsynced.retain(|write| {
             let is_covered = numbers.binary_search(&write.number).is_ok();
             for change in write.changes.iter().filter(|_| is_covered) {
-                self.lasting.apply(change);
+                self.durable.apply(change);
                 if let Some(archive) = &mut self.archive {
                     archive.add(self.now_ns, Revision::Write(change.clone()));
                 }
@@ -156,7 +156,7 @@ impl SimulatedDisk {
                 let left =
                     |value: &Vec<u8>| value[..(value.len() as f64 * share.unwrap_or(1.0)) as usize].to_vec();
                 let change = Change { key: change.key.clone(), value: whole.map(left) };
-                self.lasting.apply(&change);
+                self.durable.apply(&change);
                 if let Some(archive) = &mut self.archive {
                     archive.add(self.now_ns, Revision::Write(change));
                 }
@@ -164,7 +164,7 @@ impl SimulatedDisk {
         }
         self.unsynced.clear();
         self.abandon_syncs();
-        self.contents = self.lasting.clone();
+        self.contents = self.durable.clone();
         loss
     }
 
@@ -182,35 +182,35 @@ impl SimulatedDisk {
     /// Erases all data, including synced data.
     pub fn wipe(&mut self) {
         self.crash(&Kept::default());
-        self.lasting.clear();
+        self.durable.clear();
         self.contents.clear();
         self.archive_replacement();
     }
 
     /// Keeps every durable state from now on.
     pub(crate) fn start_archive(&mut self) {
-        self.archive = Some(Box::new(Archive::new(self.lasting.clone())));
+        self.archive = Some(Box::new(Archive::new(self.durable.clone())));
     }
 
     /// Returns to the state that was durable at an earlier time.
     pub(crate) fn restore(&mut self, time_ns: u64) {
-        self.lasting = self.archive.as_ref().expect("a run that restores disks archives them").at(time_ns);
+        self.durable = self.archive.as_ref().expect("a run that restores disks archives them").at(time_ns);
         self.crash(&Kept::default());
         self.archive_replacement();
     }
 
     fn archive_replacement(&mut self) {
         if let Some(archive) = &mut self.archive {
-            archive.add(self.now_ns, Revision::Replacement(self.lasting.clone()));
+            archive.add(self.now_ns, Revision::Replacement(self.durable.clone()));
         }
     }
 
     /// Makes one durable value unreadable. `place` is the index of its key, modulo the number of keys.
     /// Returns the key in printable form, or `None` if nothing is durable.
     pub fn spoil(&mut self, place: u64) -> Option<String> {
-        let count = self.lasting.keys().count() as u64;
-        let key = self.lasting.keys().nth(place.checked_rem(count)? as usize)?.to_vec();
-        self.lasting.spoil(&key);
+        let count = self.durable.keys().count() as u64;
+        let key = self.durable.keys().nth(place.checked_rem(count)? as usize)?.to_vec();
+        self.durable.spoil(&key);
         self.contents.spoil(&key);
         self.archive_replacement();
         Some(loss::name(&key))

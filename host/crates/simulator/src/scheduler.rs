@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use std::collections::{BinaryHeap, VecDeque};
 
 /// The number of FIFO queues: one for each kind of timeout, and one for immediate events.
-const ROWS: usize = 3;
+const QUEUES: usize = 3;
 
 /// A priority queue of future events. Times are in nanoseconds on the run's clock.
 #[derive(Debug)]
@@ -13,9 +13,9 @@ pub struct Scheduler<E> {
     heap: BinaryHeap<Planned<E>>,
     /// Sorted FIFO queues that bypass the heap. Every request schedules a timeout, and most timeouts have
     /// equal durations, so they arrive in order. Thousands of them would otherwise slow down the heap.
-    rows: [VecDeque<Planned<E>>; ROWS],
+    queues: [VecDeque<Planned<E>>; QUEUES],
     planned: u64,
-    /// The key of the next event, and the index of its queue. The index [`ROWS`] means the heap.
+    /// The key of the next event, and the index of its queue. The index [`QUEUES`] means the heap.
     next: Option<(u128, usize)>,
 }
 
@@ -56,7 +56,7 @@ impl<E> Eq for Planned<E> {}
 
 impl<E> Default for Scheduler<E> {
     fn default() -> Scheduler<E> {
-        Scheduler { heap: BinaryHeap::new(), rows: Default::default(), planned: 0, next: None }
+        Scheduler { heap: BinaryHeap::new(), queues: Default::default(), planned: 0, next: None }
     }
 }
 
@@ -84,13 +84,13 @@ impl<E> Scheduler<E> {
 
     fn insert(&mut self, planned: Planned<E>) {
         let key = planned.key();
-        let fits = |row: &VecDeque<Planned<E>>| row.back().is_none_or(|last| last.key() < key);
-        let place = self.rows.iter().position(fits).unwrap_or(ROWS);
+        let fits = |queue: &VecDeque<Planned<E>>| queue.back().is_none_or(|last| last.key() < key);
+        let place = self.queues.iter().position(fits).unwrap_or(QUEUES);
         if self.next.is_none_or(|(next, _)| key < next) {
             self.next = Some((key, place));
         }
-        match self.rows.get_mut(place) {
-            Some(row) => row.push_back(planned),
+        match self.queues.get_mut(place) {
+            Some(queue) => queue.push_back(planned),
             None => self.heap.push(planned),
         }
     }
@@ -108,14 +108,14 @@ impl<E> Scheduler<E> {
     /// Removes and returns the next event if it is due.
     pub fn pop_due(&mut self, now_ns: u64) -> Option<E> {
         let (_, place) = self.next.filter(|(key, _)| (key >> 64) as u64 <= now_ns)?;
-        let next = match self.rows.get_mut(place) {
-            Some(row) => row.pop_front(),
+        let next = match self.queues.get_mut(place) {
+            Some(queue) => queue.pop_front(),
             None => self.heap.pop(),
         };
-        self.next = self.heap.peek().map(|first| (first.key(), ROWS));
-        for (place, row) in self.rows.iter().enumerate() {
+        self.next = self.heap.peek().map(|first| (first.key(), QUEUES));
+        for (place, queue) in self.queues.iter().enumerate() {
             if let Some(first) =
-                row.front().filter(|first| self.next.is_none_or(|(key, _)| first.key() < key))
+                queue.front().filter(|first| self.next.is_none_or(|(key, _)| first.key() < key))
             {
                 self.next = Some((first.key(), place));
             }

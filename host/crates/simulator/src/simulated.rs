@@ -38,7 +38,7 @@ const MAX_FURTHER_CRASHES: usize = 5;
 
 /// A node's log, across all restarts.
 #[derive(Default)]
-struct Logged {
+struct NodeLog {
     lines: Vec<Line>,
     bytes: usize,
 }
@@ -55,7 +55,7 @@ pub struct Simulated {
     has_read_wall_clock: bool,
     random: Stream,
     log_level: Level,
-    log: Logged,
+    log: NodeLog,
     disk: SimulatedDisk,
     /// The assertion reports that the event loop has not taken yet.
     said: Vec<Said>,
@@ -153,7 +153,7 @@ struct Slot {
     skew: Option<(Skew, u64)>,
     death: Option<Death>,
     trap_cause: Option<TrapCause>,
-    log: Logged,
+    log: NodeLog,
     /// The disk while the node is down. A running node's environment owns the disk.
     disk: SimulatedDisk,
     /// Whether the node has swapped to the successor, with which it then also restarts.
@@ -209,7 +209,7 @@ impl Simulated {
         }
     }
 
-    fn has_nothing_to_say(&self) -> bool {
+    fn has_no_output(&self) -> bool {
         self.said.is_empty() && self.declarations.is_empty() && self.disk.asked.is_empty()
     }
 }
@@ -316,7 +316,7 @@ impl<'p> SimulatedCluster<'p> {
         }
         let keeps_crashing = running.degradation().is_some()
             && running.crash_count() >= slot.crashes_at_degradation + MAX_FURTHER_CRASHES;
-        let is_quiet = running.outbox().is_empty() && running.environment().has_nothing_to_say();
+        let is_quiet = running.outbox().is_empty() && running.environment().has_no_output();
         if let Some(invariant) = violated {
             slot.end_without_verdict(&format!(
                 "the host violated its invariant \"{invariant}\"; please report this bug with the run's schedule"

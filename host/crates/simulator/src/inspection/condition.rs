@@ -107,7 +107,7 @@ impl Condition {
             None => format!("`{shown}` is not a valid expression"),
         })?;
         if let Some((expression, what)) =
-            misfit(program.expression(), &mut VARIABLES.map(str::to_owned).to_vec(), 0)
+            find_error(program.expression(), &mut VARIABLES.map(str::to_owned).to_vec(), 0)
         {
             let (start, _) = program.source_info().offset_for(expression).unwrap_or_default();
             return Err(at(start as usize + 1, &what));
@@ -177,14 +177,14 @@ impl fmt::Debug for Condition {
 
 /// Finds the first subexpression that uses an unknown name or is nested too deeply, and returns its ID with
 /// an error message. `names` are the variables in scope.
-fn misfit(part: &IdedExpr, names: &mut Vec<String>, depth: usize) -> Option<(u64, String)> {
+fn find_error(part: &IdedExpr, names: &mut Vec<String>, depth: usize) -> Option<(u64, String)> {
     if depth > MAX_DEPTH {
         return Some((
             part.id,
             format!("more than {MAX_DEPTH} operations are chained or nested; split it into several"),
         ));
     }
-    let misfit = |part, names: &mut Vec<String>| misfit(part, names, depth + 1);
+    let find_error = |part, names: &mut Vec<String>| find_error(part, names, depth + 1);
     match &part.expr {
         Expr::Ident(name) if !names.contains(name) => {
             let known = VARIABLES.join("` and `");
@@ -195,21 +195,23 @@ fn misfit(part: &IdedExpr, names: &mut Vec<String>, depth: usize) -> Option<(u64
             if !is_function(name, call.target.is_some()) {
                 return Some((part.id, format!("unknown function `{name}`")));
             }
-            call.target.as_deref().into_iter().chain(&call.args).find_map(|part| misfit(part, names))
+            call.target.as_deref().into_iter().chain(&call.args).find_map(|part| find_error(part, names))
         }
-        Expr::Select(select) => misfit(&select.operand, names),
-        Expr::List(list) => list.elements.iter().find_map(|part| misfit(part, names)),
+        Expr::Select(select) => find_error(&select.operand, names),
+        Expr::List(list) => list.elements.iter().find_map(|part| find_error(part, names)),
         Expr::Map(map) => map.entries.iter().find_map(|entry| match &entry.expr {
-            EntryExpr::MapEntry(entry) => misfit(&entry.key, names).or_else(|| misfit(&entry.value, names)),
-            EntryExpr::StructField(field) => misfit(&field.value, names),
+            EntryExpr::MapEntry(entry) => {
+                find_error(&entry.key, names).or_else(|| find_error(&entry.value, names))
+            }
+            EntryExpr::StructField(field) => find_error(&field.value, names),
         }),
         Expr::Comprehension(each) => {
             let outside = [&each.iter_range, &each.accu_init];
-            outside.into_iter().find_map(|part| misfit(part, names)).or_else(|| {
+            outside.into_iter().find_map(|part| find_error(part, names)).or_else(|| {
                 let before = names.len();
                 names.extend([&each.iter_var, &each.accu_var].into_iter().chain(&each.iter_var2).cloned());
                 let inside = [&each.loop_cond, &each.loop_step, &each.result];
-                let found = inside.into_iter().find_map(|part| misfit(part, names));
+                let found = inside.into_iter().find_map(|part| find_error(part, names));
                 names.truncate(before);
                 found
             })

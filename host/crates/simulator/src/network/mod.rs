@@ -184,8 +184,8 @@ pub struct Network {
     places: Names,
     nodes: Vec<Node>,
     /// The links that the options cut for the whole run.
-    cut_for_good: Links,
-    slow_for_good: Links,
+    permanent_cuts: Links,
+    permanent_slow: Links,
     /// The links that the current partition cuts.
     cut: Links,
     loss: Probability,
@@ -214,13 +214,17 @@ struct Node {
 impl Network {
     /// Creates a network with the given permanently cut and permanently slow links. Other methods identify a
     /// node by its index in `nodes`.
-    pub fn new(options: Options, nodes: &[String], (cut_for_good, slow_for_good): (Links, Links)) -> Network {
+    pub fn new(
+        options: Options,
+        nodes: &[String],
+        (permanent_cuts, permanent_slow): (Links, Links),
+    ) -> Network {
         let count = nodes.len();
         let mut places = Names::default();
         nodes.iter().map(String::as_str).chain(services::NAMES).for_each(|name| _ = places.number(name));
         Network {
-            cut_for_good,
-            slow_for_good,
+            permanent_cuts,
+            permanent_slow,
             cut: Links::none(count),
             loss: options.loss,
             duplication: options.duplication,
@@ -285,8 +289,8 @@ impl Network {
 
     /// Removes the cuts, slow links and message loss that the options configured for the whole run.
     pub(crate) fn clear_permanent_faults(&mut self) {
-        self.cut_for_good = Links::none(self.nodes.len());
-        self.slow_for_good = Links::none(self.nodes.len());
+        self.permanent_cuts = Links::none(self.nodes.len());
+        self.permanent_slow = Links::none(self.nodes.len());
         (self.options.loss, self.loss) = (Probability::NEVER, Probability::NEVER);
     }
 
@@ -313,9 +317,9 @@ impl Network {
         if let Some(ends) = ends {
             chance.sent(ends);
         }
-        let previous_life = |reason| self.surviving(src, dest).map(|life| life - 1).ok_or(reason);
+        let previous_incarnation = |reason| self.surviving(src, dest).map(|life| life - 1).ok_or(reason);
         let incarnation = match receiver {
-            Receiver::Process => self.receiver(dest).or_else(previous_life)?,
+            Receiver::Process => self.receiver(dest).or_else(previous_incarnation)?,
             Receiver::Machine if self.is_powered_off(dest) => return Err(DropReason::Down),
             Receiver::Machine | Receiver::Client => 0,
         };
@@ -500,13 +504,13 @@ impl Network {
     }
 
     fn is_cut(&self, (src, dest): (usize, usize)) -> bool {
-        self.cut.contains(src, dest) || self.cut_for_good.contains(src, dest)
+        self.cut.contains(src, dest) || self.permanent_cuts.contains(src, dest)
     }
 
     fn is_slow(&self, (src, dest): (usize, usize)) -> bool {
         self.nodes[src].has_slow_links
             || self.nodes[dest].has_slow_links
-            || self.slow_for_good.contains(src, dest)
+            || self.permanent_slow.contains(src, dest)
     }
 }
 

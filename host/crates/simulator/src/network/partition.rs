@@ -55,7 +55,7 @@ impl Partition {
             Partition::MajoritiesRing if nodes <= 5 => majorities_ring(&order),
             Partition::MajoritiesRing => sparse_majorities(nodes, rng),
             Partition::OneWay if nodes < 2 => Links::none(nodes),
-            Partition::OneWay => deafen(&order, rng.random_range(1..nodes)),
+            Partition::OneWay => cut_inbound(&order, rng.random_range(1..nodes)),
         }
     }
 }
@@ -73,7 +73,7 @@ pub fn majority(nodes: usize) -> usize {
 
 /// Cuts the first `count` nodes off from the rest, in both directions.
 fn split(order: &[usize], count: usize) -> Links {
-    let mut cut = deafen(order, count);
+    let mut cut = cut_inbound(order, count);
     let (some, rest) = order.split_at(count);
     for (&src, &dest) in some.iter().flat_map(|src| rest.iter().map(move |dest| (src, dest))) {
         cut.insert(src, dest);
@@ -82,7 +82,7 @@ fn split(order: &[usize], count: usize) -> Links {
 }
 
 /// Cuts the links from all other nodes to the first `count` nodes.
-fn deafen(order: &[usize], count: usize) -> Links {
+fn cut_inbound(order: &[usize], count: usize) -> Links {
     let mut cut = Links::none(order.len());
     let (deaf, rest) = order.split_at(count);
     for (&dest, &src) in deaf.iter().flat_map(|dest| rest.iter().map(move |src| (dest, src))) {

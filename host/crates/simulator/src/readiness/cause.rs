@@ -67,7 +67,7 @@ impl fmt::Display for Cause {
             Cause::NoInReplyTo(sent) if sent.body == "{}" => f.write_str(
                 "it sent a message with a missing or empty `body`; `type` and `in_reply_to` belong in the body",
             ),
-            Cause::NoInReplyTo(sent) => match lookalike(&sent.body) {
+            Cause::NoInReplyTo(sent) => match misspelled_key(&sent.body) {
                 Some(key) => {
                     write!(f, "it sent a message with `{key}` instead of `in_reply_to`: {sent}")
                 }
@@ -78,7 +78,7 @@ impl fmt::Display for Cause {
                     Value::Null => "null".to_owned(),
                     Value::Str(_) => format!("{said}, which is a string"),
                     Value::Float(_) => {
-                        format!("{}, which is not an integer", spelt(&sent.body).unwrap_or(said.to_string()))
+                        format!("{}, which is not an integer", raw_in_reply_to(&sent.body).unwrap_or(said.to_string()))
                     }
                     Value::Int(_) | Value::BigInt(_) => format!("{said}"),
                     _ => format!("{said}, which is not a number"),
@@ -181,7 +181,7 @@ impl Cause {
 }
 
 /// Finds a misspelling of the key `in_reply_to`, such as `inReplyTo`, `InReplyTo` or `in-reply-to`.
-fn lookalike(body: &str) -> Option<String> {
+fn misspelled_key(body: &str) -> Option<String> {
     let members: serde_json::Map<String, serde_json::Value> = serde_json::from_str(body).ok()?;
     let letters = |key: &str| key.replace(['_', '-'], "").to_lowercase();
     members.into_iter().map(|(key, _)| key).find(|key| letters(key) == "inreplyto")
@@ -193,7 +193,7 @@ fn is_meant_as_message(line: &str) -> bool {
 }
 
 /// A body's `in_reply_to` as JSON text. It preserves `1.0`, which would otherwise be printed as `1`.
-fn spelt(body: &str) -> Option<String> {
+fn raw_in_reply_to(body: &str) -> Option<String> {
     let members: serde_json::Map<String, serde_json::Value> = serde_json::from_str(body).ok()?;
     members.get("in_reply_to").map(ToString::to_string)
 }
@@ -242,7 +242,8 @@ pub(crate) fn held_back(cluster: &mut dyn Cluster, node: usize, before: &Written
 /// Diagnoses a missing reply from the messages since the request and from the node's output.
 pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Written) -> Cause {
     let Asked { node, client, nodes } = asked;
-    let is_forth = |message: &MessageId| journal.src(*message) == client && journal.dest(*message) == node;
+    let is_client_to_node =
+        |message: &MessageId| journal.src(*message) == client && journal.dest(*message) == node;
     // A node that does not swap `src` and `dest` appears as the client, and may even echo the request.
     // Therefore take the earliest message with the highest `msg_id`.
     let msg_id = |message: MessageId| {
@@ -250,7 +251,7 @@ pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Writ
         body.get("msg_id").and_then(Value::as_i64).filter(|_| body.get("in_reply_to").is_none())
     };
     let requests =
-        journal.messages().filter(is_forth).filter_map(|message| Some((msg_id(message)?, message)));
+        journal.messages().filter(is_client_to_node).filter_map(|message| Some((msg_id(message)?, message)));
     let request =
         requests.max_by_key(|(msg_id, message)| (*msg_id, Reverse(*message))).map(|(_, message)| message);
     let request_body =
@@ -270,7 +271,7 @@ pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Writ
     let pipe = written.pipe.as_ref();
     let junk = pipe.and_then(|pipe| pipe.junk.clone());
     if let Some(message) = since().find(|message| journal.dest(*message) == client) {
-        let cause = no_answer(sent(message), msg_id);
+        let cause = classify_reply(sent(message), msg_id);
         // The journal omits stray envelope keys, so look for a misplaced `in_reply_to` in the raw line.
         let is_beside = |(line, _): &(String, String)| {
             Envelope::parse_output(line).is_ok_and(|(_, stray)| stray.as_deref() == Some("in_reply_to"))
@@ -295,7 +296,7 @@ pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Writ
     if let Some(message) = own().filter(is_answer).find(|reply| !is_awaited(*reply)) {
         return Cause::OtherDest(sent(message), dest(message), client.to_owned());
     }
-    if let Some(message) = since().find(is_forth) {
+    if let Some(message) = since().find(is_client_to_node) {
         return Cause::NotSwapped(sent(message), client.to_owned(), node.to_owned());
     }
     if let Some(partial) = pipe.and_then(|pipe| pipe.partial.clone()) {
@@ -326,7 +327,7 @@ pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Writ
 }
 
 /// Explains why a message to the requesting client did not count as its reply.
-fn no_answer(sent: Sent, msg_id: i64) -> Cause {
+fn classify_reply(sent: Sent, msg_id: i64) -> Cause {
     let read = match Value::from_json(&sent.body) {
         Ok(read) => read,
         Err(error) => return Cause::Unreadable(sent, error.to_string()),

@@ -17,7 +17,7 @@ const MAX_TEXT: usize = 200;
 const MAX_ERRORS: usize = 100;
 
 /// The maximum number of errors that a finding lists, and of nodes for each error.
-const MAX_TOLD: usize = 3;
+const MAX_LISTED: usize = 3;
 
 /// The error that Maelstrom's clients record for a timeout (spec §7.2).
 const NO_ANSWER: &str = "net-timeout";
@@ -97,10 +97,10 @@ impl Errors {
             }
         }
         let tallies =
-            tallies.into_iter().map(|(f, tally)| (f, tally.is_worth_telling(valid), tally.failures()));
+            tallies.into_iter().map(|(f, tally)| (f, tally.is_worth_reporting(valid), tally.failures()));
         let mut errors = Errors::default();
-        for (f, is_told, failures) in tallies.filter(|(.., failures)| failures.all() > 0) {
-            if is_told {
+        for (f, is_reported, failures) in tallies.filter(|(.., failures)| failures.all() > 0) {
+            if is_reported {
                 errors.findings.push(failures.finding(f, &deaths, history));
             }
             errors.by_f.insert(f.to_owned(), failures);
@@ -169,7 +169,7 @@ impl Tally {
 
     /// Whether these errors deserve a finding. In a valid run, that takes a timeout, or unexpected errors in
     /// over a tenth of the operations. In other runs, it takes any unexpected error, or no success at all.
-    fn is_worth_telling(&self, valid: Valid) -> bool {
+    fn is_worth_reporting(&self, valid: Valid) -> bool {
         let unexpected = self.failures.all() - self.failures.expected_count;
         let is_frequent = unexpected * 10 > self.failures.count;
         match valid {
@@ -199,7 +199,7 @@ impl Failures {
             |answer: &&Answer| !answer.code.is_some_and(|code| is_expected(f, ErrorCode(code)));
         let omitted = if self.all() > self.expected_count { self.expected_count } else { 0 };
         let answers =
-            self.errors.iter().filter(|answer| omitted == 0 || is_unexpected(answer)).take(MAX_TOLD);
+            self.errors.iter().filter(|answer| omitted == 0 || is_unexpected(answer)).take(MAX_LISTED);
         let mut told: Vec<String> = answers.clone().map(|answer| answer.told(deaths)).collect();
         let others = self.error_count - omitted - answers.clone().map(|answer| answer.count).sum::<usize>();
         if others > 0 {
@@ -231,8 +231,8 @@ impl Answer {
             Some(text) if self.varies => format!(": \"{text}\" and similar"),
             Some(text) => format!(": \"{text}\""),
         };
-        let nodes: Vec<&str> = self.nodes.iter().take(MAX_TOLD).map(String::as_str).collect();
-        let more = if self.nodes.len() > MAX_TOLD { " and others" } else { "" };
+        let nodes: Vec<&str> = self.nodes.iter().take(MAX_LISTED).map(String::as_str).collect();
+        let more = if self.nodes.len() > MAX_LISTED { " and others" } else { "" };
         let by = if nodes.is_empty() { String::new() } else { format!(", from {}{more}", nodes.join(", ")) };
         format!("{}{code}{text} ({}{by})", self.name, times(self.count))
     }

@@ -40,7 +40,7 @@ pub(super) const DESCRIPTOR: Descriptor = Descriptor {
 };
 
 /// The minimum client timeout. The timeout is otherwise ten times the mean latency.
-const LEAST_TIMEOUT_MS: u64 = 1_000;
+const MIN_TIMEOUT_MS: u64 = 1_000;
 
 /// A group moves to a new key once more logical processes than this have used its key, because checking would
 /// become too expensive. Maelstrom counts the group's 2n workers towards the limit, so it generates no load
@@ -181,7 +181,7 @@ impl LinKv {
         Ok(LinKv {
             values,
             fresh_keys: (level == RegisterLevel::DurableWrites).then(|| FreshKeys::new(values)),
-            timeout_ms: options.latency_ms.saturating_mul(10).max(LEAST_TIMEOUT_MS),
+            timeout_ms: options.latency_ms.saturating_mul(10).max(MIN_TIMEOUT_MS),
             readers: nodes,
             groups: (0..keys).map(|key| Group { key, processes: group_size }).collect(),
             next_key: keys,

@@ -96,7 +96,7 @@ impl Default for Flags {
 }
 
 /// The upper bound on counts in the options, such as nodes, workers and keys.
-const MOST: usize = 1_000_000;
+const MAX_COUNT: usize = 1_000_000;
 
 impl Options {
     /// The index of the node to which a worker sends its requests.
@@ -119,9 +119,9 @@ impl Options {
             ("max-txn-length", self.flags.txn.max_txn_length),
             ("max-writes-per-key", usize::from(self.flags.txn.max_writes_per_key > 0)),
         ];
-        match counts.iter().find(|(_, count)| !(1..=MOST).contains(count)) {
+        match counts.iter().find(|(_, count)| !(1..=MAX_COUNT).contains(count)) {
             Some((option, 0)) => Err(format!("--{option} must be at least 1")),
-            Some((option, _)) => Err(format!("--{option} must be at most {MOST}")),
+            Some((option, _)) => Err(format!("--{option} must be at most {MAX_COUNT}")),
             None => Ok(()),
         }
     }

@@ -6,9 +6,9 @@ use glomers_protocol::quote;
 use glomers_runtime::sandbox::Trap;
 
 use super::contract::Functions;
-use super::instance::{Instance, told};
+use super::instance::{Instance, describe_trap};
 use super::types::{self, Asked, Operation};
-use super::written::Written;
+use super::written::EntryJson;
 use super::{judge, watch};
 use crate::workload::monitor::{Watched, Watcher};
 use crate::workload::{
@@ -79,7 +79,7 @@ impl Workload for Foreign {
         let asked = Asked { f: &invocation.f, value: &value };
         match self.instance.call(|functions, store| functions.accept.call(store, (asked,))) {
             Some((accepted,)) => accepted,
-            None => Err(self.instance.failure().map(|trap| told(&trap)).unwrap_or_default()),
+            None => Err(self.instance.failure().map(|trap| describe_trap(&trap)).unwrap_or_default()),
         }
     }
 
@@ -103,7 +103,7 @@ impl Workload for Foreign {
     fn next(&mut self, worker: usize, elapsed_ms: u64, draws: &mut Draws) -> Option<Invocation> {
         let next =
             |functions: &Functions, store: &mut _| functions.next.call(store, (worker as u32, elapsed_ms));
-        let (operation,) = self.instance.call_drawing(draws, next)?;
+        let (operation,) = self.instance.call_with_rng(draws, next)?;
         self.invocation("next", operation?)
     }
 
@@ -153,7 +153,7 @@ impl Workload for Foreign {
         if !self.is_observing {
             return;
         }
-        let written = Written::of(completion);
+        let written = EntryJson::of(completion);
         let entry = written.entry(completion);
         let wants_more =
             self.instance.call(|functions, store| functions.observe.call(store, (worker as u32, entry)));

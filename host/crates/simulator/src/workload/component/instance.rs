@@ -15,7 +15,7 @@ use super::world::World;
 use crate::workload::{Draws, Options};
 
 /// The multiplier on the call timeout for checking a whole history.
-const JUDGEMENT: u32 = 12;
+const CHECK_TIMEOUT_FACTOR: u32 = 12;
 
 /// A running instance. It uses interior mutability, because checkers have only a shared reference to the
 /// workload.
@@ -45,8 +45,8 @@ impl Instance {
     /// Instantiates the component and calls its `start`. Returns an error message if it traps or rejects the
     /// options.
     pub fn begun(component: &Arc<Component>, options: &Options) -> Result<(Instance, Behaviour), String> {
-        let told = |trap: &Trap| format!("{} failed: {}", component.name(), told(trap));
-        let instance = Instance::new(component).map_err(|trap| told(&trap))?;
+        let describe_trap = |trap: &Trap| format!("{} failed: {}", component.name(), describe_trap(trap));
+        let instance = Instance::new(component).map_err(|trap| describe_trap(&trap))?;
         let values = component.values(&options.flags)?;
         let context = Context {
             nodes: &options.nodes,
@@ -58,7 +58,7 @@ impl Instance {
         match behaviour {
             Some((Ok(behaviour),)) => Ok((instance, behaviour)),
             Some((Err(reason),)) => Err(format!("{}: {reason}", component.name())),
-            None => Err(instance.failure().map(|trap| told(&trap)).unwrap_or_default()),
+            None => Err(instance.failure().map(|trap| describe_trap(&trap)).unwrap_or_default()),
         }
     }
 
@@ -87,19 +87,19 @@ impl Instance {
     }
 
     /// Like [`Self::call`], with a longer timeout for functions that process a whole history.
-    pub fn call_patiently<R>(
+    pub fn call_with_long_timeout<R>(
         &self,
         act: impl FnOnce(&Functions, &mut Store<State<World>>) -> wasmtime::Result<R>,
     ) -> Option<R> {
         let usual = self.component.limits.event_timeout;
-        self.inner.borrow_mut().running.set_event_timeout(usual.saturating_mul(JUDGEMENT));
+        self.inner.borrow_mut().running.set_event_timeout(usual.saturating_mul(CHECK_TIMEOUT_FACTOR));
         let result = self.call(act);
         self.inner.borrow_mut().running.set_event_timeout(usual);
         result
     }
 
     /// Like [`Self::call`], but the component may draw random numbers from `draws`.
-    pub fn call_drawing<R>(
+    pub fn call_with_rng<R>(
         &self,
         draws: &mut Draws,
         act: impl FnOnce(&Functions, &mut Store<State<World>>) -> wasmtime::Result<R>,
@@ -134,7 +134,7 @@ impl Instance {
 }
 
 /// Formats a trap as one line, with its reason and the innermost frame of user code.
-pub(super) fn told(trap: &Trap) -> String {
+pub(super) fn describe_trap(trap: &Trap) -> String {
     let frame = trap.frames.first().map(|frame| format!(" (in {frame})"));
     format!("{}{}", trap.reason, frame.unwrap_or_default())
 }

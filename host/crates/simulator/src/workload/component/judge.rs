@@ -14,7 +14,7 @@ use super::contract::Exports;
 use super::instance::Instance;
 use super::model::ForeignModel;
 use super::types::{self, Check, Entry, Freshness, Judge};
-use super::written::Written;
+use super::written::EntryJson;
 use crate::workload::Checked;
 use crate::workload::monitor::Watched;
 
@@ -77,7 +77,7 @@ fn project<'h>(instance: &Instance, check: &str, history: &'h History) -> Option
         let projected = match is_hidden || op.process == Process::Nemesis {
             true => None,
             false => {
-                let written = Written::of(op);
+                let written = EntryJson::of(op);
                 let entry = written.entry(op);
                 let (operation,) = instance.call(|functions, store| {
                     let project = functions.project.as_ref().expect("`check` has seen it");
@@ -147,15 +147,15 @@ fn answer(instance: &Instance, judge: &Judge, history: &History) -> Checked {
             let result = object::check(history, &mut ForeignModel(instance), freshness, &Budget::default());
             Checked::new(result.valid, &result)
         }
-        Judge::ByItself => by_itself(instance, history),
+        Judge::ByItself => run_custom_checker(instance, history),
     }
 }
 
 /// Runs the component's own checker.
-fn by_itself(instance: &Instance, history: &History) -> Checked {
-    let written: Vec<(Written, &Op)> = history.client_ops().map(|op| (Written::of(op), op)).collect();
+fn run_custom_checker(instance: &Instance, history: &History) -> Checked {
+    let written: Vec<(EntryJson, &Op)> = history.client_ops().map(|op| (EntryJson::of(op), op)).collect();
     let entries: Vec<Entry<'_>> = written.iter().map(|(written, op)| written.entry(op)).collect();
-    let found = instance.call_patiently(|functions, store| {
+    let found = instance.call_with_long_timeout(|functions, store| {
         let judge = functions.judge.as_ref().expect("`check` has seen it");
         judge.call(store, (&entries,))
     });

@@ -19,7 +19,7 @@ use wasmtime::component::{InstancePre, Linker};
 
 use self::contract::{CONTRACT, Exports};
 use self::foreign::Foreign;
-use self::instance::{Instance, told};
+use self::instance::{Instance, describe_trap};
 pub use self::types::OptionKind;
 use glomers_checker::history::Value;
 use glomers_protocol::quote;
@@ -30,7 +30,7 @@ use self::world::World;
 use super::{Clients, Flags, Invocation, OperationKind, Options, Type, Workload, monitor};
 
 /// The lowest memory limit for a workload component, which must be able to hold a whole history.
-const LEAST_MEMORY: usize = 1 << 30;
+const MIN_MEMORY: usize = 1 << 30;
 
 /// The option that names the read whose result must converge. Every component accepts it, and may declare it
 /// to set a default.
@@ -74,7 +74,7 @@ impl Component {
             name: name.to_owned(),
             pre,
             exports,
-            limits: Limits { memory_bytes: limits.memory_bytes.max(LEAST_MEMORY), ..limits },
+            limits: Limits { memory_bytes: limits.memory_bytes.max(MIN_MEMORY), ..limits },
             operations: Vec::new(),
             options: Vec::new(),
             checks: Vec::new(),
@@ -82,13 +82,13 @@ impl Component {
             watches: Watched::default(),
         };
         let nameless = Arc::new(component);
-        let instance = Instance::new(&nameless).map_err(|trap| told(&trap))?;
+        let instance = Instance::new(&nameless).map_err(|trap| describe_trap(&trap))?;
         let described = instance.call(|functions, store| functions.describe.call(store, ()));
         let failure = instance.failure();
         drop(instance);
         component = Arc::into_inner(nameless).expect("its only instance is gone");
         let Some((description,)) = described else {
-            return Err(failure.map(|trap| told(&trap)).unwrap_or_default());
+            return Err(failure.map(|trap| describe_trap(&trap)).unwrap_or_default());
         };
         component.take(description)?;
         Ok(Arc::new(component))

@@ -3,7 +3,7 @@
 use glomers_checker::checker::linear::object::{self, Model, Transition};
 use glomers_checker::history::{Op, Value};
 
-use super::instance::{Instance, told};
+use super::instance::{Instance, describe_trap};
 use super::types::Asked;
 
 /// A [`Model`] that calls an instance's `model` interface.
@@ -12,7 +12,7 @@ pub(super) struct ForeignModel<'i>(pub &'i Instance);
 impl ForeignModel<'_> {
     /// Explains why a call to the model returned nothing.
     fn failure(&self) -> String {
-        self.0.failure().map_or_else(|| "it has no model".to_owned(), |trap| told(&trap))
+        self.0.failure().map_or_else(|| "it has no model".to_owned(), |trap| describe_trap(&trap))
     }
 }
 

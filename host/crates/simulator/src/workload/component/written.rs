@@ -5,15 +5,15 @@ use glomers_checker::history::{Kind, Op, Process, Value};
 use super::types::{self, Entry};
 
 /// The value and error of a history entry as JSON text, from which an [`Entry`] borrows.
-pub(super) struct Written {
+pub(super) struct EntryJson {
     value: String,
     error: String,
 }
 
-impl Written {
-    pub fn of(op: &Op) -> Written {
+impl EntryJson {
+    pub fn of(op: &Op) -> EntryJson {
         let error = op.exception.as_deref().map(Value::from).or_else(|| op.error.as_deref().cloned());
-        Written { value: op.value.to_string(), error: error.unwrap_or_default().to_string() }
+        EntryJson { value: op.value.to_string(), error: error.unwrap_or_default().to_string() }
     }
 
     pub fn entry<'a>(&'a self, op: &'a Op) -> Entry<'a> {
