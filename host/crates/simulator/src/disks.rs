@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_synced_lasts_and_of_the_rest_what_the_crash_keeps() {
+    fn a_crash_keeps_synced_writes_and_the_selected_unsynced_ones() {
         assert_eq!(after(&[], None), entries(&[("a", "first")]));
         assert_eq!(after(&[0], None), entries(&[("a", "first"), ("b", "second")]));
         assert_eq!(after(&[1], Some(0.5)), entries(&[("a", "first"), ("c", "thi")]));
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_crash_has_taken_is_named_by_its_keys() {
+    fn a_loss_lists_the_keys_of_lost_writes() {
         let taken = |kept: &[u32], torn_after, is_whole| {
             let mut disk = SimulatedDisk::default();
             for key in ["log/1", "term", "term", "log/2"] {
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn a_later_sync_that_is_done_first_is_for_all_before() {
+    fn a_sync_that_finishes_out_of_order_covers_all_earlier_writes() {
         let mut disk = SimulatedDisk::default();
         write(&mut disk, "a", "1", false);
         disk.sync(1);
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sync_of_an_earlier_life_is_not_taken_for_a_later_one() {
+    fn a_sync_id_can_be_reused_after_a_crash() {
         let mut disk = SimulatedDisk::default();
         write(&mut disk, "a", "1", false);
         disk.sync(1);

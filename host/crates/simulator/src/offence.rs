@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_of_a_kind_is_told_and_the_rest_is_counted() {
+    fn the_first_offence_of_a_kind_is_kept_and_repeats_are_counted() {
         let mut offences = Offences::default();
         for (culprit, time_ns, kind) in [
             ("n1", 5, Kind::TooLate),

@@ -265,7 +265,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn other_nodes_that_are_mute_are_named_as_far_as_there_is_room() {
+    fn other_silent_nodes_are_listed_up_to_a_limit() {
         let also = |count: usize| {
             also(&(2..2 + count).map(|node| format!("n{node}")).collect::<Vec<_>>(), "did not reply")
         };

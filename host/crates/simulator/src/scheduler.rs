@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_comes_first_does_so_whenever_it_was_planned() {
+    fn rank_takes_precedence_over_insertion_order() {
         let mut scheduler = Scheduler::default();
         scheduler.plan(5, 'c');
         scheduler.plan_first(1, 5, 'b');

@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn descent_ends_at_this_process_and_circles_end_at_all() {
+    fn ancestry_stops_at_this_process_and_at_cycles() {
         let stat = |parent| Stat { parent: Pid::from_raw(parent), session: None, is_dead: false };
         let stats: FxHashMap<Pid, Stat> = [(10, 5), (11, 10), (12, 11), (20, 1), (1, 0), (30, 31), (31, 30)]
             .map(|(id, parent)| (pid(id), stat(parent)))

@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_behind_what_was_read_is_no_damage() {
+    fn a_segment_table_beyond_the_head_is_accepted() {
         let mut moved = elf(2, 62, "/");
         moved[32..40].copy_from_slice(&5_000u64.to_le_bytes());
         assert_eq!([refused_of(&moved, 6_000), refused_of(&moved, 4_999)], ["good", "Damaged"]);

@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_right_is_told_with_its_column() {
+    fn a_parse_error_reports_its_column() {
         for (text, expected) in [
             ("nodes.all(n, n.state.term >", "column 28 of"),
             ("nodes.all(n, n.state.term = 3)", "column 27 of"),
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_state_does_not_have_is_told_when_it_is_looked_for() {
+    fn missing_fields_and_type_errors_are_reported_on_evaluation() {
         for (text, expected) in [
             ("nodes.all(n, n.state.rol == 'leader')", "no state has a field `rol`"),
             ("nodes.size()", "not to true or false"),

@@ -396,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_is_told_as_maelstrom_does() {
+    fn a_partition_is_recorded_as_in_maelstrom() {
         let mut cut = Links::none(3);
         for (src, dest) in [(0, 1), (1, 0), (0, 2), (2, 0)] {
             cut.insert(src, dest);
@@ -431,7 +431,7 @@ mod tests {
     }
 
     #[test]
-    fn the_measure_of_a_fault_is_told() {
+    fn the_parameters_of_a_fault_are_recorded() {
         let loss = FaultAction::StartLoss(Probability::percent(30));
         assert_eq!(told(loss), ["start-loss", "0.3", "0.3"]);
         let skew = FaultAction::StartSkew(vec![(2, Skew { offset_ms: -4, gain_ppm: 7 })]);

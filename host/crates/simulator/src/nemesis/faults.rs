@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_fault_is_told_the_known_ones() {
+    fn the_error_for_an_unknown_fault_lists_the_known_ones() {
         for (text, unknown) in [("partition,crash", "crash"), ("", ""), ("kill,", "")] {
             assert_eq!(
                 text.parse::<Faults>().unwrap_err(),

@@ -112,7 +112,7 @@ fn clients_services_and_a_node_itself_stay_reachable_through_every_fault() {
 }
 
 #[test]
-fn what_the_options_cut_no_healing_mends() {
+fn healing_keeps_permanent_cuts() {
     let mut network = network(Options { one_way_cuts: Probability::percent(100), ..Options::default() });
     network.heal();
     for (a, b) in [("n0", "n1"), ("n0", "n3"), ("n1", "n2")] {
@@ -179,7 +179,7 @@ fn nothing_sent_before_a_restart_arrives_after_it() {
 }
 
 #[test]
-fn what_a_node_sent_outlives_it() {
+fn a_message_arrives_after_its_sender_dies() {
     let mut network = network(constant(10));
     let sent = network.send(0, "n0", "n1").unwrap();
     network.take_down(0);

@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_lost_everywhere_is_invalid_and_told() {
+    fn a_message_lost_everywhere_is_invalid_and_reported() {
         let checked = run(200, |_, message| message == 17).check();
         assert_eq!(checked.valid, Valid::False);
         assert!(checked.violations[0].text.contains("element 17"), "{}", checked.violations[0].text);

@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_sum_is_invalid_and_told() {
+    fn a_wrong_sum_is_invalid_and_reported() {
         let simulation = run("g-counter", 200, |delta| delta - i64::from(delta == 4));
         let sums: i64 = deltas(&simulation).iter().sum();
         let checked = simulation.check();

@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn an_echo_of_something_else_is_told() {
+    fn a_wrong_echo_is_reported() {
         let simulation = Simulation::of("echo")
             .run(1, |_, _| Answer::Reply(r#"{"type":"echo_ok","echo":"No"}"#.to_owned()));
         let checked = simulation.check();

@@ -320,7 +320,7 @@ mod tests {
     const OK: (&str, &str) = ("ok", "null");
 
     #[test]
-    fn both_ways_of_writing_an_error_are_told_alike() {
+    fn both_error_formats_give_the_same_finding() {
         for (crash, silence) in [(CRASH, SILENCE), (OPEN, OPEN_SILENCE)] {
             let expected = r#"`add`: 3 of 4 did not succeed: crash (13): "I do not know add" (2 times), timed out (once)"#;
             assert_eq!(told(&[crash, crash, silence, OK], Valid::False), [expected]);
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_to_be_expected_does_not_clutter() {
+    fn expected_and_rare_errors_are_not_reported() {
         let told_of_txn =
             |ends: &[(&str, &str)], valid| Errors::of(&history_of("txn", ends), valid, &[]).findings.len();
         assert_eq!(told_of_txn(&[CONFLICT, CONFLICT, OK], Valid::True), 0);
@@ -379,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn a_death_that_is_told_already_is_called_one() {
+    fn the_reason_of_a_reported_death_is_not_repeated() {
         let errors = Errors::of(&history(&[CRASH, CRASH]), Valid::False, &["I do not know add"]);
         assert_eq!(
             errors.findings[0].text,
@@ -396,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    fn there_is_no_end_to_what_histories_from_elsewhere_say() {
+    fn arbitrary_errors_of_imported_histories_are_reported() {
         for error in [
             r#""unknown host: n7""#,
             r#"["socket"]"#,

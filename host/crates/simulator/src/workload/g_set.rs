@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_element_is_invalid_and_told() {
+    fn a_lost_element_is_invalid_and_reported() {
         let checked = run(200, |element| element != 4).check();
         assert_eq!(checked.valid, Valid::False);
         assert!(checked.violations[0].text.contains("element 4"), "{}", checked.violations[0].text);

@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_read_is_invalid_and_told() {
+    fn a_stale_read_is_invalid_and_reported() {
         let (mut store, mut stale) = (HashMap::new(), HashMap::new());
         let simulation = Simulation::of("lin-kv").run(300, |node, request| {
             let is_stale_read = node == 2 && request.get("type").and_then(Value::as_str) == Some("read");

@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn the_seed_decides_what_is_asked() {
+    fn the_seed_determines_the_requests() {
         for name in Descriptor::names() {
             assert_eq!(requests(name, 7), requests(name, 7), "{name}");
             assert!(name == "unique-ids" || requests(name, 7) != requests(name, 8), "{name}");
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_that_only_fails_leaves_every_checker_something_to_say() {
+    fn every_checker_gives_a_result_when_all_requests_fail() {
         for name in Descriptor::names() {
             let checked = Simulation::of(name).run(50, |_, _| Answer::Error).check();
             assert!(checked.result.get().starts_with(r#"{"valid?":"#), "{name}: {}", checked.result.get());

@@ -361,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_deep_inside_is_told_with_its_place() {
+    fn a_nested_mismatch_is_reported_with_its_path() {
         let body = |msgs| format!(r#"{{"type":"poll_ok","msgs":{msgs},"in_reply_to":3}}"#);
         assert_eq!(accepted(&LOGS, &body(r#"{"9":[[1000,3]],"4":null}"#)), r#"{"9":[[1000,3]],"4":null}"#);
         let text = fault(&LOGS, &body(r#"{"9":[[1000,3],[1001.0,5]]}"#));
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn long_values_are_told_in_part() {
+    fn long_values_are_truncated() {
         let text = fault(
             &INTEGER,
             &format!(r#"{{"type":"read_ok","value":"{}","in_reply_to":3}}"#, "é".repeat(500)),

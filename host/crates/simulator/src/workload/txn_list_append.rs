@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_append_is_invalid_and_told() {
+    fn a_lost_append_is_invalid_and_reported() {
         let simulation = run(|key, element| key == 9 && element == 2);
         let checked = simulation.check();
         assert_eq!(checked.valid, Valid::False);

@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_read_is_invalid_and_told() {
+    fn a_stale_read_is_invalid_and_reported() {
         let checked =
             run(|key, value| if key == 9 { value.map(|value| value.min(2)) } else { value }).check();
         assert_eq!(checked.valid, Valid::False);
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn an_append_is_not_a_register_s_business() {
+    fn an_append_in_a_register_reply_is_malformed() {
         let simulation = Simulation::of("txn-rw-register")
             .run(1, |_, _| Answer::Reply(r#"{"type":"txn_ok","txn":[["append",1,5]]}"#.to_owned()));
         let completion = simulation.history().completions().next().unwrap();

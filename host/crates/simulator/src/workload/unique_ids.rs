@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_id_is_invalid_and_told() {
+    fn a_repeated_id_is_invalid_and_reported() {
         let checked = generating(&[r#""a""#, r#""b""#, r#""a""#]).check();
         assert_eq!(checked.valid, Valid::False);
         assert!(checked.violations[0].text.contains(r#""a""#), "{}", checked.violations[0].text);

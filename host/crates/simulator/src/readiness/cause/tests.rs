@@ -20,7 +20,7 @@ fn told(messages: &[(&str, &str, &str)]) -> String {
 }
 
 #[test]
-fn a_message_that_quotes_the_request_wrongly_is_shown_with_what_it_quotes() {
+fn a_wrong_in_reply_to_is_reported_with_its_value() {
     for (in_reply_to, expected) in [
         (r#","InReplyTo":1"#, "it sent a message with `InReplyTo` instead of `in_reply_to`: "),
         ("", "it sent a message without `in_reply_to`: "),
@@ -45,7 +45,7 @@ fn a_message_that_quotes_the_request_wrongly_is_shown_with_what_it_quotes() {
 }
 
 #[test]
-fn an_answer_to_somebody_else_is_told_from_a_message_to_a_peer() {
+fn a_misaddressed_reply_is_distinguished_from_a_message_to_a_peer() {
     let ok = r#"{"type":"init_ok","in_reply_to":1}"#;
     assert_eq!(
         told(&[("n1", "n2", r#"{"type":"hello"}"#), ("n1", "n1", ok)]),
@@ -70,7 +70,7 @@ fn a_reply_that_another_client_awaits_is_not_misaddressed() {
 }
 
 #[test]
-fn an_answer_that_goes_the_way_of_its_request_is_told() {
+fn a_reply_with_unswapped_src_and_dest_is_reported() {
     for body in [r#"{"type":"init_ok","in_reply_to":1}"#, r#"{"type":"init","msg_id":1}"#] {
         assert_eq!(
             told(&[("c0", "n1", body)]),
@@ -86,7 +86,7 @@ fn a_node_that_answers_everybody_else_is_not_blamed_for_these_answers() {
 }
 
 #[test]
-fn what_other_nodes_send_is_not_held_against_this_one() {
+fn unrelated_messages_of_other_nodes_are_ignored() {
     let ok = r#"{"type":"init_ok","in_reply_to":1}"#;
     assert_eq!(told(&[("n2", "c1", ok), ("n2", "n1", "{}")]), "it wrote nothing to standard output");
     assert_eq!(why(&[], &Written::default()), Cause::Nothing(false, "init".to_owned()));
@@ -94,7 +94,7 @@ fn what_other_nodes_send_is_not_held_against_this_one() {
 }
 
 #[test]
-fn a_line_without_an_end_counts_before_lines_that_are_no_messages() {
+fn a_missing_newline_takes_precedence_over_invalid_lines() {
     let junk = Some(("starting".to_owned(), "not JSON".to_owned()));
     let partial = Some(Partial { bytes: 300, begin: "x".repeat(300) });
     let pipe = Pipe { bytes: 310, partial, junk };

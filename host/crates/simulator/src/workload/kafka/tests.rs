@@ -293,7 +293,7 @@ fn a_client_lost_in_the_final_phase_begins_again() {
 }
 
 #[test]
-fn nothing_known_means_nothing_to_do_in_the_end() {
+fn the_final_phase_is_empty_without_known_keys() {
     assert_eq!(kafka().next_final(0, 0), Final::Done);
 }
 
@@ -304,7 +304,7 @@ fn an_honest_log_is_valid() {
 }
 
 #[test]
-fn broken_logs_are_invalid_and_told() {
+fn broken_logs_are_invalid_and_reported() {
     for (fault, anomaly) in [
         (Fault::LosesThird, "inconsistent-offsets"),
         (Fault::SharesOffset, "inconsistent-offsets"),
@@ -344,7 +344,7 @@ fn committed_offsets_that_cannot_be_right_are_warnings() {
 }
 
 #[test]
-fn of_commits_at_the_same_time_any_may_be_the_last() {
+fn any_concurrent_commit_may_win() {
     let mut commits = commits::Commits::new(3, 1);
     commits.begin(0, &offsets([("9", 5)]));
     commits.begin(1, &offsets([("9", 7)]));
