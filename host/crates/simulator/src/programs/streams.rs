@@ -142,7 +142,7 @@ impl Streams {
         (Death { reason, details }, cause)
     }
 
-    /// Explains an exit. If the simulator is the cause, the text ends with the program's fallback.
+    /// Explains an exit. If the simulator is the cause, the text suggests another way to test the program.
     pub fn ending(&self, exit: &Exit, program: &SimulatedProgram) -> Ending {
         let words = self.capture.last_words("").tell();
         let mentions = |phrases: &[&str]| {
