@@ -75,10 +75,8 @@ fn start(language: &str, file: &str, source: &str) -> (Process, tempfile::TempDi
 
 /// Swaps the two forms in turn. Each has a set of a million numbers with nine digits.
 fn compare_forms(language: &str, file: &str) {
-    let page = read("docs/swapping.md");
-    let example =
-        page.split("```").find_map(|block| block.strip_prefix(language)).expect("the page has the example");
-    let mut nodes = [example, &read(&format!("benches/swap/{language}-explicit.txt"))]
+    let example = read(&format!("examples/swap/{}", file.replace("plugin", "set")));
+    let mut nodes = [&example, &read(&format!("benches/swap/{language}-explicit.txt"))]
         .map(|source| start(language, file, source));
     let request = r#""type":"add","element":0"#;
     for (node, _) in &mut nodes {

@@ -16,6 +16,7 @@ use super::support::{call, host, host_ok};
 
 const INIT: &str = "glomers:node/node@0.1.1#init";
 const ON_MESSAGE: &str = "glomers:node/node@0.1.1#on-message";
+const IDS_WAT: &str = include_str!("../../examples/without-sdk/ids.wat");
 
 /// The fenced blocks of one language in the manual's page.
 fn blocks(language: &str) -> Vec<String> {
@@ -35,8 +36,7 @@ fn run_commands(dir: &Path, commands: &str) {
 
 /// The example in the text format, with further imports and other fields.
 pub(super) fn example(imports: &str, fields: &str) -> String {
-    let text = blocks("wat").remove(0);
-    let body = text.trim().strip_prefix("(module").unwrap().strip_suffix(')').unwrap();
+    let body = IDS_WAT.trim().strip_prefix("(module").unwrap().strip_suffix(')').unwrap();
     format!("(module {imports} {body} {fields})")
 }
 
@@ -71,7 +71,7 @@ fn printed(output: &Output) -> String {
 #[test]
 fn the_example_in_the_text_format_passes() {
     let dir = tempfile::tempdir().unwrap();
-    fs::write(dir.path().join("ids.wat"), &blocks("wat")[0]).unwrap();
+    fs::write(dir.path().join("ids.wat"), IDS_WAT).unwrap();
     run_commands(dir.path(), &blocks("sh")[0]);
     assert!(fs::read(dir.path().join("plugins/ids.wasm")).unwrap().starts_with(b"\0asm\x0d\0\x01\0"));
 }

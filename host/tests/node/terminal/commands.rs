@@ -155,12 +155,11 @@ const WITH_NATS: &[Case] = &[
 /// Writes the files that the cases name, and checks each case.
 fn check_all(cases: &[Case], prepare: impl FnOnce(&mut Terminal)) {
     let (dir, mut terminal) = open();
-    let manual = fs::read_to_string(root().join("host/docs/without-sdk.md")).unwrap();
-    let module = manual.split("```").find_map(|block| block.strip_prefix("wat")).unwrap();
+    let module = fs::read_to_string(root().join("host/examples/without-sdk/ids.wat")).unwrap();
     let init = r#"> {"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}
 < {"src":"n1","dest":"c1","body":{"type":"init_ok","in_reply_to":1}}"#;
     for (name, text) in [
-        ("ids.wat", module),
+        ("ids.wat", module.as_str()),
         ("same.wat", &module.replace("(call $random)", "(i64.const 0)")),
         ("typo.wat", &module.replace("i64.add", "i64.ad")),
         ("init.txt", init),
