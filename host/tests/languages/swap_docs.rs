@@ -31,6 +31,10 @@ fn blocks(page: &str) -> impl Iterator<Item = (&str, &str)> {
     page.split("\n```").skip(1).step_by(2).map(|block| block.split_once('\n').unwrap())
 }
 
+fn first_block<'a>(page: &'a str, name: &str) -> &'a str {
+    blocks(page).find(|(language, _)| *language == name).expect(name).1
+}
+
 /// Whether a line has the parts of `shown`, in order.
 fn matches(shown: &str, line: &str) -> bool {
     shown.split('…').try_fold(line, |rest, part| Some(rest.split_once(part)?.1)).is_some()
@@ -161,16 +165,24 @@ fn the_chapter_can_be_followed() {
 /// A run in which no swap succeeds has an unknown verdict, so the command fails unless the example swaps.
 fn the_example_swaps(language: &Language) {
     let (page, place) = (read(REFERENCE), tempfile::tempdir().unwrap());
-    let block = |name: &str| blocks(&page).find(|(language, _)| *language == name).expect(name).1;
-    build_source(place.path(), "mine", language, block(language.name));
+    let (_, link) = page.split_once(&format!("[{}](", language.title)).expect("a link to the example");
+    let source = read(&format!("host/docs/{}", link.split_once(')').unwrap().0));
+    build_source(place.path(), "mine", language, &source);
     let mut reader = Reader::new(&place.path().join("mine"));
-    block("sh").lines().for_each(|line| reader.run(line));
+    first_block(&page, "sh").lines().for_each(|line| reader.run(line));
 }
 
 crate::each_language!(@test the_example_swaps rust #[ignore = "suite: guide"]);
 crate::each_language!(@test the_example_swaps go #[ignore = "suite: go guide"]);
 crate::each_language!(@test the_example_swaps js #[ignore = "suite: js guide"]);
 crate::each_language!(@test the_example_swaps python #[ignore = "suite: python guide"]);
+
+#[test]
+fn the_page_shows_the_tested_example() {
+    let source = read("host/examples/swap/set.js");
+    let (_comment, code) = source.split_once("\n\n").unwrap();
+    assert_eq!(first_block(&read(REFERENCE), "js"), code.trim_end());
+}
 
 #[test]
 fn the_listed_refusals_are_messages_of_the_host() {

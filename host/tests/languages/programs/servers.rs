@@ -120,7 +120,7 @@ fn hashicorp_raft_passes_a_hunt_on_its_own_time_scale() {
         );
         let without_code = root().join("plugins/third-party/servers/no-client-code/host.toml");
         host(0, "test --seed 1 --time-limit 10 --nemesis kill,partition --nemesis-interval 3", &without_code);
-        // The library has a liveness bug, which is in bugs-found.md.
+        // The library has a liveness bug, which is in plugins/third-party/diagnoses.md.
         let text = host(0, "hunt --runs 3 --for 1h --seed 100 --liveness=off", &example);
         assert!(text.contains("--failover-time") && text.contains("kill-process"), "{text}");
     });

@@ -1,6 +1,6 @@
 //! Fixtures, processes and tools for the host's tests and benchmarks.
 //!
-//! A test target calls [`prepare_process!`] once. CONTRIBUTING.md describes the two tiers of tests, which [`tier`] enforces.
+//! A test target calls [`prepare_process!`] once. `host/tests/README.md` describes the two tiers of tests, which [`tier`] enforces.
 
 #[cfg(unix)]
 pub mod chromium;
