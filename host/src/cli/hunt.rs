@@ -10,6 +10,7 @@ use anyhow::{Result, bail, ensure};
 use clap::Args;
 use glomers_campaign::sweep_coverage::Coverage;
 use glomers_campaign::trial::scenario::Scenario;
+use glomers_campaign::trial::swarm::randomized_settings;
 use glomers_campaign::trial::{Outcome, Trial};
 use glomers_campaign::verdict::{Criteria, RunResult, Verdict};
 use glomers_campaign::{Campaign, Event, Goal, HuntOptions, HuntSummary, Plan, targets};
@@ -225,7 +226,10 @@ impl Printer<'_> {
                 self.replay = format!("replay: {}", replay(self.flags, &candidate.test));
                 self.next_steps.push((problem.to_string(), format!("  {}\n", self.replay)));
                 for problem in others.iter().chain([problem]) {
-                    self.details.insert(problem.to_string(), evidence("", outcome, problem) + &self.replay);
+                    self.details.insert(
+                        problem.to_string(),
+                        evidence("", outcome, problem) + &self.settings("", &candidate.test) + &self.replay,
+                    );
                 }
             }
             Event::Stored(folder) => {
@@ -248,6 +252,12 @@ impl Printer<'_> {
             self.shrinking.print(&self.plan.trial, event)?;
         }
         self.print(event)
+    }
+
+    /// The line with the randomized settings of a run, if it has any.
+    fn settings(&self, indent: &str, test: &Test) -> String {
+        let settings = randomized_settings(&self.plan.trial.test, test);
+        settings.map(|settings| findings::line(indent, &format!("settings: {settings}"))).unwrap_or_default()
     }
 
     /// Prints a hunt's event. With `--json`, standard output is reserved for the summary.
@@ -274,10 +284,11 @@ impl Printer<'_> {
             (Event::SearchStarted, Some(faults), _) if !is_quiet => {
                 format!("hunting with {faults}; use --nemesis to choose the faults")
             }
-            (Event::Found(Found { problem, others, run, .. }, outcome), ..) => {
+            (Event::Found(Found { problem, others, run, candidate, .. }, outcome), ..) => {
                 let others: String = others.iter().map(|other| format!("; also {other}")).collect();
                 let finding =
-                    format!("found in run {run}: {problem}{others}\n{}", evidence("  ", outcome, problem));
+                    format!("found in run {run}: {problem}{others}\n{}", evidence("  ", outcome, problem))
+                        + &self.settings("  ", &candidate.test);
                 mark_answer(&finding, &format!("  {}", self.replay));
                 format!("{finding}  {}", self.replay)
             }

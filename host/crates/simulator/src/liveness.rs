@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use glomers_checker::checker::verdict::{Finding, InvolvedNode, seconds};
 use glomers_checker::checker::{Anomaly, Valid};
+use glomers_checker::history::{History, Kind, Outline};
 use glomers_protocol::quote;
 use serde::{Deserialize, Serialize};
 
@@ -12,6 +13,7 @@ use super::Run;
 use super::inspection::{Breach, Invariant};
 use super::journal::MessageId;
 use super::server_profile::Baselines;
+use super::workload::RPC_TIMEOUT_NS;
 
 /// Which faults end before the cluster has to make progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,6 +73,20 @@ pub struct Recovery {
 /// Whether final reads can show this anomaly merely because a value has not arrived yet.
 pub fn may_be_late(kind: Anomaly) -> bool {
     matches!(kind, Anomaly::LostElement | Anomaly::ImpossibleSum | Anomaly::Unseen | Anomaly::BrokenRule)
+}
+
+/// Says that the final operations of one kind all timed out, if they did. They then show nothing of the data.
+pub(crate) fn timed_out_final_reads(history: &History) -> Option<String> {
+    let finals = || history.completed().filter(|(begin, _)| begin.is_final);
+    let f = finals().find(|(begin, end)| has_timed_out(begin, end))?.0.f;
+    let is_total = finals().filter(|(begin, _)| begin.f == f).all(|(begin, end)| has_timed_out(&begin, &end));
+    is_total.then(|| {
+        format!("every final `{f}` timed out, so the run does not show whether the nodes have the data")
+    })
+}
+
+pub(crate) fn has_timed_out(begin: &Outline<'_>, end: &Outline<'_>) -> bool {
+    end.kind != Kind::Ok && end.time_ns.saturating_sub(begin.time_ns) >= RPC_TIMEOUT_NS
 }
 
 /// Where the history of a run has repeated final reads. Each field is the index of an invocation.

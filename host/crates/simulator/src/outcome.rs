@@ -34,6 +34,8 @@ pub(crate) struct Observations {
     pub server: Option<ServerProfile>,
     /// Whether the run ended while wrong final reads were still to be repeated.
     pub are_final_reads_unfinished: bool,
+    /// Whether the final reads and all their repetitions timed out.
+    pub have_final_reads_timed_out: bool,
     /// Where the liveness check repeated the final reads, if it did.
     pub repetition: Option<Repetition>,
     /// The replies that Maelstrom would have missed because of output that it rejects.

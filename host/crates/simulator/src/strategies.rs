@@ -159,6 +159,9 @@ pub struct Variation {
     pub keeps_in_flight: bool,
     /// Nodes whose timers are late, each with the factor by which its waits are longer.
     pub slow_timers: Vec<(String, u32)>,
+    /// Whether latency, scheduling jitter and sync latency end with the faults.
+    #[doc(hidden)]
+    pub has_transient_delays: bool,
     /// Plugin settings in addition to those of every run.
     pub settings: Vec<(String, String)>,
     /// Environment variables of a program, in addition to those of every run.

@@ -200,6 +200,8 @@ pub struct Network {
     /// Whether TCP segments use the reduced latency of startup and recovery. A server cannot be expected to
     /// start or recover on a network that is slower than its timeouts.
     pub(crate) is_calm: bool,
+    /// Whether all other messages are fast too, because the latency was a fault that has ended.
+    pub(crate) is_fast: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -236,6 +238,7 @@ impl Network {
             connections: Connections::default(),
             broken: Vec::new(),
             is_calm: true,
+            is_fast: false,
         }
     }
 
@@ -359,7 +362,7 @@ impl Network {
     /// The usual latency of a message to this part of a node.
     pub(crate) fn latency(&self, receiver: Receiver) -> Latency {
         let latency = self.options.latency;
-        if receiver == Receiver::Machine && self.is_calm { latency.calmed() } else { latency }
+        if self.is_fast || receiver == Receiver::Machine && self.is_calm { latency.calmed() } else { latency }
     }
 
     /// The latency and fault probabilities of a message. `link` is `None` for a message that faults do not

@@ -10,7 +10,7 @@ use super::{
     Assertions, Exceptions, Invariants, Nodes, Perf, Results, doubt, fault_coverage, outage, protocol,
     server, swaps, watched,
 };
-use crate::liveness::LivenessResult;
+use crate::liveness::{self, LivenessResult, timed_out_final_reads};
 use crate::workload::monitor::Watched;
 use crate::workload::{self, Errors, Workload};
 use crate::{Run, Test};
@@ -135,7 +135,7 @@ impl Results {
             .chain(swaps::unverified(run))
             .chain(server::local_refusal(run))
             .chain(crate::livelock::warning(run))
-            .chain(crate::liveness::lateness(run))
+            .chain(liveness::lateness(run))
             .chain(fault_coverage::warning(test, run))
             .chain(malformed)
             .chain(self.workload.warnings.iter().cloned())
@@ -192,6 +192,11 @@ fn check_workload(test: &Test, workload: &dyn Workload, run: &Run) -> Checked {
             |finding: &Finding| matches!(finding.kind, Anomaly::LostWrite | Anomaly::NotConverged);
         checked
             .withdraw(|finding| may_be_late(finding).then(|| "the reads could not be repeated".to_owned()));
+    }
+    if run.observed().have_final_reads_timed_out {
+        checked.withdraw(|finding| {
+            liveness::may_be_late(finding.kind).then(|| timed_out_final_reads(history))?
+        });
     }
     server::qualify(&mut checked, test, run);
     if test.strict.is_some() {

@@ -6,12 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::stats::StatsResult;
 use glomers_checker::checker::verdict::{Finding, seconds};
-use glomers_checker::history::{Kind, Outline};
+use glomers_checker::history::Kind;
 
 use super::{checker_doubt, replication};
+use crate::liveness::has_timed_out;
 use crate::nemesis::Span;
 use crate::outcome::StoppedNode;
-use crate::workload::{Errors, RPC_TIMEOUT_NS, Workload, must_succeed};
+use crate::workload::{Errors, Workload, must_succeed};
 use crate::{Run, Test};
 
 /// A node is named once this many operations of a kind have failed at it, and none has succeeded.
@@ -86,10 +87,6 @@ fn is_excused(run: &Run, f: &str) -> bool {
     let (all, ok) =
         calm.fold((0, 0), |(all, ok), (_, end)| (all + 1, ok + usize::from(end.kind == Kind::Ok)));
     ok * 2 >= all
-}
-
-fn has_timed_out(begin: &Outline<'_>, end: &Outline<'_>) -> bool {
-    end.kind != Kind::Ok && end.time_ns.saturating_sub(begin.time_ns) >= RPC_TIMEOUT_NS
 }
 
 /// The outcomes of one kind of operation at one node.

@@ -7,6 +7,7 @@ use serde_json::json;
 
 use self::ring::{Handler, Message, Node, SECOND_NS};
 use super::*;
+use crate::liveness::Scope;
 use crate::run_model::RunModel;
 
 fn test_of(workload: &str, nodes: usize, seconds: u64) -> Test {
@@ -169,4 +170,55 @@ fn a_run_in_which_no_node_could_serve_has_no_verdict() {
     for fault in ["partition", "loss", "skew"] {
         assert_eq!(verdicts(fault, |_, _| {}), [Verdict::Invalid].into(), "{fault}");
     }
+}
+
+#[test]
+fn a_latency_that_a_search_chose_ends_before_liveness_is_checked() {
+    let needs_quick_reply: Handler = |node, message| match message.kind() {
+        "ask" => node.reply_with(message, json!({"sent": message.body["sent"]})),
+        "ask_ok" => {
+            let request = node.open.remove(0);
+            match node.now_ns - message.body["sent"].as_u64().unwrap() < SECOND_NS / 10 {
+                true => node.reply(&request),
+                false => node.reply_with(&request, json!({"code": 11})),
+            }
+        }
+        _ => {
+            node.open.push(message.clone());
+            node.call(&node.next.clone(), json!({"type": "ask", "sent": node.now_ns}));
+        }
+    };
+    for is_transient in [false, true] {
+        let mut test = test_of("echo", 2, 1);
+        (test.network.latency.mean_ms, test.variation.has_transient_delays) = (100, is_transient);
+        test.liveness.scope = Some(Scope::All);
+        assert_eq!(ring::run(&test, needs_quick_reply).1.liveness.unwrap().valid, is_transient.into());
+    }
+}
+
+#[test]
+fn final_polls_that_only_time_out_prove_no_loss() {
+    fn forgets(node: &mut Node, message: &Message) {
+        node.last_id += 1;
+        let body = match message.kind() {
+            "send" => json!({"offset": node.last_id}),
+            "poll" => json!({"msgs": {}}),
+            _ => json!({"offsets": {}}),
+        };
+        node.reply_with(message, body);
+    }
+    let ignores_final_polls: Handler = |node, message| {
+        if node.now_ns < 2 * SECOND_NS
+            || message.body["offsets"].as_object().is_none_or(|keys| keys.is_empty())
+        {
+            forgets(node, message);
+        }
+    };
+    let mut test = test_of("kafka", 1, 1);
+    let results = ring::run(&test, ignores_final_polls).1;
+    assert_eq!(results.valid, Valid::False, "this is Maelstrom's verdict");
+    assert!(results.explanation().concat().contains("every final `poll` timed out"));
+    test.liveness.scope = Some(Scope::All);
+    assert_eq!(ring::run(&test, ignores_final_polls).1.valid, Valid::Unknown);
+    assert_eq!(ring::run(&test, forgets).1.gravest().unwrap().kind, Anomaly::Unseen);
 }

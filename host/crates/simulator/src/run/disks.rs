@@ -16,8 +16,11 @@ impl Loop<'_> {
     pub(super) fn plan_sync(&mut self, node: usize, call: u64, cause: Cause) {
         let state = &self.nodes.all[node];
         let (life_ns, slowness) = (state.began_ns, if state.has_slow_disk { SLOWNESS } else { 1 });
-        let latency =
-            if self.are_machines_calm() { self.test.sync_latency.calmed() } else { self.test.sync_latency };
+        let latency = if self.world.network.is_fast || self.are_machines_calm() {
+            self.test.sync_latency.calmed()
+        } else {
+            self.test.sync_latency
+        };
         let after_ms = self.world.decisions.sync_after_ms(node, latency, slowness);
         self.world.measured.syncs.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
         let usual_ms = latency.mean_ms * slowness;

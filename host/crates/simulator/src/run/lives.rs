@@ -105,7 +105,8 @@ impl Loop<'_> {
         }
         // Many Maelstrom programs link a network package and never use it. Their races must not depend on that.
         let uses_sockets = self.world.has_clients || self.world.has_segments;
-        let limit_ns = if uses_sockets && self.are_machines_calm() { CALM_MS * NS_PER_MS } else { u64::MAX };
+        let is_calm = self.world.network.is_fast || uses_sockets && self.are_machines_calm();
+        let limit_ns = if is_calm { CALM_MS * NS_PER_MS } else { u64::MAX };
         let mean_ns = self.test.scheduling_jitter_ns.min(limit_ns) / 2;
         let wait_ns = self.world.decisions.turn_after_ns(node, mean_ns);
         self.world.measured.turns.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));

@@ -363,11 +363,17 @@ impl<'t> Loop<'t> {
         }
         // Not even a schedule fails a call from now on, so shrinking cannot move a failure to a final read.
         self.world.outages = None;
-        self.end_slow_timers();
-        self.world.network.is_calm = true;
+        self.end_delays();
         self.plan_readmissions();
         self.nodes.cluster.on_broker(|broker| broker.settle());
         self.world.now_ns = self.nodes.cluster.wait(self.world.now_ns).max(self.world.now_ns);
+    }
+
+    /// Ends slow timers, and the latencies that count as faults.
+    fn end_delays(&mut self) {
+        self.end_slow_timers();
+        self.world.network.is_calm = true;
+        self.world.network.is_fast = self.test.variation.has_transient_delays;
     }
 
     /// Gives the cluster time to recover.

@@ -241,9 +241,8 @@ impl Loop<'_> {
 
     /// Ends the faults that last for the whole load.
     fn calm_network(&mut self) {
-        self.end_slow_timers();
+        self.end_delays();
         self.world.network.clear_permanent_faults();
-        self.world.network.is_calm = true;
         self.update_connections();
     }
 

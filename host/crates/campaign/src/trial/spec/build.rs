@@ -208,6 +208,7 @@ impl TestSpec {
         if self.run_model == Some(1) {
             variation.model = RunModel::First;
         }
+        variation.has_transient_delays = self.transient_delays;
         variation.keeps_in_flight = self.keep_in_flight;
         variation.slow_timers.clone_from(&self.slow_timers);
         Ok(variation)

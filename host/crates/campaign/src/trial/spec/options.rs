@@ -301,6 +301,11 @@ pub struct TestOptions {
     #[arg(long, value_name = "NODE=FACTOR", value_parser = slow_timers, help_heading = "Faults")]
     pub slow_timers: Vec<(String, u32)>,
 
+    /// End latency, scheduling jitter and sync latency with the faults. A hunt does so if it chose them, and
+    /// its schedules record that.
+    #[arg(long, hide = true)]
+    pub(crate) transient_delays: bool,
+
     /// Swap even if the state cannot be migrated.
     ///
     /// Applies to `--nemesis swap=FILE`. The new plugin then starts without the old plugin's state.

@@ -5,6 +5,7 @@ use glomers_checker::checker::{Anomaly, Valid};
 use glomers_protocol::is_client;
 
 use crate::Run;
+use crate::liveness::{may_be_late, timed_out_final_reads};
 use crate::results::Results;
 
 /// The largest integer below which a double holds every integer.
@@ -18,6 +19,7 @@ pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: 
     [
         rounded_ids(results, run),
         silence(results, finding, nodes, run),
+        may_be_late(finding.kind).then(|| timed_out_final_reads(&run.history)).flatten(),
         timer,
         livelock,
         slow_server(results, finding),

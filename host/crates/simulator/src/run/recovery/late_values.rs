@@ -12,7 +12,7 @@ use glomers_checker::checker::{Checked, Valid};
 use glomers_checker::history::{Contacts, History, Kind, Op, Process, Records};
 
 use super::{Check, Loop, Probe};
-use crate::liveness::{Repetition, awaits_late_values, may_be_late};
+use crate::liveness::{Repetition, awaits_late_values, may_be_late, timed_out_final_reads};
 use crate::run::NS_PER_MS;
 use crate::workload::Invocation;
 
@@ -29,6 +29,10 @@ impl Loop<'_> {
         // Only the workload that ran the load knows its offsets and its awkward values.
         self.swap_with_prober();
         self.world.observed.repetition = self.repeat_until_right(check);
+        if self.world.observed.repetition.is_some_and(|repetition| repetition.accepted.is_none()) {
+            let history = self.history_with_final_reads_from(0);
+            self.world.observed.have_final_reads_timed_out = timed_out_final_reads(&history).is_some();
+        }
         self.swap_with_prober();
     }
 
