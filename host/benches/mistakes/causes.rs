@@ -13,7 +13,7 @@ const PHRASES: &[(&str, &str)] = &[
     ("ignored-message", ", but no read of "),
     ("livelock", "as in a livelock"),
     ("localhost", "of its own machine"),
-    ("message-loop", "in an endless loop"),
+    ("message-loop", "in a seemingly endless loop"),
     ("missing-handler", "check that the node handles"),
     ("missing-handler", "did not handle the"),
     ("missing-reply", "check that every path of that handler replies"),

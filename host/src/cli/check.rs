@@ -14,7 +14,7 @@ use glomers_campaign::Loader;
 use glomers_campaign::history_check::Input;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Checked, Valid};
-use glomers_checker::history::{History, Process, Recorded};
+use glomers_checker::history::{History, Kind, Process, Recorded};
 use glomers_report::findings::Groups;
 use glomers_report::{findings, verdict};
 use glomers_runtime::sandbox::Limits;
@@ -165,6 +165,7 @@ fn format_result(
         summary: checked.summary.as_deref(),
     };
     text += &groups.describe(Some(&recorded.history));
+    text.extend(failure_counts(&recorded.history));
     text += &legend(
         "by the file's indices",
         file_indices.iter().map(|(op, index)| format!("operation {op} is {index}")),
@@ -174,6 +175,20 @@ fn format_result(
         process_names.iter().map(|(number, name)| format!("process {number} is {name:?}")),
     );
     Ok(text)
+}
+
+/// Formats a line that counts the outcomes of operations, unless all succeeded. Checkers ignore failures, so
+/// a valid history can consist almost entirely of them.
+fn failure_counts(history: &History) -> Option<String> {
+    let count = |kind| {
+        history
+            .completed()
+            .filter(|(_, end)| end.kind == kind && matches!(end.process, Process::Client(_)))
+            .count()
+    };
+    let (all, ok, failed) = (history.requests().count(), count(Kind::Ok), count(Kind::Fail));
+    let (operations, unknown) = (findings::counted(all, "operation"), all.saturating_sub(ok + failed));
+    (ok < all).then(|| format!("  {operations}: {ok} ok, {failed} failed, {unknown} of unknown outcome\n"))
 }
 
 /// How many entries a legend shows.

@@ -51,7 +51,7 @@ fn a_store_must_return_the_writes_of_other_transactions() {
         &[
             ("txn-eager/correct", ""),
             ("txn-batch/correct", ""),
-            ("txn-eager/forgets-each-transaction", "writes are not stored: n0 never read"),
+            ("txn-eager/forgets-each-transaction", "n0 never read a value written by another transaction"),
             ("txn-eager/keeps-a-store-for-each-client", "not shared between clients"),
             ("txn-eager/reads-the-key-instead-of-its-value", "no client had written"),
             ("txn-batch/never-replaces-a-value", "only the first write"),
@@ -64,7 +64,7 @@ fn a_store_must_return_the_writes_of_other_transactions() {
 fn a_log_must_return_a_committed_offset() {
     assert_doubts(
         "-w kafka --node-count 1 --concurrency 2n --key-count 1 --max-writes-per-key 40 --rate 500 --time-limit 4",
-        &[("kafka-memory/correct", ""), ("kafka-memory/does-not-store-commits", "commits are not stored")],
+        &[("kafka-memory/correct", ""), ("kafka-memory/does-not-store-commits", "returned none of them")],
     );
 }
 

@@ -86,7 +86,7 @@ fn a_failure_is_told_with_its_cause() {
 
 #[test]
 fn nodes_that_talk_more_and_more_are_ended_and_named() {
-    let reason = "nodes exchange messages in an endless loop, such as this `gossip` from n";
+    let reason = "nodes exchange messages in a seemingly endless loop, such as this `gossip` from n";
     fails("3b --plugin saboteur --set fault=avalanche", &["| unknown |", reason]);
     let run = test("-w broadcast --plugin saboteur --set fault=avalanche --latency 10 --time-limit 20");
     assert_eq!((run.status(), run.stderr().contains(reason)), (255, true), "{}", run.stderr());

@@ -9,7 +9,7 @@ fn nodes_that_never_stop_talking_are_named() {
     assert_eq!(run.status(), 255, "{}", run.stdout());
     let told = run.stderr();
     assert!(
-        told.contains("nodes exchange messages in an endless loop, such as this `gossip` from n"),
+        told.contains("nodes exchange messages in a seemingly endless loop, such as this `gossip` from n"),
         "{told}"
     );
     assert!(told.contains("forward only values that are new"), "{told}");

@@ -244,7 +244,7 @@ impl Processes {
             }
             EventKind::Deaf => {
                 let text = format!(
-                    "it is not reading its input; messages beyond the first {MAX_UNREAD} unread ones \
+                    "it is not reading its input, or too slowly; messages beyond the first {MAX_UNREAD} unread ones \
                          are dropped"
                 );
                 return take(node, Output::Offence { kind: offence::Kind::Deaf, text, quote: None });

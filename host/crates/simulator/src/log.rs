@@ -2,6 +2,7 @@
 //! line is written to `node-logs/`.
 
 pub(super) mod exceptions;
+pub(crate) mod warnings;
 
 use std::borrow::Cow;
 use std::fmt;
@@ -99,9 +100,9 @@ pub fn has_exception(logs: &[Log]) -> bool {
 }
 
 /// What plugins complained of, in a line: the first error that one logged, or else the first warning, and how often the same node
-/// logged any. None if there was neither, or if a node logged an exception, which the findings of the run quote.
+/// logged any. None if there was neither, or if a node logged an exception or a warning of its runtime, which the findings of the run quote.
 pub fn complaint(logs: &[Log]) -> Option<String> {
-    if has_exception(logs) {
+    if has_exception(logs) || logs.iter().any(|log| warnings::first(log, "").is_some()) {
         return None;
     }
     let of = |level: Level| move |line: &&Line| line.level == level && line.origin != Origin::Host;

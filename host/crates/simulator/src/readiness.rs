@@ -196,12 +196,12 @@ impl Failure {
             Failure::Storm { kind, dest, is_timeless } if services::NAMES.contains(&&**dest) => {
                 let between = if *is_timeless { " while no time passes" } else { "" };
                 format!(
-                    "{node} sends requests to {dest} in an endless loop{between}; the last message was `{kind}`"
+                    "{node} sends requests to {dest} in a seemingly endless loop{between}; the last message was `{kind}`"
                 )
             }
             Failure::Storm { kind, dest, .. } => {
                 format!(
-                    "nodes exchange messages in an endless loop, such as this `{kind}` from {node} to {dest}"
+                    "nodes exchange messages in a seemingly endless loop, such as this `{kind}` from {node} to {dest}"
                 )
             }
             Failure::Workload { reason } => format!("the workload failed: {reason}"),

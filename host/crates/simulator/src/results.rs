@@ -190,7 +190,9 @@ impl Results {
     pub fn explanation(&self) -> Vec<&str> {
         let details =
             self.gravest().or(self.unjudged.first()).into_iter().flat_map(|finding| &finding.details);
-        let logged = self.warnings.iter().filter(|warning| causes::is_cause(warning));
+        // A hang that explains a violation is among its details. Beside any other, it is only a warning.
+        let logged =
+            self.warnings.iter().filter(|warning| self.violations.is_empty() && causes::is_cause(warning));
         let logged = logged.flat_map(|warning| [&warning.text].into_iter().chain(&warning.details));
         details.chain(logged).map(String::as_str).collect()
     }

@@ -42,7 +42,7 @@ impl fmt::Display for Foreign {
         f.write_str(match self {
             Foreign::Processor => "it was built for another CPU architecture; rebuild it for this one",
             Foreign::NotLinked => "it is an object file, not an executable; link it first",
-            Foreign::Damaged => "it is a truncated executable; build or copy it again",
+            Foreign::Damaged => "it is a damaged or truncated executable; build or copy it again",
             Foreign::Windows => "it is a Windows executable; rebuild it for this system",
             Foreign::MacOs => "it is a macOS executable; rebuild it for this system",
             Foreign::Java => "it is a Java class; pass a script that runs java instead",

@@ -121,14 +121,14 @@ impl Evidence {
 
     fn describe_lack(self, nodes: &str) -> String {
         let (problem, value) = match self {
-            Evidence::OtherTransaction => ("writes are not stored", "written by another transaction"),
+            Evidence::OtherTransaction => ("writes were not stored", "written by another transaction"),
             Evidence::Overwrite => {
-                ("only the first write of a key is stored", "that replaced an earlier one")
+                ("only the first write of a key were stored", "that replaced an earlier one")
             }
-            Evidence::OtherClient => ("writes are not shared between clients", "written by another client"),
-            Evidence::OtherNode => ("writes are not replicated", "written through another node"),
+            Evidence::OtherClient => ("writes were not shared between clients", "written by another client"),
+            Evidence::OtherNode => ("writes were not replicated", "written through another node"),
         };
-        format!("{problem}: {nodes} never read a value {value}")
+        format!("{nodes} never read a value {value}, as if {problem}")
     }
 }
 

@@ -222,3 +222,15 @@ fn final_polls_that_only_time_out_prove_no_loss() {
     assert_eq!(ring::run(&test, ignores_final_polls).1.valid, Valid::Unknown);
     assert_eq!(ring::run(&test, forgets).1.gravest().unwrap().kind, Anomaly::Unseen);
 }
+
+#[test]
+fn a_hang_does_not_explain_a_wrong_result() {
+    let (_, results) = ring::run(&test_of("g-counter", 3, 12), |node, message| {
+        if node.name != "n0" {
+            node.reply_with(message, if message.kind() == "read" { json!({"value": -1}) } else { json!({}) });
+        }
+    });
+    assert_eq!(results.gravest().unwrap().kind, Anomaly::ImpossibleSum);
+    assert!(!results.explanation().concat().contains("never replied"));
+    assert!(results.warnings.iter().any(|warning| warning.text.starts_with("n0 never replied")));
+}

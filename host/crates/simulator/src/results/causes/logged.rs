@@ -1,16 +1,20 @@
-//! Chooses the exception that a failed run quotes from the nodes' logs.
+//! Chooses the exception and the warning that a failed run quotes from the nodes' logs.
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
-use glomers_protocol::without_numbers;
+use glomers_protocol::{excerpt, without_numbers};
 
-use super::listed;
+use super::{likewise, listed};
 use crate::Run;
 use crate::log::exceptions::{self, Exception, Severity};
+use crate::log::warnings;
 use crate::results::nodes::involved;
 
 /// How many of the innermost stack frames are quoted.
 const MAX_FRAMES: usize = 3;
+
+/// How many characters of a warning are quoted.
+const MAX_WARNING: usize = 300;
 
 /// Logs have whole milliseconds.
 const NS_PER_MS: i64 = 1_000_000;
@@ -45,6 +49,16 @@ pub(super) fn first_exception(nodes: &[String], run: &Run) -> Option<Finding> {
     let place = Vec::from_iter(first.time_ns.map(|time_ns| involved(node, time_ns)));
     let details = quoted_frames(&first.frames).map(|frame| format!("  at {frame}")).collect();
     Some(Finding { details, ..Finding::of_nodes(Anomaly::UnhandledException, place, text) })
+}
+
+/// The first warning of a language runtime, at the first node that logged one.
+pub(super) fn first_runtime_warning(nodes: &[String], run: &Run) -> Option<Finding> {
+    let mut all =
+        nodes.iter().zip(&run.logs).filter_map(|(node, log)| Some((node, warnings::first(log, node)?)));
+    let (node, first) = all.next()?;
+    let also = likewise(all.filter(|(_, other)| *other == first).map(|(node, _)| node.as_str()));
+    let text = format!("{node} logged a warning{also}: {}", excerpt(&first, MAX_WARNING));
+    Some(Finding::overall(Anomaly::UnhandledException, text))
 }
 
 /// The innermost frames. If they are all in one file, which is often a protocol library, the first caller in another file follows.

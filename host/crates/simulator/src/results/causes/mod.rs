@@ -8,6 +8,7 @@ mod mistakes;
 mod scalars;
 pub(crate) mod service_errors;
 mod stale_reads;
+mod unanswered;
 mod unhandled;
 
 use std::borrow::Cow;
@@ -39,7 +40,10 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     let hang =
         hang::first(run).filter(|hang| hang.messages.len() > 1 || reported.iter().all(Option::is_none));
     let failing_call = hang.is_none().then(|| service_errors::of_run(run)).flatten();
-    for cause in reported.into_iter().chain([failing_call]).flatten() {
+    let ignored_call =
+        (hang.is_none() && reported[0].is_none()).then(|| unanswered::first_call(run)).flatten();
+    let warning = logged::first_runtime_warning(nodes, run);
+    for cause in reported.into_iter().chain([warning, failing_call, ignored_call]).flatten() {
         match results.violations.get_mut(gravest).or(results.unjudged.first_mut()) {
             Some(finding) => finding.details.extend([cause.text].into_iter().chain(cause.details)),
             None => results.warnings.push(Finding { which: Some(LOGGED.to_owned()), ..cause }),

@@ -267,7 +267,7 @@ fn describe_read((reply, stale): StaleReply<'_>) -> [String; 2] {
     let plural = if versions == 1 { "" } else { "s" };
     let text = format!(
         "{node} read a stale value from seq-kv at {when}, {versions} version{plural} old; sequential \
-         consistency allows this, so write a new value to seq-kv before a read that must be current"
+         consistency allows this, so write a new value to seq-kv before a read that must be current. A `cas` that changes nothing can also succeed on an old state"
     );
     [text, format!("  {}", describe_values(reply, stale))]
 }

@@ -12,7 +12,7 @@ const TOLD: usize = 8;
 /// How long a commit may take to reach the other nodes. No challenge requires a replica to be current, and many gossip once a second.
 const LAG_NS: u64 = 2_000_000_000;
 
-/// This many answers that lack a committed offset, without one that has it, show that commits are not stored.
+/// This many answers that lack a committed offset, without one that has it, make the run unproven.
 const MIN_QUESTIONS: usize = 5;
 
 /// All commits of a run, each key for itself, and the questions that are open.
@@ -195,7 +195,7 @@ impl Commits {
         });
         let forgotten = (self.questions >= MIN_QUESTIONS && !self.has_recalled).then(|| {
             let text = format!(
-                "commits are not stored: `list_committed_offsets` was asked for {} committed offsets, and returned none of them",
+                "`list_committed_offsets` was asked for {} committed offsets, and returned none of them; check that handler and `commit_offsets`",
                 self.questions
             );
             // Only this warning is about the request as a whole, and `which` marks it as such.

@@ -77,7 +77,10 @@ fn check_reads(history: &History, registers: &[(Register<'_>, Ending)], malforme
         Finding::at(Anomaly::MalformedOperation, op, text)
     });
     let undecided = with(Ending::Undecided).next().map(|register| {
-        let text = format!("key {}: too many of its writes are concurrent", register.key.told());
+        let text = format!(
+            "key {}: its possible final values could not be determined, as when many writes are concurrent",
+            register.key.told()
+        );
         Finding::overall(Anomaly::Undecided, text)
     });
     let written = registers.iter().filter(|(register, _)| register.needs_final_read()).count();
