@@ -199,8 +199,13 @@ impl Grader<'_> {
         let busy = (challenge.is_timed() && matches!(solution, Solution::Plugin { .. }))
             .then_some(Series { seeds: self.seeds, ..BUSY });
         let fitted = |series: &Series| if solution.is_native() { series.in_real_time() } else { *series };
-        let (usual, mut conditional): (Vec<_>, Vec<_>) =
-            challenge.further.iter().map(fitted).chain(busy).partition(|series| series.suspicion.is_none());
+        let (usual, mut conditional): (Vec<_>, Vec<_>) = challenge
+            .further
+            .iter()
+            .map(fitted)
+            .chain(busy)
+            .chain(challenge.scattered())
+            .partition(|series| series.suspicion.is_none());
         let mut runs = self.run_series(challenge, &usual, solution, spec, has_failed)?;
         let warnings = || runs.iter().flat_map(|run| &run.results.warnings);
         conditional.retain(|series| warnings().any(|warning| Some(warning.kind) == series.suspicion));

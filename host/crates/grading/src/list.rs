@@ -63,6 +63,8 @@ pub(super) enum Demand {
     NoAnomalyInAllSeeds,
     /// The same, but messages may remain unread, because a poll may return as few as it likes.
     NoAnomalyInPolls,
+    /// Nothing, because Maelstrom never sends such requests. A wrong result is only a warning.
+    Nothing,
 }
 
 /// A search in real time has one seed for this many in the simulator.
@@ -168,6 +170,10 @@ const FLAPPING: Series = Series {
 /// Exposes a limit on retries, and a node that needs its peers in order to start.
 const ISOLATED_START: Series = Series { demand: Demand::NoAnomaly, ..LONGEST_PARTITION };
 
+/// Exposes a node that confuses a value with its position in a list, or with its offset in a log.
+const SCATTERED: Series =
+    Series { flags: "--scattered-values --rate 20 --time-limit 1", demand: Demand::Nothing, ..SEARCH };
+
 const SHORT_BROADCAST: Series = Series { flags: "--time-limit 1", ..SHORT };
 
 const SLOW_BROADCAST: Series = Series {
@@ -245,6 +251,11 @@ impl Challenge {
     /// The letter of its part: `c` for `3c`.
     pub fn part(&self) -> Option<char> {
         self.id.chars().nth(1)
+    }
+
+    /// The run with scattered values, if the workload's own values are consecutive.
+    pub(super) fn scattered(&self) -> Option<Series> {
+        matches!(self.number(), 3 | 5 | 6).then_some(SCATTERED)
     }
 
     /// Its place in the order of grading.

@@ -254,7 +254,7 @@ impl Row {
                 .find(|warning| matches!(warning.kind, Anomaly::Internal | Anomaly::FutureRead))
                 .map(|warning| warning.text.clone())
         };
-        for warning in [contradiction, Run::clock_ids] {
+        for warning in [contradiction, Run::clock_ids, Run::scattered_values] {
             let is_new = self.shown.as_ref().is_none_or(|run| warning(run).is_none());
             if let Some((text, run)) =
                 runs.iter().find_map(|run| Some((warning(run)?, run))).filter(|_| is_new)

@@ -8,6 +8,7 @@ use glomers_campaign::{Campaign, Plan, confirmation};
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_checker::history::Kind;
+use glomers_protocol::ErrorCode;
 use glomers_report::findings;
 use glomers_simulator::readiness::Failure;
 use glomers_simulator::rejection::{ProtocolViolations, is_protocol_violation};
@@ -15,7 +16,7 @@ use glomers_simulator::results::{Results, unresponsive_node};
 use glomers_simulator::strategies::{Budget, MessageLoops};
 use glomers_simulator::{Progress, Strict, Test, log};
 
-use super::list::{Challenge, Series};
+use super::list::{Challenge, Demand, Series};
 use super::row::Grade;
 use crate::Invocation;
 
@@ -91,7 +92,7 @@ impl Run {
             plan.trial.subject.is_deterministic() && has_only_instant_duplicates(&outcome);
         let verdict = match Grade::of(results) {
             _ if is_cut_short => Grade::Missed,
-            _ if has_instant_duplicates => Grade::Pass,
+            _ if has_instant_duplicates || series.demand == Demand::Nothing => Grade::Pass,
             grade => grade,
         };
         let explain = |challenge: &&Challenge| {
@@ -173,6 +174,20 @@ impl Run {
             "one client got the same ID twice within microseconds, so the IDs seem to come from a clock. Maelstrom does not send requests \
              that fast, but a counter would be safer"
                 .to_owned()
+        })
+    }
+
+    /// A warning if the run has scattered values and a wrong result.
+    pub fn scattered_values(&self) -> Option<String> {
+        let Results { stats, errors, .. } = &self.results;
+        let is_rejected = stats.total.valid == Valid::False
+            && errors.have_any(&[ErrorCode::CRASH, ErrorCode::MALFORMED_REQUEST]);
+        let is_wrong = is_rejected || self.series.is_failed_by(&self.results);
+        (self.series.demand == Demand::Nothing && is_wrong).then(|| {
+            format!(
+                "it fails when the values are not Maelstrom's 0, 1, 2 and so on, so check that it does not use positions as values: {}",
+                self.results.reason()
+            )
         })
     }
 

@@ -422,7 +422,7 @@ pub fn run_while(
     progress: &mut dyn FnMut(Progress) -> bool,
 ) -> Run {
     // Probes have a workload of their own, so that they are the same in a drawn run and in its replay.
-    let mut prober = test.liveness.scope.and_then(|_| test.workload.begin(&test.options).ok());
+    let mut prober = test.liveness.scope.and_then(|_| workload::of_test(test).ok());
     let prober = prober.as_mut().map(|prober| &mut **prober as &mut dyn workload::Workload);
     run::Loop::new(test, workload, cluster, progress).probing_with(prober).run()
 }

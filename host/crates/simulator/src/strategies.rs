@@ -162,6 +162,9 @@ pub struct Variation {
     /// Whether latency, scheduling jitter and sync latency end with the faults.
     #[doc(hidden)]
     pub has_transient_delays: bool,
+    /// Whether requests carry scattered integers in place of consecutive keys and values.
+    #[doc(hidden)]
+    pub scatters_values: bool,
     /// Plugin settings in addition to those of every run.
     pub settings: Vec<(String, String)>,
     /// Environment variables of a program, in addition to those of every run.

@@ -189,7 +189,7 @@ impl dyn Subject {
         progress: &mut dyn FnMut(Progress),
     ) -> Result<(Box<dyn Workload>, Run), String> {
         let mut attempt = |continues: &mut dyn FnMut(Progress) -> bool| {
-            let mut workload = test.workload.begin(&test.options)?;
+            let mut workload = glomers_simulator::workload::of_test(test)?;
             let run =
                 glomers_simulator::run_while(test, &mut *workload, &mut *self.cluster(test), &mut |now| {
                     progress(now);

@@ -40,7 +40,7 @@ pub struct Trial {
 impl Trial {
     /// Fails, in words, if the workload cannot work with the test's options.
     pub fn new(mut test: Test, subject: Arc<dyn Subject>) -> Result<Trial> {
-        test.workload.begin(&test.options).map_err(|error| anyhow!(error))?;
+        glomers_simulator::workload::of_test(&test).map_err(|error| anyhow!(error))?;
         if !subject.is_deterministic() {
             // The timers of a process are invisible, so the causes of its messages are unknown.
             test.variation.message_loops = Some(MessageLoops::Allow);

@@ -82,17 +82,18 @@ pub(super) struct AwkwardWorkload {
 }
 
 impl AwkwardWorkload {
-    /// `kinds` must not be empty.
+    /// Without `kinds`, keys and values become scattered integers.
     pub fn new(inner: Box<dyn Workload>, layout: Layout, kinds: &[ValueKind]) -> AwkwardWorkload {
         let (originals, unknown) = Default::default();
         AwkwardWorkload { inner, layout, kinds: kinds.to_vec(), originals, unknown, violation: None }
     }
 
     fn awkward(&self, slot: Slot, number: u32) -> Value {
-        let kind = self.kinds[number as usize % self.kinds.len()];
+        let kind = self.kinds.get(number as usize % self.kinds.len().max(1));
         // A node may refuse an extreme value. Few values and no keys are extreme, so most operations still succeed.
         let is_extreme = slot == Slot::Value && (1..=self.kinds.len()).contains(&(number as usize));
-        let value = kind.value(number, is_extreme.then(|| MESSAGE_DEPTH - self.layout.depth));
+        let max_depth = is_extreme.then(|| MESSAGE_DEPTH - self.layout.depth);
+        let value = kind.map_or_else(|| values::scattered(number), |kind| kind.value(number, max_depth));
         if slot == Slot::TextKey && value.as_str().is_none() {
             value.to_string().as_str().into()
         } else {

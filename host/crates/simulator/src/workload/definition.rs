@@ -83,6 +83,16 @@ impl Definition {
     }
 }
 
+/// Instantiates the workload of a test, with scattered values if the test asks for them.
+pub fn of_test(test: &Test) -> Result<Box<dyn Workload>, String> {
+    let workload = test.workload.begin(&test.options)?;
+    match test.workload.descriptor().and_then(|descriptor| descriptor.awkward_values) {
+        _ if !test.variation.scatters_values => Ok(workload),
+        Some(layout) => Ok(Box::new(AwkwardWorkload::new(workload, layout, &[]))),
+        None => Err(format!("--scattered-values does not apply to {}; remove the flag", test.workload)),
+    }
+}
+
 impl Data {
     pub fn of(test: &Test) -> Data {
         let probes = test.workload.descriptor().map_or(&Opaque as _, |descriptor| descriptor.probes);

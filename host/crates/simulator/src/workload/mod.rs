@@ -43,7 +43,7 @@ use monitor::{Watched, Watcher};
 
 pub use crate::compat::NAMES;
 pub use awkward::ValueKind;
-pub use definition::Definition;
+pub use definition::{Definition, of_test};
 pub use descriptor::Descriptor;
 pub use errors::Errors;
 pub use lin_kv::RegisterLevel;

@@ -209,6 +209,7 @@ impl TestSpec {
             variation.model = RunModel::First;
         }
         variation.has_transient_delays = self.transient_delays;
+        variation.scatters_values = self.scattered_values;
         variation.keeps_in_flight = self.keep_in_flight;
         variation.slow_timers.clone_from(&self.slow_timers);
         Ok(variation)

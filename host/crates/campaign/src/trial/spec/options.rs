@@ -306,6 +306,12 @@ pub struct TestOptions {
     #[arg(long, hide = true)]
     pub(crate) transient_delays: bool,
 
+    /// Send scattered integers as keys and values.
+    ///
+    /// With Maelstrom's 0, 1, 2 and so on, a node can pass although it confuses values with list positions.
+    #[arg(long, conflicts_with = "awkward_values", help_heading = "Load")]
+    pub(crate) scattered_values: bool,
+
     /// Swap even if the state cannot be migrated.
     ///
     /// Applies to `--nemesis swap=FILE`. The new plugin then starts without the old plugin's state.

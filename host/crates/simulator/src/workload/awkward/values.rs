@@ -74,3 +74,11 @@ fn float(number: u32) -> f64 {
     let mut floats = std::iter::repeat_with(|| (f64::from(number) + rng.random_range(1.1..1.9)) / 1e9);
     floats.find(is_hard).expect("the sequence is endless")
 }
+
+/// An integer that shows neither the size nor the order of `number`. It is small enough for a bit set.
+pub(super) fn scattered(number: u32) -> Value {
+    // Multiplication permutes the remainders of a prime.
+    const PRIME: i64 = 8_999;
+    let (block, rest) = (i64::from(number) / PRIME, i64::from(number) % PRIME);
+    Value::Int(1_000 + block * PRIME + (rest + 1) * 5_563 % PRIME)
+}
