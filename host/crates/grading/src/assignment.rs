@@ -6,7 +6,7 @@ use std::cell::{OnceCell, RefCell};
 use super::discovery::{Candidate, Standing};
 use super::list::Challenge;
 use super::pins::Pinned;
-use super::probe::Probes;
+use super::probe::{Probes, exits_silently};
 use super::slots::Slots;
 use super::solution::{BuildError, Solution};
 use crate::Frontend;
@@ -70,6 +70,8 @@ pub(super) struct Assignment<'s> {
 struct Contender {
     candidate: Candidate,
     probes: OnceCell<Option<Probes>>,
+    /// Whether it is a script that exits before `init` without output, once that has been tried.
+    is_silent: OnceCell<bool>,
 }
 
 impl<'s> Assignment<'s> {
@@ -81,7 +83,7 @@ impl<'s> Assignment<'s> {
     ) -> Assignment<'s> {
         let candidates = candidates
             .into_iter()
-            .map(|candidate| Contender { candidate, probes: OnceCell::new() })
+            .map(|candidate| Contender { candidate, probes: OnceCell::new(), is_silent: OnceCell::new() })
             .collect();
         Assignment { pinned, candidates, builds: RefCell::default(), slots, frontend }
     }
@@ -163,6 +165,9 @@ impl<'s> Assignment<'s> {
             let Candidate { solution, hint, standing, .. } = &contender.candidate;
             match (self.build_result(solution).flatten(), contender.probes.get()) {
                 _ if hint.is_tutorial => "it is named after one of Maelstrom's tutorials".to_owned(),
+                _ if contender.is_silent.get() == Some(&true) => {
+                    "it exits before `init`, without any output".to_owned()
+                }
                 _ if *standing == Standing::Fallback => {
                     "it is a part of other programs, and does not run as a node by itself".to_owned()
                 }
@@ -210,7 +215,36 @@ impl<'s> Assignment<'s> {
             .map(|(_, error)| error.clone())
     }
 
+    /// Chooses the candidates for a challenge, and skips scripts that exit silently. If no other remains, such a
+    /// script keeps its row, because its author has probably forgotten to start the node.
     fn choose(&self, challenge: &'static Challenge, is_requested: bool) -> (Claim, Vec<&Contender>) {
+        let mut remaining: Vec<&Contender> = self.candidates.iter().collect();
+        let first = self.choose_among(&remaining, challenge, is_requested);
+        let (mut claim, mut chosen) = first.clone();
+        while self.candidates.len() > 1 && chosen.iter().any(|contender| self.is_silent(contender, challenge))
+        {
+            remaining.retain(|contender| contender.is_silent.get() != Some(&true));
+            (claim, chosen) = self.choose_among(&remaining, challenge, is_requested);
+        }
+        if chosen.is_empty() { first } else { (claim, chosen) }
+    }
+
+    fn is_silent(&self, contender: &Contender, challenge: &Challenge) -> bool {
+        let Candidate { solution, foreign, .. } = &contender.candidate;
+        *contender.is_silent.get_or_init(|| {
+            let is_script = foreign.is_none() && solution.path().is_some_and(|path| path.is_file());
+            is_script
+                && self.build(solution, challenge).is_none()
+                && exits_silently(solution, self.slots, self.frontend).unwrap_or(false)
+        })
+    }
+
+    fn choose_among<'c>(
+        &self,
+        candidates: &[&'c Contender],
+        challenge: &'static Challenge,
+        is_requested: bool,
+    ) -> (Claim, Vec<&'c Contender>) {
         let number = challenge.number();
         // The pins of a program say which parts of the workload it solves.
         let pins = self
@@ -222,7 +256,8 @@ impl<'s> Assignment<'s> {
             !candidate.hint.is_tutorial && !pins.clone().any(|pin| pin.is_same_code(&candidate.solution))
         };
         let is_fallback = |contender: &&Contender| contender.candidate.standing == Standing::Fallback;
-        let usable = || self.candidates.iter().filter(is_usable).filter(|contender| !is_fallback(contender));
+        let usable =
+            || candidates.iter().copied().filter(is_usable).filter(|contender| !is_fallback(contender));
         let of_workload = || usable().filter(|contender| contender.candidate.hint.number == Some(number));
         let is_rightly_named = |contender: &&Contender| !self.is_misnumbered(contender, challenge);
 
@@ -251,7 +286,7 @@ impl<'s> Assignment<'s> {
             hint.names(challenge)
                 || is_first && hint.parts.is_empty() && hint.number.is_none_or(|own| own == number)
         };
-        let fallbacks = self.candidates.iter().filter(is_usable).filter(is_fallback).filter(is_suitable);
+        let fallbacks = candidates.iter().copied().filter(is_usable).filter(is_fallback).filter(is_suitable);
         let fallbacks: Vec<_> = fallbacks.filter(|contender| self.runs_alone(contender, challenge)).collect();
         if !fallbacks.is_empty() {
             let is_named = fallbacks.iter().all(|contender| contender.candidate.hint.names(challenge));

@@ -2,6 +2,7 @@
 
 use anyhow::Result;
 use glomers_campaign::Campaign;
+use glomers_campaign::trial::Outcome;
 use glomers_protocol::ErrorCode;
 use glomers_simulator::random::Seed;
 use glomers_simulator::readiness::Failure;
@@ -78,12 +79,7 @@ impl Probes {
     fn run(solution: &Solution, slots: &Slots, frontend: &dyn Frontend) -> Result<Probes> {
         let probe = |(id, operation): &(&str, &str)| -> Result<(u8, Response, String)> {
             let challenge: &Challenge = list::named(id).next().expect("it is a challenge");
-            let spec = challenge.exact_spec().overlay(&FLAGS.parse()?)?;
-            let mut plan = solution.test(spec, frontend)?.plan(frontend)?;
-            plan.trial.test.max_events = MAX_EVENTS;
-            let need = if solution.is_native() { Need::RealTime(&plan.trial.test) } else { Need::Core };
-            let _slots = slots.reserve(need, Priority::Selection);
-            let results = Campaign::new(&plan).run(&plan.trial.test_of(Seed(1)), &mut |_| {}).outcome.results;
+            let results = run_briefly(challenge, FLAGS, solution, slots, frontend)?.results;
             Ok((challenge.number(), Response::of(&results, operation), results.reason()))
         };
         let probes = slots.map(&PROBES, probe).into_iter().collect::<Result<Vec<_>>>()?;
@@ -134,4 +130,28 @@ impl Probes {
             _ => Vec::new(),
         }
     }
+}
+
+/// Whether a solution ends before `init` without any output, as a module does that only declares things.
+pub(super) fn exits_silently(solution: &Solution, slots: &Slots, frontend: &dyn Frontend) -> Result<bool> {
+    let run = run_briefly(&CHALLENGES[0], "--time-limit 0.01", solution, slots, frontend)?.run;
+    let has_exited =
+        run.aborted.is_some_and(|it| matches!(it.failure, Failure::Died { .. }) && it.details.is_empty());
+    let has_logged = run.logs.iter().any(|log| log.entries("").next().is_some());
+    Ok(has_exited && !has_logged && run.offences.is_empty() && run.journal.len() <= 1)
+}
+
+fn run_briefly(
+    challenge: &Challenge,
+    flags: &str,
+    solution: &Solution,
+    slots: &Slots,
+    frontend: &dyn Frontend,
+) -> Result<Outcome> {
+    let spec = challenge.exact_spec().overlay(&flags.parse()?)?;
+    let mut plan = solution.test(spec, frontend)?.plan(frontend)?;
+    plan.trial.test.max_events = MAX_EVENTS;
+    let need = if solution.is_native() { Need::RealTime(&plan.trial.test) } else { Need::Core };
+    let _slots = slots.reserve(need, Priority::Selection);
+    Ok(Campaign::new(&plan).run(&plan.trial.test_of(Seed(1)), &mut |_| {}).outcome)
 }
