@@ -32,6 +32,20 @@ function readLaneMarks() {
     }
     return kept;
   });
+  if (axis.isOrder) for (const band of run.bands) if (CRASHES.has(band.family)) fitBandToMarks(band);
+}
+
+/**
+ * In event order, each crash and restart of one instant has its own column. The band spans from the first crash to the last restart.
+ * @param {{ from: number, to: number, nodes: Set<string> }} band
+ */
+function fitBandToMarks(band) {
+  const own = [...band.nodes].flatMap(name => run.laneMarks[run.about.nodes.indexOf(name)] ?? []);
+  /** @param {LaneMark['shape']} shape @param {number} edge @returns {number[]} */
+  const positionsAt = (shape, edge) => own.filter(mark => mark.shape === shape && Math.abs(clockAt(mark.position) - clockAt(edge)) < INSTANT).map(mark => mark.position);
+  const crashes = positionsAt('down', band.from);
+  if (crashes.length) band.from = Math.min(...crashes);
+  band.to = Math.max(band.from, band.to, ...positionsAt('up', band.to));
 }
 
 /** The marks that the faults imply. @param {string} name @returns {LaneMark[]} */
@@ -121,7 +135,7 @@ function paintLaneShape(context, shape, x, y, colour) {
   context.beginPath();
   if (shape === 'down') context.rect(x - 5, y - 5, 10, 10);
   else if (shape === 'swap') context.arc(x, y, 5, 0, 7);
-  else for (const [dx, dy] of [[0, -7], [10, 0], [0, 7]]) context.lineTo(x + dx, y + dy);
+  else for (const [dx, dy] of [[-5, -7], [5, 0], [-5, 7]]) context.lineTo(x + dx, y + dy);
   context.fill();
 }
 
