@@ -41,6 +41,7 @@ const SCRIPT: &[&str] = &[
     include_str!("html/logs.js"),
     include_str!("html/verdict.js"),
     include_str!("html/anomalies.js"),
+    include_str!("html/failure.js"),
     include_str!("html/checks.js"),
     include_str!("html/timeline.js"),
     include_str!("html/divergence.js"),

@@ -34,7 +34,7 @@ function readFinding({ kind, which, text, 'op-index': index, 'time-ns': time, in
     kind, title: run.titles[kind] ?? (isWarning ? 'Warning' : 'Violation'), text, isWarning, parts, details, evidence: evidence && evidenceAt(evidence),
     // The messages of a finding about missing replies are the chain of unanswered requests.
     isHang: messages.length > 0 && (which === 'hang' || kind === 'no-progress' || run.unavailability.includes(kind)),
-    rows: [...new Set(parts.flatMap(part => part.row ?? []))], messages: messages.filter(m => m < run.messages.count),
+    row: ops.rowOf.get(index), rows: [...new Set(parts.flatMap(part => part.row ?? []))], messages: messages.filter(m => m < run.messages.count),
     get time() { return time !== undefined ? positionAt(time / 1e6, 'last') : parts.at(-1)?.time ?? null; },
   };
 }
@@ -175,6 +175,7 @@ function showPart(finding, part) {
   const turn = row === undefined ? turnOfPart(part) : undefined;
   if (turn !== undefined) selectTurn(turn);
   partInHand = part;
+  if (selection && run.turns.count) moment = momentOf(selection);
   scrollLogsTo(part.time);
   show(part.time - room, part.time + room);
 }

@@ -20,7 +20,7 @@ function makeEvents() {
     if (listed !== wanted) rows.replaceChildren(...axis.steps.slice(from, to).map(eventRow));
     listed = wanted;
     for (const [n, row] of [...rows.children].entries()) row.classList.toggle('on', from + n === chosen);
-    // A finding has no row of its own, so the list goes to the first of its messages.
+    // If a finding has no row of its own, the list goes to the first of its messages.
     const isRelated = (/** @type {Step} */ step) => related?.of[run.events.message[step.event]] >= 2;
     const row = rows.children[chosen >= 0 ? chosen - from : axis.steps.slice(from, to).findIndex(isRelated)];
     if (row && scrolledTo !== selection) {
@@ -43,7 +43,8 @@ function stepsInView() {
 
 /** @returns {number} the step of the selection, or -1 */
 function selectedStep() {
-  if (selection?.turn !== undefined) return axis.steps.findIndex(step => step.turn === selection.turn);
+  const turn = selection?.kind === 'finding' ? turnOfSelection(selection) : selection?.turn;
+  if (turn >= 0) return axis.steps.findIndex(step => step.turn === turn);
   return selection?.kind === 'message' ? axis.steps.findIndex(step => run.events.message[step.event] === selection.id) : -1;
 }
 

@@ -63,8 +63,9 @@ function follow(event) {
 // The moment of what is selected: after the turn that handled it.
 function momentOf({ kind, id, turn, position }) {
   const { turns, messages, ops, logs } = run;
-  if (turn !== undefined) return turn;
-  if (kind === 'message') return turns.handled[id] >= 0 ? turns.handled[id] : turnAt(turns, messages.sent[id]);
+  const own = turnOfSelection({ kind, id, turn });
+  if (own >= 0) return own;
+  if (kind === 'message') return turnAt(turns, messages.sent[id]);
   if (kind === 'mark') return turnAt(turns, position);
   if (kind === 'op') return turnAt(turns, endOfOp(id));
   if (kind === 'log') return turnAt(turns, logs.time[id]);

@@ -79,7 +79,7 @@ function messagesOfTurn({ turn, why }) {
 
 // Where the selected event is, on its node's line.
 function paintTurn(context, area) {
-  const row = moment >= 0 && selection ? run.rows[run.rowOf[run.names.indexOf(nodeOfTurn(moment))]] : null;
+  const row = moment >= 0 && selection && turnOfSelection(selection) >= 0 ? run.rows[run.rowOf[run.names.indexOf(nodeOfTurn(moment))]] : null;
   if (!row) return;
   context.fillStyle = colours.panel; context.strokeStyle = colours.focus; context.lineWidth = 2.5;
   context.beginPath(); context.arc(area.x(run.turns.time[moment]), row.y - area.top, 5.5, 0, 7); context.fill(); context.stroke();

@@ -36,7 +36,7 @@ function showEntry(entry) {
 function frameScenario() {
   const disturbed = run.timeline.filter(entry => !entry['is-context']).flatMap(({ message }) => run.messages.sent[message] ?? []);
   const from = Math.min(view.from, ...[...disturbed, ...run.bands.map(band => band.from)].map(position => position - 2));
-  const to = findings[0]?.time ? Math.min(view.to, findings[0].time + 6) : view.to;
+  const to = findings[0]?.time ? Math.min(view.to, Math.max(findings[0].time, run.turns.time[turnOfFailure(findings[0])] ?? 0) + 6) : view.to;
   if (axis.clocks.length <= MOST_COLUMNS_AT_FIRST) showAll();
   else if (to - from <= MOST_COLUMNS_AT_FIRST) show(from, to);
 }
