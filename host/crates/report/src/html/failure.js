@@ -25,7 +25,7 @@ function turnOfFailure(finding) {
  */
 function failedOp({ row, parts, evidence }) {
   if (!evidence?.steps) return row ?? parts.at(-1)?.row;
-  const readers = parts.filter((_, n) => (evidence.steps[n]?.type ?? evidence.steps[n]?.[0]) === 'rw');
+  const edges = evidence.steps.map(step => Array.isArray(step) ? step[0] : step.type), readers = parts.filter((_, n) => edges[n] === 'rw');
   return (readers.length ? readers : parts).map(part => part.row).sort((a, b) => endOfOp(a) - endOfOp(b)).at(-1);
 }
 
