@@ -12,7 +12,7 @@ use glomers_simulator::random::Seed;
 
 pub use super::help::HELP;
 use super::stop::{Field, Stop, next, previous};
-use super::what_if::{WhatIf, around, targets};
+use super::what_if::{WhatIf, around, fault_to_skip, targets};
 use super::{Session, comparison, telling, why};
 use crate::trial::spec::shell::quoted_path;
 
@@ -86,11 +86,7 @@ impl Session {
                 self.with_fault(verb, &words)?.into()
             }
             ("heal", []) => self.what_if(&WhatIf::Heal, "heal".to_owned())?.into(),
-            ("without", [] | [_]) => {
-                let family = words.first().map(|family| (*family).to_owned());
-                let change = format!("without the next {}", family.as_deref().unwrap_or("fault"));
-                self.what_if(&WhatIf::Without(family), change)?.into()
-            }
+            ("without", [] | [_]) => self.without(words.first().copied())?.into(),
             ("reseed", [] | [_]) => {
                 let seed = match words.first() {
                     Some(seed) => seed.parse().map_err(|error: String| anyhow!(error))?,
@@ -336,8 +332,24 @@ impl Session {
         self.what_if(&WhatIf::Fault(action, Some(lasts_ms * 1_000_000)), change)
     }
 
+    fn without(&mut self, family: Option<&str>) -> Result<Vec<String>> {
+        let now_ns = self.track().time_ns(self.place);
+        let fault = fault_to_skip(&self.branch().run, now_ns, family).map_err(|error| anyhow!(error))?;
+        let what_if = WhatIf::Without(fault.index);
+        if fault.from_ns > now_ns {
+            return self.what_if(&what_if, format!("without the next {}", family.unwrap_or("fault")));
+        }
+        self.what_if_at(&what_if, format!("without the {}", fault.family), fault.from_ns)
+    }
+
     fn what_if(&mut self, what_if: &WhatIf, change: String) -> Result<Vec<String>> {
-        let (before, at) = (self.current, telling::moment(self.track().time_ns(self.place)));
+        let now_ns = self.track().time_ns(self.place);
+        self.what_if_at(what_if, change, now_ns)
+    }
+
+    /// Makes a branch that is named after a change and its time, and compares it with its parent.
+    fn what_if_at(&mut self, what_if: &WhatIf, change: String, at_ns: i64) -> Result<Vec<String>> {
+        let (before, at) = (self.current, telling::moment(at_ns));
         self.try_out(what_if, format!("{change} at {at}"))?;
         let mut lines = vec![format!("branch {}: {}", self.current, self.branch().change)];
         lines.extend(self.compare(before));

@@ -32,7 +32,7 @@ const AFTER_FAULTS: &str =
   service FAILURE NODE… [for MS]  fail service calls: lost-request, lost-reply, unavailable, crash-before or crash-after
   restore AGE NODE… [for MS]  crash nodes, and restart them on their disks of AGE milliseconds earlier
   heal                  end all active faults
-  without [FAULT]       skip the next fault, or the next of a kind such as `kill`
+  without [FAULT]       skip the next fault, or the next of a kind such as `kill`; if none follows, the last one
   reseed [SEED]         continue with another seed
 Branches
   branches              list the branches and their verdicts

@@ -1,6 +1,8 @@
 //! What would have been: a change of what was decided in a run, which is then run anew. Everything else is decided as it was,
 //! or by another seed from there on.
 
+use std::collections::BTreeSet;
+
 use glomers_protocol::services;
 use glomers_search::shrink::Candidate;
 use glomers_simulator::Test;
@@ -27,8 +29,8 @@ pub enum WhatIf {
     Fault(FaultAction, Option<u64>),
     /// Faults that last end.
     Heal,
-    /// The next fault does not happen; the next of this kind, if one is named.
-    Without(Option<String>),
+    /// The fault at this index of the run's entries does not happen.
+    Without(usize),
     /// A seed decides from there on.
     Reseed(Seed),
 }
@@ -59,22 +61,7 @@ pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> 
                 return Err("no fault is active at this point".to_owned());
             }
         }
-        WhatIf::Without(family) => {
-            let is_next = |entry: &&Entry| match entry {
-                Entry::Fault(fault) => {
-                    i64::try_from(fault.from_ns).is_ok_and(|from_ns| from_ns > at_ns)
-                        && family.as_deref().is_none_or(|family| family == fault.action.family())
-                }
-                _ => false,
-            };
-            let time =
-                |entry: &&Entry| if let Entry::Fault(fault) = entry { fault.from_ns } else { u64::MAX };
-            let next = entries.iter().filter(is_next).min_by_key(time).cloned();
-            let next = next.ok_or_else(|| {
-                format!("there is no {} after this point", family.as_deref().unwrap_or("fault"))
-            })?;
-            entries.retain(|entry| *entry != next);
-        }
+        WhatIf::Without(index) => entries.retain(|entry| *entry != run.entries[*index]),
         WhatIf::Reseed(seed) => {
             let from_ns = moment_after(run, at_ns)?;
             // The seed ends what it could have begun itself. The rest would last for ever.
@@ -86,6 +73,39 @@ pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> 
     }
     let scripted = Scripted { schedule: Schedule { entries }, fork };
     Ok(Test { script: Some(std::sync::Arc::new(scripted)), ..run.test.clone() })
+}
+
+/// A fault in the schedule of a run.
+#[derive(Clone, Copy)]
+pub struct ScheduledFault {
+    /// Its index among the run's entries.
+    pub index: usize,
+    /// Its kind, such as `kill`.
+    pub family: &'static str,
+    /// When it begins, since the load began.
+    pub from_ns: i64,
+}
+
+/// The next fault, of one family if that is given. If none follows, it is the last one: the page opens at the violation, after
+/// the faults that caused it.
+pub fn fault_to_skip(run: &Candidate, at_ns: i64, family: Option<&str>) -> Result<ScheduledFault, String> {
+    let mut faults = Vec::new();
+    for (index, entry) in run.entries.iter().enumerate() {
+        let Entry::Fault(fault) = entry else { continue };
+        let Ok(from_ns) = i64::try_from(fault.from_ns) else { continue };
+        faults.push(ScheduledFault { index, family: fault.action.family(), from_ns });
+    }
+    let families: BTreeSet<&str> = faults.iter().map(|fault| fault.family).collect();
+    faults.retain(|fault| family.is_none_or(|family| family == fault.family));
+    faults.sort_by_key(|fault| fault.from_ns);
+    let chosen = faults.iter().find(|fault| fault.from_ns > at_ns).or(faults.last());
+    chosen.copied().ok_or_else(|| {
+        let missing = format!("there is no {} in this run", family.unwrap_or("fault"));
+        if families.is_empty() {
+            return missing;
+        }
+        format!("{missing}; its faults: {}", Vec::from_iter(families).join(", "))
+    })
 }
 
 /// The moment after another, if the nemesis can act then.
