@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use glomers_checker::checker::verdict::{Finding, InvolvedNode};
 use glomers_checker::checker::{Anomaly, Valid};
+use glomers_checker::history::{History, Op};
 use glomers_report::recording::{About, Recording};
 use glomers_report::verdict::heading;
 use glomers_runtime::guest::Claim;
@@ -184,9 +185,13 @@ fn shown(run: &Run, nodes: &[String], finding: &Finding) -> Vec<Mark> {
     let clock = |since_load_ns: i64| run.load_began_ns.saturating_add_signed(since_load_ns);
     let mark = |turn| Mark { turn, kind, text: finding.text.clone() };
     if finding.nodes.is_empty() {
-        let time_ns = finding.shown_by(&run.history).map(|end| end.time_ns).or(finding.time_ns);
+        let end = failed_operation(&run.history, finding);
+        let node = end.and_then(|end| run.history.node_of(end.process));
+        let time_ns = end.map(|end| end.time_ns).or(finding.time_ns);
         let time_ns = time_ns.map(|time_ns| run.load_began_ns.saturating_add(time_ns));
-        let turn = time_ns.and_then(|time_ns| turn_of(run, nodes, time_ns, None, None));
+        let invocation = end.map(|end| run.history.invocation_of(end.index).unwrap_or(end).index);
+        let turn = invocation.and_then(|invocation| turn_of_operation(run, invocation));
+        let turn = turn.or_else(|| turn_of(run, nodes, time_ns?, node, None));
         return turn.map(mark).into_iter().collect();
     }
     let messages = finding.messages.iter().map(|message| Some(*message)).chain(std::iter::repeat(None));
@@ -196,8 +201,24 @@ fn shown(run: &Run, nodes: &[String], finding: &Finding) -> Vec<Mark> {
     finding.nodes.iter().zip(messages).filter_map(turn).map(mark).collect()
 }
 
+/// The end of the operation at which a finding becomes visible. Of several that end in that instant, as final reads do, it is the
+/// one with the wrong result.
+fn failed_operation<'h>(history: &'h History, finding: &Finding) -> Option<&'h Op> {
+    let last = finding.shown_by(history)?;
+    let own = finding.op_index.and_then(|op| history.completion_of(op).or_else(|| history.ops().get(op)));
+    Some(own.filter(|own| own.time_ns == last.time_ns).unwrap_or(last))
+}
+
+/// The event in which a node sent the last reply of an operation, or received the request that it did not answer.
+fn turn_of_operation(run: &Run, invocation: usize) -> Option<usize> {
+    let &(message, _) = run.exchanges.iter().rfind(|(_, operation)| *operation as usize == invocation)?;
+    run.turns
+        .iter()
+        .position(|turn| turn.messages().contains(&message) || turn.cause == Cause::Message(message))
+}
+
 /// The event that happened at a time, to a node and for a message if that is known. Idle ones are not recorded; then it is the
-/// one before.
+/// node's last one before.
 fn turn_of(
     run: &Run,
     nodes: &[String],
@@ -210,5 +231,5 @@ fn turn_of(
     let of_message = |turn: &Turn| message.is_none_or(|message| turn.cause == Cause::Message(message));
     let same_time = || (0..end).rev().take_while(|turn| run.turns[*turn].time_ns == time_ns);
     let exact = same_time().find(|turn| of_node(&run.turns[*turn]) && of_message(&run.turns[*turn]));
-    exact.or_else(|| same_time().find(|turn| of_node(&run.turns[*turn]))).or(end.checked_sub(1))
+    exact.or_else(|| (0..end).rfind(|turn| of_node(&run.turns[*turn]))).or(end.checked_sub(1))
 }
