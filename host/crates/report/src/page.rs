@@ -26,6 +26,7 @@ const SCRIPT: &[&str] = &[
     include_str!("html/axis.js"),
     include_str!("html/bodies.js"),
     include_str!("html/idle.js"),
+    include_str!("html/labels.js"),
     include_str!("html/lanes.js"),
     include_str!("html/messages.js"),
     include_str!("html/connections.js"),

@@ -226,6 +226,7 @@ function paintPins(context, { x, width }, y) {
   const isShown = mark => x(mark.time) >= LEFT - 1 && x(mark.time) <= width - RIGHT + 1;
   const shown = marks.filter(isShown).sort((a, b) => a.time - b.time), places = besideEachOther(shown.map(mark => x(mark.time)), PIN, width - RIGHT);
   context.font = `600 11px ${colours.sans}`;
+  let written = LEFT;
   for (const [n, mark] of shown.entries()) {
     const at = places[n];
     context.strokeStyle = context.fillStyle = colours.mark;
@@ -234,9 +235,9 @@ function paintPins(context, { x, width }, y) {
     context.beginPath(); context.arc(at, y, 8.5, 0, 7); context.fill();
     context.fillStyle = colours['mark-ink']; context.textAlign = 'center';
     context.fillText(mark.number, at, y + 0.5);
-    const wide = context.measureText(mark.role).width + 14, isFree = (from, to) => from > LEFT && to < width - RIGHT && places.every(other => other === at || other + 10 < from || other - 10 > to);
+    const wide = context.measureText(mark.role).width + 14, isFree = (from, to) => from > written && to < width - RIGHT && places.every(other => other === at || other + 10 < from || other - 10 > to);
     context.fillStyle = colours.mark;
-    if (isFree(at + 8, at + 8 + wide)) { context.textAlign = 'left'; context.fillText(mark.role, at + 13, y + 0.5); }
+    if (isFree(at + 8, at + 8 + wide)) { context.textAlign = 'left'; context.fillText(mark.role, at + 13, y + 0.5); written = at + wide; }
     else if (isFree(at - 8 - wide, at - 8)) { context.textAlign = 'right'; context.fillText(mark.role, at - 13, y + 0.5); }
   }
 }

@@ -105,13 +105,19 @@ function syncsInView() {
 /** @param {number} node @param {Area} area @returns {number} the height of its lane; NaN if it has none */
 const laneY = (node, area) => run.rows[run.rowOf[run.nameOfNode[node]]]?.y - area.top;
 
-/** @param {CanvasRenderingContext2D} context @param {Area} area */
+/**
+ * @param {CanvasRenderingContext2D} context @param {Area} area
+ * @returns {[string, string, LabelPlaces][]} the labels, to be written when all shapes are drawn
+ */
 function paintLaneMarks(context, area) {
+  /** @type {[string, string, LabelPlaces][]} */
+  const labels = [];
   context.lineWidth = 1.5;
   context.strokeStyle = colours.panel;
   context.fillStyle = colours.sync;
   for (const turn of syncsInView()) {
     mark(context, 3, area.x(run.turns.time[turn]), laneY(run.turns.node[turn], area), 4);
+    labelLayout.reserve(area.x(run.turns.time[turn]), laneY(run.turns.node[turn], area), 4);
     context.closePath();
     context.stroke();
   }
@@ -121,9 +127,11 @@ function paintLaneMarks(context, area) {
       if (position < view.from || position > view.to) continue;
       const x = area.x(position), colour = colours[{ down: 'bad', up: 'good', swap: 'service' }[shape]];
       paintLaneShape(context, shape, x, y, colour);
-      placeLabel(context, label, colour, [[x + 8, y - 9], [x + 8, y + 10]], area);
+      labelLayout.reserve(x, y, 5);
+      labels.push([label, colour, (/** @type {number} */ width) => [...placesAround([x, y], 10, width), ...axis.isOrder ? distantPlaces([x, y], width) : []]]);
     }
   });
+  return labels;
 }
 
 /**

@@ -85,7 +85,7 @@ function setMessageLegend() {
 }
 
 function paintMessages(context, area) {
-  labelled = [];
+  labelLayout = new LabelLayout(context, area);
   paintRows(context, area);
   const { messages } = run, list = messages.list ??= new Uint32Array(messages.count);
   // Where event order leaves room to read everything, a finding only highlights its messages.
@@ -106,9 +106,11 @@ function paintMessages(context, area) {
   // Where arrows cover everything, the bands lie on them.
   if (total > MOST_BEHIND) for (const row of run.rows) paintBelief(context, area, row);
   paintMoments(context, area);
-  paintLaneMarks(context, area);
-  if (axis.isOrder) paintOrderLabels(context, area, kept);
+  const laneLabels = paintLaneMarks(context, area);
   paintTurn(context, area);
+  for (const label of laneLabels) labelLayout.write(...label);
+  if (axis.isOrder) paintOrderLabels(area, kept);
+  else if (kept.length <= MOST_LABELS && hasRoom(kept, area)) for (const m of kept) labelMessage(m, labelOf(m), area, related?.of[m] === 3);
   context.restore();
   paintRowLabels(context, area);
   const counts = [[lost, 'lost'], [selected, 'selected'], [idle, run.connections.length ? 'segments hidden' : 'idle hidden'], [omitted, 'filtered out']].filter(([count]) => count);
@@ -130,7 +132,6 @@ function paintGroup(context, area, group, alpha, hasHeads) {
     context.lineWidth = +width;
     paintArrows(context, area, batch, lost, hasHeads);
   }
-  if (!axis.isOrder && group.length <= MOST_LABELS && alpha === 1 && hasRoom(group, area)) for (const m of group) paintLabel(context, area, m);
   context.globalAlpha = 1;
 }
 
@@ -156,6 +157,8 @@ function paintArrows(context, area, batch, lost, hasHeads) {
     const [x1, y1, x2, y2] = course(m, area);
     context.moveTo(x1, y1);
     if (run.messages.src[m] === run.messages.dest[m]) context.quadraticCurveTo((x1 + x2) / 2, y1 - 14, x2, y2); else context.lineTo(x2, y2);
+    labelLayout.reserveLine(x1, y1, x2, y2);
+    if (run.messages.src[m] === run.messages.dest[m]) labelLayout.reserveLine(x1, y1 - 7, x2, y2 - 7);
   }
   context.stroke();
   context.setLineDash([2, 3]);
@@ -164,6 +167,7 @@ function paintArrows(context, area, batch, lost, hasHeads) {
     if (!again) continue;
     const [x1, y1] = course(m, area), y2 = run.rows[run.rowOf[run.messages.dest[m]]].y - area.top;
     context.beginPath(); context.moveTo(x1, y1); context.lineTo(area.x(again.time), y2); context.stroke();
+    labelLayout.reserveLine(x1, y1, area.x(again.time), y2);
     head(context, x1, y1, area.x(again.time), y2);
   }
   context.setLineDash([]);
@@ -175,6 +179,7 @@ function paintArrows(context, area, batch, lost, hasHeads) {
 
 function head(context, x1, y1, x2, y2) {
   const angle = Math.atan2(y2 - y1, x2 - x1), size = 6;
+  labelLayout.reserve(x2 - 3 * Math.cos(angle), y2 - 3 * Math.sin(angle), 3);
   context.beginPath();
   context.moveTo(x2, y2);
   context.lineTo(x2 - size * Math.cos(angle - 0.42), y2 - size * Math.sin(angle - 0.42));
@@ -184,51 +189,24 @@ function head(context, x1, y1, x2, y2) {
 
 // A cross where a message was lost; a wall where a partition stopped it.
 function cross(context, x, y, isWall) {
+  labelLayout.reserve(x, y, 5);
   context.beginPath();
   if (isWall) { context.moveTo(x - 5, y); context.lineTo(x + 5, y); context.moveTo(x - 5, y + 3); context.lineTo(x + 5, y + 3); }
   else { context.moveTo(x - 4, y - 4); context.lineTo(x + 4, y + 4); context.moveTo(x + 4, y - 4); context.lineTo(x - 4, y + 4); }
   context.stroke();
 }
 
-function paintLabel(context, area, m) {
-  const [x1, y1, x2, y2] = course(m, area), text = labelOf(m), length = Math.hypot(x2 - x1, y2 - y1);
-  context.font = `10px ${colours.sans}`;
-  const wide = context.measureText(text).width;
-  if (Math.abs(x2 - x1) < 3) return placeLabel(context, text, colourOf(m), [0.28, 0.12, 0.45, 0.62].map(along => [x1 + 5, y1 + along * (y2 - y1)]), area);
-  if (length < wide + 16) return;
-  context.save();
-  context.translate((x1 + x2) / 2, (y1 + y2) / 2);
-  context.rotate(Math.atan2(y2 - y1, x2 - x1));
-  context.textAlign = 'center'; context.textBaseline = 'bottom';
-  context.lineWidth = 3; context.strokeStyle = colours.panel; context.strokeText(text, 0, -2);
-  context.fillStyle = colourOf(m); context.fillText(text, 0, -2);
-  context.restore();
-}
-
 // Labels beside the arrows: first those of lost messages, then the clients', the selected ones and the rest.
-function paintOrderLabels(context, area, group) {
+function paintOrderLabels(area, group) {
   const { messages, ops } = run, isRequest = m => ops.messages[messages.op[m]]?.[0] === m;
   const rank = m => messages.fate[m] === LOST ? 0 : isRequest(m) || messages.kind[m] === CONTROL ? 1 : messages.kind[m] === CLIENT ? 4 : related?.of[m] === 3 ? 2 : 3;
   // Where columns are narrow, more labels would hide the arrows.
   const shown = 1 / area.perPixel >= LABELLED_COLUMN ? group : group.filter(m => related?.of[m] && rank(m) <= 1);
-  for (const m of [...shown.subarray(0, MOST_LABELS)].sort((a, b) => rank(a) - rank(b))) {
-    const [x1, y1, x2, y2] = course(m, area), isLost = messages.fate[m] === LOST;
-    const places = (isLost ? [1, 0.6, 0.3] : messages.kind[m] === CONTROL ? [0.1, 1.9] : [0.5, 0.3, 0.7, 0.15, 0.85]).map(along => [x1 + along * (x2 - x1) + (isLost ? 8 : 4), y1 + along * (y2 - y1)]);
-    placeLabel(context, isRequest(m) ? shortOp(messages.op[m], 30) : `${clipped(labelOf(m), 24)}${isLost ? ` to ${run.names[messages.dest[m]]}` : ''}`, colourOf(m), places, area);
+  for (const m of [...shown.subarray(0, MOST_LABELS)].sort((a, b) => rank(a) - rank(b) || (related ? related.of[b] - related.of[a] : 0))) {
+    const type = clipped(labelOf(m), 24), isLost = messages.fate[m] === LOST;
+    const text = isRequest(m) ? shortOp(messages.op[m], 30) : `${type}${isLost ? ` to ${run.names[messages.dest[m]]}` : ''}`;
+    if (!labelMessage(m, text, area, rank(m) <= 2) && text !== type) labelMessage(m, type, area, false);
   }
-}
-
-// Writes a label at the first of these places where it covers no other; at none if all are taken.
-let labelled = [];
-function placeLabel(context, text, colour, places, { width }) {
-  context.font = `10px ${colours.sans}`;
-  const wide = context.measureText(text).width, isFree = ([x, y]) => labelled.every(([left, right, other]) => x > right + 3 || x + wide + 3 < left || Math.abs(y - other) > 10);
-  const [x, y] = places.filter(([x]) => x >= LEFT && x < width).map(([x, y]) => [Math.min(x, width - RIGHT - wide), y]).find(isFree) ?? [];
-  if (x === undefined) return;
-  labelled.push([x, x + wide, y]);
-  context.textAlign = 'left'; context.textBaseline = 'middle'; context.lineJoin = 'round';
-  context.lineWidth = 3; context.strokeStyle = colours.panel; context.strokeText(text, x, y);
-  context.fillStyle = colour; context.fillText(text, x, y);
 }
 
 // How much is sent and received in each pixel of each line, the rarest kind on top.

@@ -83,6 +83,7 @@ function paintTurn(context, area) {
   if (!row) return;
   context.fillStyle = colours.panel; context.strokeStyle = colours.focus; context.lineWidth = 2.5;
   context.beginPath(); context.arc(area.x(run.turns.time[moment]), row.y - area.top, 5.5, 0, 7); context.fill(); context.stroke();
+  labelLayout.reserve(area.x(run.turns.time[moment]), row.y - area.top, 6);
 }
 
 function aboutTurn({ turn, why }) {
