@@ -19,17 +19,22 @@ const MAX_LABEL: usize = 48;
 const ROW: usize = 20;
 const COLUMN: usize = 100;
 const TOP: usize = 50;
+/// The distance between a label and the arrows, and from the middle of its row to its top and bottom.
+const LABEL_GAP: usize = 8;
+/// Room to the right of the last line for the longest label.
+const LABEL_MARGIN: usize = 7 * MAX_LABEL;
 
 const STYLE: &str = "text{font:10px sans-serif;fill:#000}.name{font-weight:bold;font-size:13px;text-anchor:middle}\
 line{stroke:#000}.life{stroke:#ccc}.client line{stroke:#81BFFC}.client text{fill:#2b7fd4}.error line{stroke:#FF1E90}\
-.error text{fill:#d6006f}.lost line{stroke:#cf222e;stroke-dasharray:4 3}.lost text{fill:#cf222e}text.label{text-anchor:middle}";
+.error text{fill:#d6006f}.lost line{stroke:#cf222e;stroke-dasharray:4 3}.lost text{fill:#cf222e}\
+.leader{stroke:#aaa;stroke-dasharray:1 3}";
 
 /// Writes the drawing of a recording's messages.
 pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     let messages = &recording.messages;
     let arrows = Arrows::of(messages);
     let columns = Columns::of(messages, &arrows);
-    let (width, height) = (columns.width(), TOP + ROW * (arrows.rows + 2));
+    let (width, height) = (columns.width() + LABEL_MARGIN, TOP + ROW * (arrows.rows + 2));
     writeln!(
         out,
         r##"<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}">"##
@@ -46,8 +51,9 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
             escaped(name)
         )?;
     }
+    let right_edges = arrows.right_edges(messages, &columns);
     for arrow in &arrows.all {
-        arrow.write(messages, &columns, out)?;
+        arrow.write(messages, &columns, right_edges[arrow.to] + LABEL_GAP, out)?;
     }
     if arrows.is_cut {
         let y = height - ROW / 2;
@@ -141,17 +147,42 @@ impl Arrows {
         }
         arrows
     }
+
+    /// How far to the right the arrows reach in each row, within the height of a label.
+    fn right_edges(&self, messages: &Journal, columns: &Columns) -> Vec<usize> {
+        let mut edges = vec![0_usize; self.rows];
+        for arrow in &self.all {
+            let (x1, x2) = arrow.ends(&messages.message(arrow.message), columns);
+            let height = ROW * (arrow.to - arrow.from);
+            let x_at = |y: usize| (x1 * (height - y) + x2 * y) / height;
+            for (row, edge) in edges[arrow.from..=arrow.to].iter_mut().enumerate() {
+                let (top, bottom) =
+                    ((ROW * row).saturating_sub(LABEL_GAP), (ROW * row + LABEL_GAP).min(height));
+                *edge = (*edge).max(x_at(top)).max(x_at(bottom));
+            }
+        }
+        edges
+    }
 }
 
 impl Arrow {
-    fn write(&self, messages: &Journal, columns: &Columns, out: &mut impl Write) -> io::Result<()> {
+    /// The horizontal positions of its tail and its head. A lost message ends halfway.
+    fn ends(&self, message: &Message, columns: &Columns) -> (usize, usize) {
+        let (x1, x2) = (columns.x(message.src), columns.x(message.dest));
+        (x1, if self.is_lost { (x1 + x2) / 2 } else { x2 })
+    }
+
+    /// Writes the arrow, and its label in the row of its head, where no other arrow ends. A dotted line joins the two.
+    fn write(
+        &self,
+        messages: &Journal,
+        columns: &Columns,
+        label_x: usize,
+        out: &mut impl Write,
+    ) -> io::Result<()> {
         let message = messages.message(self.message);
-        let y = |row: usize| TOP + ROW * row;
-        let (x1, y1, mut x2, y2) =
-            (columns.x(message.src), y(self.from), columns.x(message.dest), y(self.to));
-        if self.is_lost {
-            x2 = (x1 + x2) / 2;
-        }
+        let (x1, x2) = self.ends(&message, columns);
+        let (y1, y2) = (TOP + ROW * self.from, TOP + ROW * self.to);
         let (body, kind) = (messages.body(self.message), messages.kind(self.message));
         let (title, label) = match Addressed::of(messages, self.message) {
             Some(segment) => (segment.sentence().into(), segment.label()),
@@ -162,12 +193,12 @@ impl Arrow {
             }
         };
         let (title, label) = (escaped(cut(&title, MAX_TITLE)), escaped(cut(&label, MAX_LABEL)));
-        let (x, y) = ((x1 + x2) / 2, (y1 + y2) / 2 - 3);
+        let baseline = y2 + 3;
         let class = self.class(messages, &message, &kind);
         let (head, end) = if self.is_lost { ("", " ×") } else { (r##" marker-end="url(#head)""##, "") };
         writeln!(
             out,
-            r##"<g class="{class}"><title>{title}</title><line x1="{x1}" y1="{y1}" x2="{x2}" y2="{y2}"{head}/><text class="label" x="{x}" y="{y}">{label}{end}</text></g>"##
+            r##"<g class="{class}"><title>{title}</title><line x1="{x1}" y1="{y1}" x2="{x2}" y2="{y2}"{head}/><path class="leader" d="M{x2} {y2}H{label_x}"/><text class="label" x="{label_x}" y="{baseline}">{label}{end}</text></g>"##
         )
     }
 
