@@ -70,6 +70,18 @@ fn a_run_stands_beside_what_would_have_been() {
     assert!(browser.complaints.is_empty(), "the console says: {}", browser.complaints.join("\n"));
 }
 
+#[test]
+#[ignore = "suite: browser"]
+fn a_fault_can_be_skipped_where_the_page_opens() {
+    let (_debugger, address) = debugger("g-set-untold.json");
+    let mut browser = Browser::visit(&address);
+    assert!(place(&mut browser).contains("received read"));
+    say(&mut browser, "without wipe");
+    browser.wait_for("document.querySelectorAll('.run').length === 2");
+    assert_eq!(verdicts(&mut browser), "INVALID,valid");
+    assert!(browser.text("#branches").contains("without the wipe at 1.500 s"));
+}
+
 /// The status of the answer to a request.
 fn status(address: &str, host: &str, path: &str) -> String {
     let mut stream = TcpStream::connect(address).expect("somebody listens");

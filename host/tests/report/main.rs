@@ -6,6 +6,7 @@ mod desk;
 mod files;
 mod imported;
 mod inside;
+mod picture;
 mod prospects;
 mod scenarios;
 mod spread;

@@ -20,7 +20,7 @@ const LOST_BROADCAST: &str = r#"{"plugin":{"name":"broadcast-flood"},"test":"-w 
 /// The body of the lost message in that run.
 const LOST_BODY: &str = r#"{"type":"broadcast","message":7,"msg_id":3}"#;
 
-fn replay(scenario: &str, flags: &[&str]) -> Finished {
+pub(super) fn replay(scenario: &str, flags: &[&str]) -> Finished {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("scenario.json");
     fs::write(&file, scenario).unwrap();

@@ -123,6 +123,27 @@ fn a_failure_that_would_not_have_been_is_kept_as_a_scenario() {
 }
 
 #[test]
+fn a_fault_can_be_skipped_from_the_violation_that_it_caused() {
+    for (name, command, change, effect) in [
+        ("lin-kv-forgets.json", "without kill", "without the kill at 1.500 s", "has a different result"),
+        (UNTOLD, "without partition", "without the partition at 1.000 s", "no message differs"),
+        (UNTOLD, "without", "without the wipe at 1.500 s", "branch 1: valid"),
+    ] {
+        let answer = &answers(&scenario(name), &format!("run anomaly\n{command}\n"))[1];
+        assert!(answer.contains(change) && answer.contains("original: INVALID"), "{answer}");
+        assert!(answer.contains(effect), "{answer}");
+    }
+    let refused = String::from_utf8(say(&scenario(UNTOLD), "without kill\n").stdout).expect("it is text");
+    assert!(refused.contains("there is no kill in this run; its faults: partition, wipe"), "{refused}");
+}
+
+#[test]
+fn an_anomaly_stops_at_the_node_that_gave_the_wrong_reply() {
+    let answer = &answers(&scenario(UNTOLD), "run anomaly\n")[0];
+    assert!(answer.contains("  n2  received read"), "{answer}");
+}
+
+#[test]
 fn whatever_is_changed_is_where_the_runs_part() {
     let what_if = [
         ("lose", "is lost (loss)"),
