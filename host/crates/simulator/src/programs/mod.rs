@@ -283,11 +283,7 @@ impl<'p> ProgramCluster<'p> {
 
 /// Runs the test to detect whether a program keeps state in files, that is, syncs them or reads them after a
 /// restart. Merely writing a log file does not count.
-pub fn keeps_state(program: &SimulatedProgram, test: &Test) -> bool {
-    cluster_keeps_state(|| ProgramCluster::new(program, test), test)
-}
-
-/// Like [`keeps_state`], for the clusters that `new` creates.
+/// `new` creates a cluster for each run.
 #[doc(hidden)]
 pub fn cluster_keeps_state<'p>(new: impl Fn() -> ProgramCluster<'p>, test: &Test) -> bool {
     let run = |cluster: &mut ProgramCluster<'_>| {

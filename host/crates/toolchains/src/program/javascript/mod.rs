@@ -1,5 +1,5 @@
 //! JavaScript and TypeScript programs. The interpreter is QuickJS with the modules in `shim/`, which provide a part of Node.js.
-//! It is built once; a program is only its bundle. `shim-v1/` is the shim of the first process model. Stored schedules depend on
+//! It is built once; a program is only its bundle. `compat/shim-v1/` is the shim of the first process model. Stored schedules depend on
 //! its order of events, so it does not change.
 
 mod bundle;
@@ -28,7 +28,7 @@ pub(super) const LANGUAGE: Language = Language {
 };
 
 static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/shim");
-static SHIM_V1: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/shim-v1");
+static SHIM_V1: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/compat/shim-v1");
 
 /// The files and directories of the plugin SDK that the shim imports.
 const FROM_SDK: &[&str] = &["encoding.js", "owner.js", "places.js", "promise.js", "utf8.js", "web"];
