@@ -15,6 +15,7 @@ pub mod coverage;
 mod cpp;
 mod files;
 mod go;
+mod go_list;
 mod inputs;
 mod install;
 mod instrumentation;

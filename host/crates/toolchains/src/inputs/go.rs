@@ -4,41 +4,14 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, anyhow};
-use serde::Deserialize;
 
 use super::Inputs;
 use crate::build_directory::BuildDirectory;
 use crate::files::with_extension;
 use crate::go::COMPILER;
+use crate::go_list::{self, Module, Package};
 use crate::subprocess::run;
 use crate::tool::Tool;
-
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase", default)]
-struct Package {
-    dir: PathBuf,
-    standard: bool,
-    go_files: Vec<PathBuf>,
-    s_files: Vec<PathBuf>,
-    embed_files: Vec<PathBuf>,
-    embed_patterns: Vec<String>,
-    module: Option<Module>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase", default)]
-struct Module {
-    dir: Option<PathBuf>,
-    version: Option<String>,
-    replace: Option<Box<Module>>,
-}
-
-impl Module {
-    /// Whether it is in the module cache, which never changes. A vendored module has no directory of its own.
-    fn is_downloaded(&self) -> bool {
-        self.dir.is_some() && self.replace.as_deref().unwrap_or(self).version.is_some()
-    }
-}
 
 /// Lists the inputs of the packages in `selection`. `go` is set up as for the build.
 pub(crate) fn of(go: &mut Command, selection: &[PathBuf]) -> Result<Inputs> {
@@ -48,8 +21,8 @@ pub(crate) fn of(go: &mut Command, selection: &[PathBuf]) -> Result<Inputs> {
 fn extended(mut inputs: Inputs, go: &mut Command, selection: &[PathBuf]) -> Result<Inputs> {
     go.args(["list", "-e", "-deps", "-json=Dir,Standard,GoFiles,SFiles,EmbedFiles,EmbedPatterns,Module"]);
     let list = run(go.args(selection))?.map_err(|messages| anyhow!(messages))?;
-    for package in serde_json::Deserializer::from_str(&list).into_iter::<Package>() {
-        let Package { dir, standard, go_files, s_files, embed_files, embed_patterns, module } = package?;
+    for package in go_list::parse(&list)? {
+        let Package { dir, standard, go_files, s_files, embed_files, embed_patterns, module, .. } = package;
         if standard || !dir.is_dir() || module.as_ref().is_some_and(Module::is_downloaded) {
             continue;
         }

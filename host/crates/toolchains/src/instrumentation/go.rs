@@ -14,6 +14,7 @@ use wit_component::{StringEncoding, embed_component_metadata};
 use super::{Function, Line, Probes, SourceFile, compile_error};
 use crate::build_directory::BuildDirectory;
 use crate::files::update;
+use crate::go_list::{self, Package};
 use crate::subprocess::run;
 use crate::{componentize, go};
 
@@ -29,30 +30,9 @@ struct Overlay {
     replace: BTreeMap<PathBuf, PathBuf>,
 }
 
-/// An entry of `go list -json`.
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase", default)]
-struct Package {
-    dir: PathBuf,
-    go_files: Vec<PathBuf>,
-    standard: bool,
-    module: Option<Module>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct Module {
-    path: String,
-    version: Option<String>,
-    replace: Option<Box<Module>>,
-}
-
-impl Package {
-    /// The user's modules have no version: the main module, those of a workspace, and those that a directory replaces.
-    fn is_own(&self) -> bool {
-        let is_local = |module: &Module| module.replace.as_deref().unwrap_or(module).version.is_none();
-        !self.standard && self.module.as_ref().is_none_or(|module| module.path != SDK && is_local(module))
-    }
+/// Whether a package is the user's code.
+fn is_own(package: &Package) -> bool {
+    !package.standard && package.module.as_ref().is_none_or(|module| module.path != SDK && module.is_local())
 }
 
 /// Statements without a branch between them. Positions are lines and byte columns, from 1; the end is exclusive.
@@ -102,15 +82,12 @@ pub(crate) fn overlay(
         list.arg("-overlay").arg(base);
     }
     let list = run(list.args(selection))?.map_err(|error| compile_error(&error))?;
-    let packages: Result<Vec<Package>, _> = serde_json::Deserializer::from_str(&list).into_iter().collect();
     let cover = |arguments: &[&Path]| {
         run(go().env_remove("GOOS").env_remove("GOARCH").args(["tool", "cover"]).args(arguments))?
             .map_err(|error| compile_error(&error))
     };
     let directory = cache.join("probes");
-    for package in
-        packages.context("cannot read the output of `go list`")?.iter().filter(|package| package.is_own())
-    {
+    for package in go_list::parse(&list)?.into_iter().filter(is_own) {
         for path in package.go_files.iter().map(|file| package.dir.join(file)) {
             // A ported file has the lines of its original, but another text and sometimes another name.
             let compiled = overlay.replace.get(&path).unwrap_or(&path).clone();

@@ -1,13 +1,12 @@
 //! Lists the paths that a Go build depends on, for its [stamp](crate::program::stamp).
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
-
-use serde::Deserialize;
 
 use super::Environment;
 use super::modules::local_modules;
+use crate::go_list::{self, Package};
 use crate::program::stamp::{Contents, Dependencies};
 use crate::subprocess::run;
 
@@ -16,14 +15,6 @@ const MANIFESTS: [&str; 5] = ["go.mod", "go.sum", "go.work", "go.work.sum", "ven
 
 /// The flags in `GOFLAGS` that are known to read no further files.
 const PLAIN_FLAGS: [&str; 7] = ["mod", "modcacherw", "tags", "buildvcs", "trimpath", "p", "v"];
-
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase", default)]
-struct Package {
-    dir: PathBuf,
-    standard: bool,
-    embed_patterns: Vec<String>,
-}
 
 /// `list` is a call of `go list` with the flags of a build in `directory`. Returns `None` if the list might be incomplete.
 pub(super) fn of(
@@ -41,8 +32,7 @@ pub(super) fn of(
     }
     let json = run(list.args(["-deps", "-json=Dir,Standard,EmbedPatterns"]).args(targets)).ok()?.ok()?;
     let mut dependencies = Dependencies::default();
-    for package in serde_json::Deserializer::from_str(&json).into_iter() {
-        let Package { dir, standard, embed_patterns } = package.ok()?;
+    for Package { dir, standard, embed_patterns, .. } in go_list::parse(&json).ok()? {
         if standard || dir.starts_with(&environment.gomodcache) {
             dependencies.directories.insert(dir, Contents::Library);
             continue;

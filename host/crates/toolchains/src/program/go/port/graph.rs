@@ -1,35 +1,15 @@
 //! The packages of a program as `go list` reports them, and the choice of those to port.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::process::Command;
 
-use anyhow::{Context, Result};
-use serde::Deserialize;
+use anyhow::Result;
 
+use crate::go_list;
+pub(super) use crate::go_list::Package;
 use crate::subprocess::run;
 
 const UNIX: &str = "golang.org/x/sys/unix";
-
-/// An entry of `go list -json`.
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase", default)]
-pub(super) struct Package {
-    pub import_path: String,
-    pub dir: PathBuf,
-    pub go_files: Vec<String>,
-    pub module: Option<Module>,
-    name: String,
-    standard: bool,
-    pub ignored_go_files: Vec<String>,
-    imports: Vec<String>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase", default)]
-pub(super) struct Module {
-    pub dir: PathBuf,
-}
 
 impl Package {
     pub fn is_unix(&self) -> bool {
@@ -64,9 +44,12 @@ impl Graph {
     pub fn list(mut go: Command, selection: &[String]) -> Result<Graph> {
         let fields = "-json=ImportPath,Dir,GoFiles,Module,Name,Standard,IgnoredGoFiles,Imports";
         let list = run(go.args(["list", "-e", "-deps", fields]).args(selection))?.unwrap_or_default();
-        let packages = serde_json::Deserializer::from_str(&list).into_iter::<Package>();
-        let entries = packages.map(|package| package.map(|package| (package.import_path.clone(), package)));
-        Ok(Graph(entries.collect::<Result<_, _>>().context("cannot read the output of `go list`")?))
+        Ok(Graph(
+            go_list::parse(&list)?
+                .into_iter()
+                .map(|package| (package.import_path.clone(), package))
+                .collect(),
+        ))
     }
 
     /// A package outside the standard library.

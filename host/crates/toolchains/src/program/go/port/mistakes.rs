@@ -109,7 +109,7 @@ impl Analysis<'_> {
         match &package.module {
             // A vendored module has no directory.
             Some(module) => {
-                module.dir.is_absolute() && !self.port.is_cached(&self.port.original(&module.dir))
+                module.dir.as_ref().is_some_and(|dir| !self.port.is_cached(&self.port.original(dir)))
             }
             None => package.dir.starts_with(&self.build.directory),
         }

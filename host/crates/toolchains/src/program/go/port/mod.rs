@@ -234,7 +234,7 @@ impl<'e> Port<'e> {
             LISTED_FILES => translator.package(&directory, &package.go_files)?,
             _ => translator.package(&directory, &[])?,
         };
-        let module = package.module.as_ref().map(|module| self.original(&module.dir));
+        let module = package.module.as_ref().and_then(|module| Some(self.original(module.dir.as_ref()?)));
         let cached_module = module.filter(|module| self.is_cached(module));
         Ok(files.map(|files| Ported { directory, cached_module, files }))
     }

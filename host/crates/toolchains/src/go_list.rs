@@ -1,0 +1,49 @@
+//! Parses the output of `go list -json`. A field that the command was not asked for has its default value.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use serde::Deserialize;
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+pub(crate) struct Package {
+    pub name: String,
+    pub import_path: String,
+    pub dir: PathBuf,
+    pub standard: bool,
+    pub go_files: Vec<String>,
+    pub ignored_go_files: Vec<String>,
+    pub s_files: Vec<String>,
+    pub embed_files: Vec<String>,
+    pub embed_patterns: Vec<String>,
+    pub imports: Vec<String>,
+    pub module: Option<Module>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+pub(crate) struct Module {
+    pub path: String,
+    /// A vendored module has no directory of its own.
+    pub dir: Option<PathBuf>,
+    version: Option<String>,
+    replace: Option<Box<Module>>,
+}
+
+impl Module {
+    /// Whether this is the main module, a module of the workspace, or one that a directory replaces.
+    pub fn is_local(&self) -> bool {
+        self.replace.as_deref().unwrap_or(self).version.is_none()
+    }
+
+    /// Whether the module is in the module cache, which never changes.
+    pub fn is_downloaded(&self) -> bool {
+        self.dir.is_some() && !self.is_local()
+    }
+}
+
+pub(crate) fn parse(output: &str) -> Result<Vec<Package>> {
+    let packages = serde_json::Deserializer::from_str(output).into_iter();
+    packages.collect::<Result<_, _>>().context("cannot read the output of `go list`")
+}
