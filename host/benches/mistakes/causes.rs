@@ -20,11 +20,13 @@ const PHRASES: &[(&str, &str)] = &[
     ("missing-reply", "the calls lead back to"),
     ("no-messages", "no node sent a message"),
     ("overwritten-update", "overwrote an update after a stale read"),
+    ("positions", "does not use positions as values"),
     ("rounded-ids", "rounded to a float64"),
     ("service-error", "keeps answering the"),
     ("slow-server", "raise `timeout`"),
     ("stale-read", "read a stale value from seq-kv"),
     ("timer-unit", "keeps setting timers"),
+    ("unanswered-call", "and never answered it"),
     ("unflushed-output", "flush standard output"),
     ("wrong-address", "no node or service had the name"),
 ];

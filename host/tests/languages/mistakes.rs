@@ -163,3 +163,38 @@ fn a_stored_run_keeps_its_verdict_on_a_reply_that_only_a_strict_check_rejects() 
         assert_eq!([&format!("{test} --strict"), "check store/latest"].map(status), [1, 1]);
     });
 }
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_grade_says_what_the_nodes_did() {
+    with_language("js", |_| {
+        for (challenge, name, verdict, text) in [
+            ("4", "counter-backup/correct", "pass", ""),
+            (
+                "4",
+                "counter-backup/waits-for-a-lost-copy-under-its-lock",
+                "unproven",
+                "stopped answering `add`",
+            ),
+            ("3b", "broadcast-direct/does-not-answer-its-peers", "invalid", "received the `rumour`"),
+            ("3b", "broadcast-gossip/stores-positions-instead-of-values", "pass", "--scattered-values"),
+        ] {
+            let row = &run(&format!("challenges {challenge}"), name)[0];
+            assert!(row["verdict"] == verdict && row.to_string().contains(text), "{name}: {row}");
+        }
+        assert!(!run("challenges 3b", "broadcast-gossip/correct").to_string().contains("scattered"));
+    });
+}
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_hunt_blames_short_timeouts_only_on_a_network_that_the_user_chose() {
+    with_language("js", |_| {
+        let hunt = |flags| run(&format!("hunt -w g-counter --first {flags}"), "counter-impatient/correct");
+        assert_eq!(hunt("--runs 60")["invalid"], 0);
+        assert_eq!(
+            hunt("--runs 8 --latency 100 --latency-dist constant")["findings"][0]["problem"],
+            "no-progress"
+        );
+    });
+}

@@ -465,3 +465,16 @@ fn only_a_failure_without_faults_gets_a_native_command() {
         }
     });
 }
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_script_that_exits_silently_gets_a_row_only_if_there_is_no_solution() {
+    with_language("js", |_| {
+        let module = "exports.reply = 'echo_ok'; exports.load = () => require('./server');";
+        let repository =
+            Repository::with(&[("echo.js", module), ("server.js", &format!("{ECHO} // echo_ok"))]);
+        assert_eq!(repository.rows("1", 0), ["1 server.js pass"]);
+        repository.write("server.js", "");
+        assert_eq!(repository.rows("1", 1), ["1 echo.js unknown"]);
+    });
+}

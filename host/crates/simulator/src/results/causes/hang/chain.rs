@@ -42,9 +42,10 @@ pub(super) enum Progress {
 
 impl<'c> Chain<'c> {
     /// `max_delay_ns` is how long nodes may have waited for a processor.
-    pub fn find(calls: &'c [Call<'c>], max_delay_ns: u64) -> Option<Chain<'c>> {
+    pub fn find(calls: &'c [Call<'c>], since_ns: u64, max_delay_ns: u64) -> Option<Chain<'c>> {
         let root = calls
             .iter()
+            .filter(|call| call.sent_ns >= since_ns)
             .find(|call| is_client(call.src) && call.delivery.is_some() && call.reply.is_none())?;
         let reaction_ns = REACTION_NS + max_delay_ns;
         let search = Search::new(calls, root, reaction_ns);

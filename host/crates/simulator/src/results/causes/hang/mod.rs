@@ -32,7 +32,9 @@ pub(super) fn first(run: &Run) -> Option<Finding> {
     // Without a timeout, the run has recorded no waiting node.
     let max_delay_ns = run.observed().waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
     let calls = calls::since(&run.journal, 0);
-    let chain = Chain::find(&calls, max_delay_ns)?;
+    // Nodes have recovered from any earlier request that they ignored.
+    let since_ns = run.observed().stopped.as_ref().map_or(0, |stopped| stopped.since_ns);
+    let chain = Chain::find(&calls, since_ns, max_delay_ns)?;
     let is_hang = is_blocked_by_dropped_call(&chain, &calls, run)
         || !may_be_slow(&chain, &calls, run) && !may_be_disturbed(&chain, &calls, run);
     if !is_hang || has_bad_output(&chain, run) {
