@@ -1,5 +1,5 @@
-//! Decides which solutions run on which challenges. Pins come first, then names, then the requests that a program handles.
-//! A program is built and probed only if the decision needs it.
+//! Decides which solutions run on which challenges. Pins come first, then names, then the requests that a
+//! program handles. A program is built and probed only if the decision needs it.
 
 use std::cell::{OnceCell, RefCell};
 
@@ -14,11 +14,12 @@ use crate::Frontend;
 /// How certain it is that a solution is meant for a challenge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Claim {
-    /// The command line, `host.toml` or the program's name says so.
+    /// The command line, `host.toml` or the program's name assigns the solution to this challenge.
     Stated,
-    /// The program is for this workload, and nothing says for which of its parts.
+    /// The program handles this challenge's workload, but nothing says which parts it solves.
     Inferred,
-    /// The program is for another challenge, and this one has none. Only a pass counts.
+    /// The program is meant for another challenge, and is tried because this one has no solution. Its result
+    /// is reported only if it passes.
     Borrowed,
 }
 
@@ -41,7 +42,7 @@ impl Entry {
         }
     }
 
-    /// Its solution, if that can run.
+    /// The entry's solution, unless an obstacle prevents it from running.
     pub fn runnable(&self) -> Option<&Solution> {
         self.solution.as_ref().filter(|_| self.obstacle.is_none())
     }
@@ -50,13 +51,13 @@ impl Entry {
 /// Why a solution cannot run.
 #[derive(Clone)]
 pub(super) enum Obstacle {
-    /// Its build failed.
+    /// The solution's build failed.
     Build(BuildError),
-    /// It is written in this language, and `host.toml` does not name it yet.
+    /// The solution is in this language, which runs only natively, and `host.toml` has no command for it.
     Foreign(&'static str),
 }
 
-/// The solutions to choose from.
+/// The pinned and the discovered solutions, from which each challenge's entries are chosen.
 pub(super) struct Assignment<'s> {
     pinned: Vec<Pinned>,
     candidates: Vec<Contender>,
@@ -66,11 +67,11 @@ pub(super) struct Assignment<'s> {
     frontend: &'s dyn Frontend,
 }
 
-/// A candidate, and its probes once they are needed. They are `None` if it cannot run.
+/// A candidate with its lazily computed probe results, which are `None` if the candidate cannot run.
 struct Contender {
     candidate: Candidate,
     probes: OnceCell<Option<Probes>>,
-    /// Whether it is a script that exits before `init` without output, once that has been tried.
+    /// Whether the candidate is a script that exits before `init` without output. Computed on first use.
     is_silent: OnceCell<bool>,
 }
 
@@ -88,7 +89,7 @@ impl<'s> Assignment<'s> {
         Assignment { pinned, candidates, builds: RefCell::default(), slots, frontend }
     }
 
-    /// The entries of a challenge, with their solutions built. `is_requested`: whether the user named the challenge.
+    /// Chooses and builds the solutions of a challenge. `is_requested` says whether the user named it.
     pub fn entries(&self, challenge: &'static Challenge, is_requested: bool) -> Vec<Entry> {
         let entry = |solution: &Solution, claim, foreign: Option<&'static str>| Entry {
             challenge,
@@ -103,7 +104,8 @@ impl<'s> Assignment<'s> {
         };
         let chosen = || {
             let (claim, chosen) = self.choose(challenge, is_requested);
-            // The user has moved on to the next part with the same program.
+            // Prefer the solution pinned to the nearest part of this workload over a borrowed one, because
+            // users often extend one program from part to part.
             let parts = self
                 .pinned
                 .iter()
@@ -128,8 +130,9 @@ impl<'s> Assignment<'s> {
         entries
     }
 
-    /// Gives each node that does not build, and whose challenge is therefore unknown, the first challenge without a solution.
-    /// Otherwise it would be only a note beside passing rows. Returns the changed entries.
+    /// Assigns each program that fails to build, and whose challenge is therefore unknown, to the first
+    /// challenge without a solution. Otherwise the build error would be only a note beside passing rows.
+    /// Returns the changed entries.
     pub fn place_broken(&self, entries: &mut [Entry]) -> Vec<Entry> {
         let is_untested =
             entries.iter().all(|entry| entry.solution.is_none() || entry.claim == Claim::Borrowed);
@@ -156,8 +159,8 @@ impl<'s> Assignment<'s> {
         placed
     }
 
-    /// The names of the candidates that no entry has, with the reason. Those with the same build error, such as a
-    /// missing toolchain, share an item.
+    /// Lists the candidates that no entry uses, as `(names, reason)`. Candidates with the same build error,
+    /// such as a missing toolchain, share an item.
     pub fn unused(&self, entries: &[Entry]) -> Vec<(String, String)> {
         let used: Vec<_> = entries.iter().filter_map(|entry| entry.solution.as_ref()).collect();
         let is_used = |solution: &Solution| used.iter().any(|used| used.is_same_code(solution));
@@ -206,7 +209,7 @@ impl<'s> Assignment<'s> {
         items
     }
 
-    /// The error of a solution's build, if it has been built.
+    /// Returns `None` if the solution has not been built yet, and `Some(None)` if its build succeeded.
     pub fn build_result(&self, solution: &Solution) -> Option<Option<BuildError>> {
         self.builds
             .borrow()
@@ -215,8 +218,8 @@ impl<'s> Assignment<'s> {
             .map(|(_, error)| error.clone())
     }
 
-    /// Chooses the candidates for a challenge, and skips scripts that exit silently. If no other remains, such a
-    /// script keeps its row, because its author has probably forgotten to start the node.
+    /// Chooses the candidates for a challenge, and skips scripts that exit silently. If no other remains,
+    /// such a script keeps its row, because its author has probably forgotten to start the node.
     fn choose(&self, challenge: &'static Challenge, is_requested: bool) -> (Claim, Vec<&Contender>) {
         let mut remaining: Vec<&Contender> = self.candidates.iter().collect();
         let first = self.choose_among(&remaining, challenge, is_requested);
@@ -246,7 +249,7 @@ impl<'s> Assignment<'s> {
         is_requested: bool,
     ) -> (Claim, Vec<&'c Contender>) {
         let number = challenge.number();
-        // The pins of a program say which parts of the workload it solves.
+        // A program that is pinned to some parts of this workload is not tried on the other parts.
         let pins = self
             .pinned
             .iter()
@@ -292,13 +295,14 @@ impl<'s> Assignment<'s> {
             let is_named = fallbacks.iter().all(|contender| contender.candidate.hint.names(challenge));
             return (if is_named { Claim::Stated } else { inferred }, fallbacks);
         }
-        // A solution to a later part solves the earlier ones too. An earlier one is tried only on request.
+        // A solution to a later part also solves the earlier parts. A solution to an earlier part is tried
+        // only if the user named this challenge.
         let (parts, wanted) =
             (|contender: &&Contender| contender.candidate.hint.parts.first().copied(), challenge.part());
         let later = of_workload().filter(|contender| parts(contender) > wanted).min_by_key(parts);
         let earlier =
             || of_workload().filter(|contender| is_requested && parts(contender).is_some()).max_by_key(parts);
-        // Some programs keep the handlers of earlier challenges.
+        // As a last resort, probe the programs of other workloads, which may have kept earlier handlers.
         let is_handled = |contender: &&Contender| {
             self.probes(contender, challenge).is_some_and(|probes| probes.handled().contains(&number))
         };
@@ -306,7 +310,7 @@ impl<'s> Assignment<'s> {
             contender.candidate.hint.number != Some(number) && !contender.candidate.solution.is_native()
         };
         let other = || usable().filter(is_other).find(is_handled);
-        // If the user names the challenge, a crash on its requests says more than `not started`.
+        // If the user named the challenge, reporting a crash on its requests helps more than `not started`.
         let is_failed = |contender: &&Contender| {
             self.probes(contender, challenge).is_some_and(|probes| probes.works_except_on(number))
         };
@@ -315,7 +319,8 @@ impl<'s> Assignment<'s> {
         (Claim::Borrowed, Vec::from_iter(later.or_else(earlier).or_else(other).or_else(failing)))
     }
 
-    /// Whether only a number names its workload, and it handles another one instead.
+    /// Whether only a number in the path suggests the program's workload, and probing shows that the program
+    /// handles a different one.
     fn is_misnumbered(&self, contender: &Contender, challenge: &'static Challenge) -> bool {
         let Candidate { hint, mentions, .. } = &contender.candidate;
         let Some(number) = hint.number.filter(|number| !hint.has_word && !mentions.contains(number)) else {
@@ -343,7 +348,7 @@ impl<'s> Assignment<'s> {
         contenders
     }
 
-    /// Whether a possible module is a node for this challenge, correct or not.
+    /// Whether a candidate that may be only a module runs as a node for this challenge, correctly or not.
     fn runs_alone(&self, contender: &Contender, challenge: &'static Challenge) -> bool {
         let (Candidate { hint, mentions, .. }, number) = (&contender.candidate, challenge.number());
         let is_meant = hint.number == Some(number) || *mentions == [number];
@@ -368,7 +373,7 @@ impl<'s> Assignment<'s> {
         contender.probes.get_or_init(probe).as_ref()
     }
 
-    /// Builds a solution unless that has been done, and returns the error.
+    /// Builds a solution on first use, and returns its build error, if any.
     fn build(&self, solution: &Solution, challenge: &Challenge) -> Option<BuildError> {
         if let Some(error) = self.build_result(solution) {
             return error;

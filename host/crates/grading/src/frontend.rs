@@ -1,4 +1,4 @@
-//! What grading needs from its caller: names, replay commands, and a place for progress.
+//! The callbacks through which grading resolves names, formats replay commands and reports progress.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use crate::{Invocation, Row, Solution};
 
 /// The caller of a [`Pipeline`](crate::Pipeline). Any thread may call its methods.
 pub trait Frontend: Sync {
-    /// The loader for work that belongs to no test. It builds programs and shows activities.
+    /// The loader for work outside any test, such as building programs and showing progress.
     fn loader(&self) -> &dyn Loader;
 
     /// The loader that plans `test`.
@@ -23,28 +23,28 @@ pub trait Frontend: Sync {
     /// The command that runs `test`. Tests with the same command share one run, so it must cover every field.
     fn replay_command(&self, test: &Invocation) -> String;
 
-    /// Whether the results of earlier commands may replace runs. New results are stored in any case.
+    /// Whether cached results may replace runs. New results are cached either way.
     fn reads_cache(&self) -> bool {
         true
     }
 
-    /// The solutions of a challenge are about to be selected, and this many challenges follow.
+    /// Called before a challenge's solutions are selected, with the number of challenges that follow.
     fn on_selecting(&self, _remaining: usize) {}
 
-    /// A solution is built, and will be graded on one more challenge.
+    /// Called each time a built solution is queued for grading on a challenge.
     fn on_queued(&self) {}
 
-    /// All solutions are selected and built. `has_native` says whether some will run as processes; their graded runs start only
-    /// after this call.
+    /// Called once all solutions are selected and built. `has_native` says whether some will run as
+    /// processes; their graded runs start only after this call.
     fn on_selected(&self, _has_native: bool) {}
 
-    /// A solution of the repository cannot run. The summary has the same row. A setup problem is a missing
-    /// tool or file, as opposed to an error in the code.
+    /// Called when a solution of the repository cannot run. The summary has the same row. A setup problem is
+    /// a missing tool or file, as opposed to an error in the code.
     fn on_blocked(&self, _row: &Row, _is_setup_problem: bool) {}
 
-    /// A run has advanced.
+    /// Called periodically while a run is in progress.
     fn on_progress(&self, _challenge: &Challenge, _solution: &Solution, _progress: &Progress) {}
 
-    /// The row of a queued solution is final. Rows finish in any order.
+    /// Called when the row of a queued solution is final. Rows finish in any order.
     fn on_graded(&self, _row: &Row) {}
 }

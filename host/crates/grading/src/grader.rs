@@ -1,4 +1,5 @@
-//! Runs a solution on a challenge, and makes its row. All runs are ordinary tests that `host test` replays.
+//! Runs a solution on a challenge, and builds its row of the results table. All runs are ordinary tests that
+//! `host test` can replay.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
@@ -22,10 +23,10 @@ use super::slots::{Need, Priority, Slots};
 use super::solution::Solution;
 use crate::{Frontend, Invocation};
 
-/// How many seeds a solution gets that misses a target narrowly.
+/// How many seeds are tried when a solution narrowly misses a target.
 const NEAR_MISS_SEEDS: u64 = 4;
 
-/// Further runs may start on idle cores once the main run has survived one in this many parts of its load.
+/// Further runs may start on idle cores once the main run has completed `1 / HEAD_START` of its load.
 const HEAD_START: u64 = 4;
 
 /// A short run, which shows whether a program that has failed on a single node works at all in a cluster.
@@ -37,7 +38,7 @@ pub(super) struct Grader<'a> {
     pub seeds: u64,
     pub slots: &'a Slots,
     pub frontend: &'a dyn Frontend,
-    /// Ends all runs when it is set. The rows are then worthless.
+    /// Setting this flag cancels all runs. The resulting rows must then be discarded.
     pub interrupt: Arc<AtomicBool>,
     pub memory: Memory,
 }
@@ -46,25 +47,26 @@ pub(super) struct Grader<'a> {
 struct Job {
     series: Series,
     test: Invocation,
-    /// The jobs of a series share it.
+    /// The test plan, which all jobs of a series share.
     plan: Arc<Plan>,
 }
 
-/// The runs by their replay commands, because the parts of a workload share some. A run's lock is held while it is in progress.
+/// Memoizes runs by replay command, because several parts of a workload need the same run. Each run's lock is
+/// held while that run is in progress.
 type Memory = Mutex<BTreeMap<String, Arc<Mutex<Option<Arc<Run>>>>>>;
 
 /// Why a job is run.
 #[derive(Clone, Copy)]
 enum Role<'r> {
-    /// Its metrics count. The function is called once the run has had its head start.
+    /// A run whose metrics are reported. The callback signals that further runs may start.
     Main(&'r (dyn Fn() + Sync)),
-    /// It is dropped, even in the middle, as soon as the function says that it is no longer needed.
+    /// An additional run, which is cancelled as soon as the callback returns false.
     Further(&'r (dyn Fn() -> bool + Sync)),
 }
 
 impl Grader<'_> {
-    /// `earlier` has the verdicts of the same solution on earlier parts, if the claim is inferred. A part that the solution does not
-    /// claim must not fail it.
+    /// Grades a solution on one challenge. If the claim is inferred, `earlier` holds the solution's verdicts
+    /// on earlier parts, so that it is not failed for a part that it never attempted.
     pub fn grade(
         &self,
         challenge: &'static Challenge,
@@ -84,7 +86,7 @@ impl Grader<'_> {
         let test = solution.test(challenge.spec(), self.frontend)?;
         let purpose = format!("challenge {} with {} seeds", challenge.id, self.seeds);
         let key_now = || Key::of(&purpose, &test, self.frontend);
-        // A row that is not shown is no failure, so the cache keeps that outcome too.
+        // A challenge that the solution does not attempt is not a failure, so that outcome is cached too.
         let unclaimed = |key: &Key| key.with(&format!("unclaimed: {claim:?}, {has_passed}"));
         let key = key_now();
         if let Some(key) = key.as_ref().filter(|_| self.frontend.reads_cache()) {
@@ -94,7 +96,8 @@ impl Grader<'_> {
                 return not_started();
             }
         }
-        // The first part has shown the bug already, unless the program needs a peer. It has one in the second part.
+        // Skip a solution that failed the first part, which already shows the bug. The exception is a program
+        // that needs a peer, so the second part gets a short screening run.
         let has_only_failed = !has_passed && !earlier.is_empty();
         if has_only_failed && (earlier.len() > 1 || !self.passes_screening(challenge, solution)?) {
             return skipped();
@@ -106,7 +109,8 @@ impl Grader<'_> {
                 Claim::Inferred => has_passed && row.shown.as_ref().is_some_and(|run| run.is_solitary),
                 Claim::Borrowed => true,
             };
-        // An interrupt cuts runs short. A plugin's file is read again for each series, and may have changed.
+        // Do not cache after an interrupt, which truncates runs, or if the key has changed: a plugin's file
+        // is read again for each series.
         if let Some(key) = key.filter(|key| !self.interrupt.load(Relaxed) && key_now().as_ref() == Some(key))
         {
             key.store(row.to_pass());
@@ -123,7 +127,7 @@ impl Grader<'_> {
     fn passes_screening(&self, challenge: &Challenge, solution: &Solution) -> Result<bool> {
         let jobs = jobs(&[SCREENING], solution, &challenge.spec(), self.frontend)?;
         let mut runs = jobs.iter().filter_map(|job| self.run(challenge, job, solution, Role::Main(&|| {})));
-        // So short a run may prove too little for a correct program.
+        // Accept `Unproven`, because a correct program may complete too few operations in such a short run.
         Ok(runs.all(|run| run.verdict <= Grade::Unproven))
     }
 
@@ -132,7 +136,8 @@ impl Grader<'_> {
         let has_failed = &AtomicBool::new(false);
         let first = if solution.is_native() { &[] } else { challenge.first };
         let first = self.run_series(challenge, first, solution, spec, has_failed)?;
-        // Crashes and missing replies are easier to understand in a run with the challenge's own flags.
+        // Report these short runs only for wrong results. Crashes and missing replies are easier to
+        // understand in the main run, which has the challenge's own flags.
         if first.iter().any(|run| run.has_only_wrong_results()) {
             return Ok(
                 Row::without_run(challenge, Some(solution), Grade::Pass).with_further(&first, self.frontend)
@@ -156,7 +161,7 @@ impl Grader<'_> {
         })
     }
 
-    /// The row without the further runs.
+    /// Builds the row from the main runs alone, without the challenge's further series.
     fn grade_main(
         &self,
         challenge: &'static Challenge,
@@ -187,7 +192,7 @@ impl Grader<'_> {
         Ok(row)
     }
 
-    /// The runs that must be valid too, up to the first that is not.
+    /// Runs the challenge's additional series, which must also be valid. Stops at the first failure.
     fn run_further(
         &self,
         challenge: &Challenge,
@@ -195,7 +200,8 @@ impl Grader<'_> {
         spec: &TestSpec,
         has_failed: &AtomicBool,
     ) -> Result<Vec<Arc<Run>>> {
-        // In a program, the jitter delays each lock. That limits the throughput of a hub, which a busy machine does not.
+        // Only plugins get the busy-machine run. In a program, scheduling jitter delays every lock
+        // acquisition, which limits a hub node's throughput more than a real busy machine would.
         let busy = (challenge.is_timed() && matches!(solution, Solution::Plugin { .. }))
             .then_some(Series { seeds: self.seeds, ..BUSY });
         let fitted = |series: &Series| if solution.is_native() { series.in_real_time() } else { *series };
@@ -215,7 +221,7 @@ impl Grader<'_> {
         Ok(runs)
     }
 
-    /// The runs of these series that count, up to the first failure.
+    /// Runs these series up to the first failure. Omits runs whose failure their series tolerates.
     fn run_series(
         &self,
         challenge: &Challenge,
@@ -225,7 +231,7 @@ impl Grader<'_> {
         has_failed: &AtomicBool,
     ) -> Result<Vec<Arc<Run>>> {
         let jobs: Vec<_> = jobs(series, solution, spec, self.frontend)?.into_iter().enumerate().collect();
-        // Only later jobs are dropped, so the failure that is shown does not depend on timing.
+        // A failure cancels only later jobs, so the reported failure does not depend on thread timing.
         let first_failure = AtomicUsize::new(usize::MAX);
         let runs = self.slots.map(&jobs, |(at, job)| {
             let is_needed = || *at < first_failure.load(Relaxed) && !has_failed.load(Relaxed);
@@ -243,7 +249,8 @@ impl Grader<'_> {
         Ok(runs.into_iter().flatten().collect())
     }
 
-    /// Repeats a near miss. fly.io's test is one random run too, and a solution at the limit passes some of the time.
+    /// Retries a narrowly missed target with other seeds. fly.io's test is one random run too, and a solution
+    /// at the limit passes some of the time.
     fn with_other_seeds(
         &self,
         missed: Row,
@@ -266,7 +273,7 @@ impl Grader<'_> {
         Ok(missed)
     }
 
-    /// The runs whose metrics count.
+    /// Runs the main series, whose metrics are compared with the targets.
     fn run_main(
         &self,
         challenge: &Challenge,
@@ -285,7 +292,7 @@ impl Grader<'_> {
         Ok(runs.into_iter().flatten().collect())
     }
 
-    /// The run of a job, unless it is no longer needed.
+    /// Runs a job, or reuses an identical earlier run. Returns `None` if the job was cancelled.
     fn run(&self, challenge: &Challenge, job: &Job, solution: &Solution, role: Role<'_>) -> Option<Arc<Run>> {
         let key = self.frontend.replay_command(&job.test);
         let known =
@@ -296,7 +303,7 @@ impl Grader<'_> {
             let run = match solution.is_native() {
                 false => attempt(Need::Core),
                 true if job.series.has_targets && challenge.is_timed() => attempt(Need::Machine),
-                // The other runs may have taken the processor from this one.
+                // Concurrent runs may have starved this one of CPU time. If so, repeat it alone.
                 true => match attempt(Need::RealTime(&job.plan.trial.test))? {
                     run if run.may_be_overloaded() && self.slots.has_been_shared() => attempt(Need::Machine),
                     run => Some(run),
@@ -307,7 +314,7 @@ impl Grader<'_> {
         known.clone()
     }
 
-    /// Waits for the machine, and runs a job for as long as it is needed.
+    /// Reserves CPU capacity and runs a job. Returns `None` if the job was cancelled.
     fn attempt(
         &self,
         challenge: &Challenge,
@@ -321,12 +328,13 @@ impl Grader<'_> {
         (!is_dropped()).then_some(())?;
         let _slots = self.slots.reserve(need, Priority::of(challenge, &trial.test, is_main));
         (!is_dropped()).then_some(())?;
-        // A process can be silent for seconds, during which there is no progress to report.
+        // Native runs use the interrupt flag directly, because a process can be silent for seconds, during
+        // which the progress callback cannot cancel it.
         let given_up = if is_main || solution.is_native() { self.interrupt.clone() } else { Arc::default() };
         let test = Test { given_up, ..trial.test_of(job.test.seed?) };
         let mut on_progress = |progress: Progress| {
             self.frontend.on_progress(challenge, solution, &progress);
-            // The progress of the preparation has no operations.
+            // Progress reports from before the load have no operations.
             let is_under_way = progress.ops > 0 && progress.time_ns >= test.time_limit_ns / HEAD_START;
             match role {
                 _ if solution.is_native() => {}
@@ -343,7 +351,7 @@ impl Grader<'_> {
     }
 }
 
-/// The tests of these series.
+/// Creates one job for each seed of each series.
 fn jobs(all: &[Series], solution: &Solution, spec: &TestSpec, frontend: &dyn Frontend) -> Result<Vec<Job>> {
     let mut jobs = Vec::new();
     for series in all {

@@ -15,13 +15,13 @@ use glomers_simulator::random::Seed;
 
 use crate::Frontend;
 
-/// The default store of `host test`. A request needs one, but grading stores no runs.
+/// The default store directory of `host test`. A `Request` requires one, although grading stores no runs.
 const STORE: &str = "store";
 
-/// A test of a solution, as `host test` would be asked for it. Everything else has that command's defaults.
+/// The `host test` arguments for one test of a solution. All other options have that command's defaults.
 #[derive(Clone)]
 pub struct Invocation {
-    /// What nodes run.
+    /// The code that the nodes run.
     pub code: Code,
     /// The arguments of a program or an executable.
     pub arguments: Vec<OsString>,
@@ -29,11 +29,11 @@ pub struct Invocation {
     pub spec: TestSpec,
     /// The seed, once it is chosen.
     pub seed: Option<Seed>,
-    /// The limits on its metrics.
+    /// The limits on the test's metrics.
     pub targets: Vec<Target>,
 }
 
-/// What the nodes of a test run.
+/// The code that the nodes of a test run.
 #[derive(Clone)]
 pub enum Code {
     /// A plugin in the simulator, by its name or path.

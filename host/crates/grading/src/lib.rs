@@ -1,8 +1,9 @@
 //! Grades solutions to the Gossip Glomers [challenges](list), and holds their [`lessons`].
 //!
-//! A [`Pipeline`] finds the solutions, gives each its challenges, and grades each as soon as it is built. Every run is an ordinary
-//! test: an [`Invocation`] becomes a plan, which a campaign runs. The result is a [`Summary`] with a [`Row`] for each solution and
-//! challenge. This crate never prints; a [`Frontend`] resolves names and receives the progress.
+//! A [`Pipeline`] finds the solutions, gives each its challenges, and grades each as soon as it is built.
+//! Every run is an ordinary test: an [`Invocation`] becomes a plan, which a campaign runs. The result is a
+//! [`Summary`] with a [`Row`] for each solution and challenge. This crate never prints; a [`Frontend`]
+//! resolves names and receives the progress.
 
 mod assignment;
 mod cache;

@@ -11,15 +11,15 @@ use super::partitions::Pattern;
 pub struct Challenge {
     /// The workload's number, followed by a letter if the workload has several parts.
     pub id: &'static str,
-    /// Its title on fly.io.
+    /// The challenge's title on fly.io.
     pub title: &'static str,
-    /// The bundled solution.
+    /// The name of the bundled plugin that solves the challenge.
     pub plugin: &'static str,
     /// The settings of the bundled solution, each as `KEY=VALUE`.
     pub settings: &'static [&'static str],
     /// fly.io's flags, which `host test` and Maelstrom both accept.
     pub flags: &'static str,
-    /// Whether it fails results that Maelstrom only tolerates, with `--strict=answers`.
+    /// Whether runs use `--strict=answers`, which rejects some wrong results that Maelstrom accepts.
     is_strict: bool,
     /// fly.io's targets. No other limit may fail a solution.
     pub targets: &'static [Target],
@@ -36,7 +36,7 @@ pub struct Challenge {
 /// Runs of a challenge that differ only in their seeds.
 #[derive(Clone, Copy)]
 pub(super) struct Series {
-    /// What sets these runs apart, as words that follow "failed".
+    /// A phrase that follows "failed" in a report, such as " under partitions".
     pub circumstances: &'static str,
     /// Flags that replace or extend those of the challenge.
     pub flags: &'static str,
@@ -45,29 +45,29 @@ pub(super) struct Series {
     pub seeds: u64,
     /// Whether the challenge's targets are measured.
     pub has_targets: bool,
-    /// The failures that count.
+    /// Which failures of these runs fail the challenge.
     pub demand: Demand,
-    /// If it is set, the series runs only after another one has warned about this anomaly.
+    /// If set, this series runs only after another series has warned about the given anomaly.
     pub suspicion: Option<Anomaly>,
 }
 
-/// What the runs of a series must show.
+/// The pass criterion for the runs of a series.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Demand {
-    /// A valid verdict without a doubt.
+    /// The run must be valid, and not unproven.
     Proof,
-    /// No wrong result, and no node that stops answering for good.
-    /// Such a search is too short or too hard for every correct design to complete its operations.
+    /// The run must have no wrong result, and no node may stop replying permanently. Operations may fail,
+    /// because the run is too short or too harsh for some correct designs.
     NoAnomaly,
-    /// The same for runs that are also worth repeating in real time.
+    /// Like `NoAnomaly`, but native solutions also run every seed instead of a fraction.
     NoAnomalyInAllSeeds,
-    /// The same, but messages may remain unread, because a poll may return as few as it likes.
+    /// Like `NoAnomaly`, but messages may remain unread, because a poll may return arbitrarily few.
     NoAnomalyInPolls,
-    /// Nothing, because Maelstrom never sends such requests. A wrong result is only a warning.
+    /// The run always passes, because Maelstrom never sends such requests. A wrong result is only a warning.
     Nothing,
 }
 
-/// A search in real time has one seed for this many in the simulator.
+/// The factor by which a bug search's number of seeds is reduced for native solutions.
 const SEEDS_PER_REAL_TIME_RUN: u64 = 4;
 
 impl Series {
@@ -86,7 +86,8 @@ impl Series {
             || results.violations.iter().any(|finding| is_wrong(finding.kind))
     }
 
-    /// The series for native processes, whose final reads alone take ten seconds.
+    /// Reduces the number of seeds for native processes, which wait ten real seconds before their final
+    /// reads.
     pub fn in_real_time(self) -> Series {
         let divisor = if matches!(self.demand, Demand::Proof | Demand::NoAnomalyInAllSeeds) {
             1
@@ -123,7 +124,8 @@ const LONGEST_PARTITION: Series = Series {
     ..PARTITIONED
 };
 
-/// Exposes nodes that repair a loss only when something new arrives. At this rate, the load often ends with a quiet second.
+/// Exposes nodes that repair a loss only when something new arrives. At this rate, the load often ends with a
+/// quiet second.
 const LATE_PARTITION: Series = Series {
     circumstances: " after a late partition",
     flags: "--rate 2 --time-limit 8",
@@ -135,30 +137,34 @@ const LATE_PARTITION: Series = Series {
 /// Exposes retries that are not idempotent.
 const LOST_REPLIES: Series = Series { flags: "--time-limit 8", pattern: Pattern::OneWay, ..MAIN };
 
-/// Only final reads are checked, and a stale one is a matter of chance. Many short runs give many final reads.
+/// Exposes stale final reads. Only final reads are checked, and staleness is random, so this series makes
+/// many short runs.
 const FINAL_READS: Series =
     Series { flags: "--time-limit 0.5", seeds: 24, demand: Demand::NoAnomalyInAllSeeds, ..MAIN };
 
-/// The base of the series that look for bugs which only some seeds show. A bug that fails a quarter of the seeds needs 16 times the
-/// chances of one run to be missed less than once in 100 gradings. Each search concentrates one kind of chance in a few operations.
+/// The defaults of the series that search for bugs which only some seeds trigger. A bug that fails a quarter
+/// of the seeds needs the equivalent of 16 runs to be missed in only about 1% of gradings. To keep that
+/// cheap, each series provokes one kind of bug with few operations.
 const SEARCH: Series = Series { has_targets: false, demand: Demand::NoAnomaly, ..MAIN };
 
-/// A run has one start and one end, however long it is. Exposes races with `init`, and values that are never flushed. A challenge's
-/// other runs provide the remaining chances.
+/// Exposes races with `init`, and values that are never flushed. These bugs show only at the start or end of
+/// a run, so many short runs find them cheaply. The challenge's other runs add further trials.
 const SHORT: Series = Series { circumstances: " in a short run", seeds: 12, ..SEARCH };
 
-/// Requests overlap only if they are close in time.
+/// Exposes races between concurrent requests, which overlap only at a high request rate.
 const DENSE: Series = Series { circumstances: " under a dense load", ..SEARCH };
 
-/// Widens the window between an RPC and its reply. A round trip takes at most 40 ms, which is below the usual timeouts. The load is
-/// long enough for a slow timer, and small enough for a node that stores one value at a time.
+/// Widens the window between an RPC and its reply. A round trip takes at most 40 ms, which is below the usual
+/// timeouts. The load is long enough for a slow timer, and small enough for a node that stores one value at a
+/// time.
 const SLOW_NETWORK: Series = Series {
     circumstances: " with 10 ms of latency",
     flags: "--latency 10 --latency-dist uniform --time-limit 5",
     ..SEARCH
 };
 
-/// Exposes mistakes at the start and end of a partition. A back-off that doubles for 8 s still retries before the final reads.
+/// Exposes mistakes at the start and end of a partition. A back-off that doubles for 8 s still retries before
+/// the final reads.
 const FLAPPING: Series = Series {
     circumstances: " under frequent partitions",
     flags: "--latency 10 --latency-dist uniform --time-limit 8 --rate 20 --nemesis-interval 1",
@@ -182,16 +188,19 @@ const SLOW_BROADCAST: Series = Series {
     ..SLOW_NETWORK
 };
 
-/// The further runs of 3d and 3e. A cluster of 25 nodes is expensive to start, so every run counts as one of the short ones.
+/// The further runs of 3d and 3e. A cluster of 25 nodes is expensive to start, so there are fewer short runs;
+/// the other runs test startup too.
 const EFFICIENT_BROADCAST: &[Series] = &[
     LATE_PARTITION,
-    // It has more values than any run with the challenge's own flags, which exposes a buffer that only some of them fill.
+    // This rate gives more values than any run with the challenge's own flags, which exposes a fixed-size
+    // buffer that only some seeds fill.
     Series { flags: "--rate 108", ..PARTITIONED },
     LONGEST_PARTITION,
     Series { flags: "--time-limit 0.3", seeds: 6, ..SHORT },
 ];
 
-/// With the default flags, most polls are for keys that no client writes any more.
+/// Makes sends and polls contend for one key. With the default flags, most polls are for keys that no client
+/// writes any more.
 const BUSY_LOG: Series = Series {
     circumstances: " when all clients use one key",
     flags: "--key-count 1 --max-writes-per-key 200 --time-limit 2.5",
@@ -202,7 +211,7 @@ const BUSY_LOG: Series = Series {
 
 const SHARED_LOG: &[Series] = &[Series { flags: "--time-limit 0.03", ..SHORT }, BUSY_LOG];
 
-/// Long transactions on few keys conflict in many ways.
+/// Exposes isolation anomalies with long transactions that conflict on a few keys.
 const CONFLICTS: Series =
     Series { flags: "--key-count 2 --max-txn-length 8 --rate 20000 --time-limit 0.06", ..DENSE };
 
@@ -218,22 +227,23 @@ const REPLICATED_TRANSACTIONS: &[Series] = &[
     ISOLATED_START,
 ];
 
-/// The challenges by the CPU time that published Go solutions take. The parts of a workload must stay in their order, because the
-/// verdict on one can decide whether the next is tested.
+/// The challenges, sorted by the CPU time that published Go solutions take. The parts of a workload must stay
+/// in their order, because the verdict on one can decide whether the next is tested.
 const CHEAPEST_FIRST: [&str; 14] =
     ["1", "3a", "4", "3b", "2", "3c", "6a", "6b", "6c", "5a", "5b", "5c", "3d", "3e"];
 
 impl Challenge {
-    /// The flags of `host test` that run it in the simulator. Where fly.io sets no latency, messages take about a millisecond:
-    /// between real processes some overtake others, and in virtual time none would.
+    /// The flags of `host test` that run the challenge in the simulator. Where fly.io sets no latency,
+    /// messages take about a millisecond: between real processes some overtake others, and in virtual time
+    /// none would.
     pub fn spec(&self) -> TestSpec {
         let exact = self.exact_spec();
         let has_races = exact.latency == 0 && exact.node_count > Some(1);
         if has_races { self.spec_with("--latency 1 --latency-dist exponential") } else { exact }
     }
 
-    /// The flags that run it as Maelstrom does. Latency targets were set with its head-of-line blocking, which lowers the measured
-    /// latency (spec §19.4).
+    /// The flags that run the challenge as Maelstrom does. Latency targets were set with Maelstrom's
+    /// head-of-line blocking, which lowers the measured latency (spec §19.4).
     pub fn exact_spec(&self) -> TestSpec {
         self.spec_with(if self.is_timed() { "--head-of-line" } else { "" })
     }
@@ -248,7 +258,7 @@ impl Challenge {
         self.id.as_bytes()[0] - b'0'
     }
 
-    /// The letter of its part: `c` for `3c`.
+    /// The letter of the challenge's part: `c` for `3c`.
     pub fn part(&self) -> Option<char> {
         self.id.chars().nth(1)
     }
@@ -258,12 +268,12 @@ impl Challenge {
         matches!(self.number(), 3 | 5 | 6).then_some(SCATTERED)
     }
 
-    /// Its place in the order of grading.
+    /// The challenge's position in the grading order.
     pub(super) fn rank(&self) -> usize {
         CHEAPEST_FIRST.iter().position(|id| *id == self.id).expect("every challenge has a rank")
     }
 
-    /// Whether it has a latency target, which a busy machine can make a solution miss.
+    /// Whether the challenge has a latency target, which a busy machine can make a solution miss.
     pub fn is_timed(&self) -> bool {
         self.targets.iter().any(|target| target.figure.is_time())
     }
@@ -323,7 +333,7 @@ pub const CHALLENGES: &[Challenge] = &[
             Series { flags: "--time-limit 0.01", ..SHORT },
             Series { flags: "--rate 100000 --time-limit 0.03", ..DENSE },
             ISOLATED_START,
-            // Four times as many random IDs have 16 times as many pairs.
+            // Four times as many random IDs make a collision about 16 times as likely.
             Series {
                 circumstances: " with 120,000 IDs",
                 flags: "--rate 10000 --time-limit 12",

@@ -1,4 +1,5 @@
-//! Reads from a program's path which challenge it is meant for: `challenge-3c`, `cmd/kafka_b.go`, `src/bin/echo.rs`.
+//! Reads from a program's path which challenge it is meant for: `challenge-3c`, `cmd/kafka_b.go`,
+//! `src/bin/echo.rs`.
 
 use std::path::Path;
 
@@ -14,7 +15,7 @@ const WORKLOADS: [(u8, &[&str]); 6] = [
     (6, &["txn", "txns", "txs", "transaction"]),
 ];
 
-/// Words that name parts, and those parts.
+/// Words that describe a part of a challenge, each with the parts that it can mean.
 const PARTS: [(&str, &[&str]); 7] = [
     ("single", &["3a", "5a", "6a"]),
     ("multi", &["3b", "5b"]),
@@ -38,30 +39,30 @@ const PREFIXES: [&str; 12] =
 /// Words that introduce the letter or the position of a part, as in `part-b` and `part2`.
 const PART_LABELS: [&str; 5] = ["part", "parts", "pt", "step", "stage"];
 
-/// What a path says about a program.
+/// The challenge that a program's path suggests.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Hint {
     /// The number of the workload.
     pub number: Option<u8>,
     /// Whether a word names the workload. A number alone may follow the author's own numbering.
     pub has_word: bool,
-    /// The parts of the workload, if it names any.
+    /// The letters of the parts that the path names, if any.
     pub parts: Vec<char>,
-    /// Whether it names one of Maelstrom's tutorials, and no part of a challenge.
+    /// Whether the path names one of Maelstrom's tutorials, and no part of a challenge.
     pub is_tutorial: bool,
 }
 
 /// A run of letters or of digits.
 struct Token {
     text: String,
-    /// Whether no separator precedes it.
+    /// Whether the token follows the previous one without a separator.
     is_attached: bool,
-    /// Whether it begins the name of a file or directory.
+    /// Whether the token begins the name of a file or directory.
     starts_name: bool,
 }
 
 impl Hint {
-    /// Reads a relative path. Where names disagree, the innermost one counts.
+    /// Parses a relative path. If its components name different workloads, the innermost one wins.
     pub fn of(path: &Path) -> Hint {
         let tokens = tokens(path);
         let word = tokens.iter().rev().find_map(|token| workload_of(&token.text));
@@ -73,7 +74,7 @@ impl Hint {
         let Some(number) = word.or(numbers.last().map(|(_, number)| *number)) else {
             return Hint { is_tutorial, ..Hint::default() };
         };
-        // Letters follow the number or the word: `3b`, `3-b`, `broadcast_b`.
+        // A part's letter follows the workload's number or name: `3b`, `3-b`, `broadcast_b`.
         let is_anchor =
             |at: usize| numbers.contains(&(at, number)) || workload_of(&tokens[at].text) == Some(number);
         let letters =
@@ -100,23 +101,24 @@ impl Hint {
         }
     }
 
-    /// Reads the name of a Cargo feature or a Go build tag. One such as `debug-broadcast` selects no challenge.
+    /// Reads the name of a Cargo feature or a Go build tag. One such as `debug-broadcast` selects no
+    /// challenge.
     pub fn of_feature(name: &str) -> Hint {
         let hint = Hint::of(Path::new(name));
         if hint.is_tutorial || AIDS.iter().any(|word| name.contains(word)) { Hint::default() } else { hint }
     }
 
-    /// Whether it names a challenge by more than a number.
+    /// Whether the path has a workload's name or a part's letter, and not just a number.
     pub fn is_definite(&self) -> bool {
         self.has_word || !self.parts.is_empty()
     }
 
-    /// Whether both name the same workload and parts.
+    /// Whether both hints name the same workload and parts.
     pub fn is_same_challenge(&self, other: &Hint) -> bool {
         (self.number, &self.parts) == (other.number, &other.parts)
     }
 
-    /// Whether it names this challenge and its part.
+    /// Whether the hint matches this challenge's workload and part.
     pub fn names(&self, challenge: &Challenge) -> bool {
         self.number == Some(challenge.number())
             && challenge.part().is_none_or(|part| self.parts.contains(&part))
@@ -125,11 +127,11 @@ impl Hint {
 
 fn tokens(path: &Path) -> Vec<Token> {
     let mut tokens: Vec<Token> = Vec::new();
-    // A directory may be called `3.b`, so only an extension that makes no part is dropped.
+    // Keep one-letter and non-alphabetic extensions, because a directory may be called `3.b`.
     let is_extension = |text: &std::ffi::OsStr| {
         text.len() > 1 && text.as_encoded_bytes().iter().all(u8::is_ascii_alphabetic)
     };
-    // The default name of a compiler's output does not mean part a.
+    // Ignore the compiler's default output name `a.out`, which would be read as part `a`.
     let path = path.parent().filter(|_| path.ends_with("a.out")).unwrap_or(path);
     let path =
         if path.extension().is_some_and(is_extension) { path.with_extension("") } else { path.to_owned() };
@@ -172,7 +174,7 @@ fn number_at(tokens: &[Token], at: usize) -> Option<u8> {
         .then_some(number)
 }
 
-/// The parts that a token lists: `b`, or `de` directly after a number.
+/// The part letters in a token: a single letter such as `b`, or several directly after a number, as in `3de`.
 fn letters(token: &Token, number: u8) -> Vec<char> {
     if token.is_attached || token.text.len() == 1 { as_parts(&token.text, number) } else { Vec::new() }
 }
@@ -187,7 +189,7 @@ fn as_parts(text: &str, number: u8) -> Vec<char> {
     if is_list { text.chars().collect() } else { Vec::new() }
 }
 
-/// The parts that follow the innermost label: `part-b`, `partb` or `parts-d-and-e`.
+/// The part letters after the innermost label such as `part`: `part-b`, `partb` or `parts-d-and-e`.
 fn labelled(tokens: &[Token], number: u8) -> Vec<char> {
     let parts_at = |at: usize| {
         if !PART_LABELS.contains(&&*tokens[at].text) {
@@ -205,7 +207,7 @@ fn leading(tokens: &[Token], number: u8) -> Vec<char> {
     tokens.iter().filter(|token| token.starts_name).flat_map(|token| letters(token, number)).collect()
 }
 
-/// The part whose position is the token at `at`, if a workload precedes it: `broadcast/part2` is 3b.
+/// Reads the token at index `at` as a part's ordinal, if a workload precedes it: `broadcast/part2` is 3b.
 fn numbered_part(tokens: &[Token], at: usize) -> Option<char> {
     let label = at.checked_sub(1).filter(|label| PART_LABELS.contains(&&*tokens[*label].text))?;
     let word = tokens[..label].iter().rev().find_map(|token| workload_of(&token.text));
@@ -222,7 +224,7 @@ fn described(tokens: &[Token], number: u8) -> Vec<char> {
             CHALLENGES.iter().filter(|known| known.number() == number && ids.contains(&known.id));
         of_workload.filter_map(Challenge::part).collect()
     };
-    // `efficient-multi-node` is a later part than `multi-node`.
+    // The latest matching part wins: `efficient-multi-node` means `efficient`, not `multi`.
     let parts = tokens.iter().filter_map(ids_of).map(parts_in).max().unwrap_or_default();
     // A numeral distinguishes the two efficient broadcasts.
     let is_numeral = |numerals: [&str; 3]| tokens.iter().any(|token| numerals.contains(&&*token.text));
@@ -277,7 +279,7 @@ mod tests {
             ("broadcast/parted", "3"),
             ("broadcast/build/a.out", "3"),
             ("broadcast-with-a-tree", "3"),
-            // The author's own numbering.
+            // These numbers and letters are the author's own, and name no challenge.
             ("02-broadcast", "3"),
             ("broadcast2", "3"),
             ("echo/v2", "1"),

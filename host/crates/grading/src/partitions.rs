@@ -1,6 +1,8 @@
-//! Chooses seeds by the partitions that they plan. Many of Maelstrom's random partitions cut nothing, or leave a way around.
+//! Chooses seeds by the partitions that they plan. Many of Maelstrom's random partitions cut nothing, or
+//! leave an indirect route between the nodes.
 //!
-//! The plan depends only on the seed and the flags, so no run is needed to see it, and `--seed` alone replays the chosen run.
+//! The plan depends only on the seed and the flags, so no run is needed to see it, and `--seed` alone replays
+//! the chosen run.
 
 use std::ops::Range;
 
@@ -9,22 +11,23 @@ use glomers_simulator::nemesis::{Action, Nemesis};
 use glomers_simulator::network::Links;
 use glomers_simulator::random::Seed;
 
-/// A value that is sent as a partition begins waits up to twice its length for a back-off that doubles. A long partition is short
-/// enough for that retry to precede the final reads. It is alone in its run, because such a back-off can miss every gap.
+/// The duration of a long partition, in seconds. With exponential back-off, a value sent as the partition
+/// begins may wait twice this long, and that retry must precede the final reads. The run has no second
+/// partition, because the retries could miss every healthy period.
 const LONG: Range<f64> = 12.0..13.5;
 
-/// Maelstrom's partitions last less than 20 s.
+/// The duration of the longest partition, in seconds. Maelstrom's partitions last less than 20 s.
 const LONGEST: Range<f64> = 19.0..20.0;
 
-/// Longer than a client waits for a reply.
+/// The duration of a mid-run partition, in seconds. It exceeds a client's timeout.
 const MIDDLE: Range<f64> = 8.0..11.0;
 
 const BRIEF: Range<f64> = 0.0..1.0;
 
-/// The least length of any other partition, and of a healthy period.
+/// The minimum duration of a late or one-way partition, and of a healthy period.
 const SOME_SECONDS: f64 = 3.0;
 
-/// A pattern that no seed below this gives does not fit the flags.
+/// The limit of the seed search. If no lower seed gives a pattern, the flags are assumed to rule it out.
 const MAX_SEED: u64 = 1_000_000;
 
 /// The partitions that a run must have.
@@ -40,16 +43,16 @@ pub(super) enum Pattern {
     Late,
     /// One node is isolated for a long time, between two healthy periods.
     Middle,
-    /// One node is isolated for as long as Maelstrom ever does it.
+    /// One node is isolated for the longest time that Maelstrom allows.
     Longest,
-    /// For some seconds, requests arrive whose replies do not.
+    /// For some seconds, a link is cut in one direction, so requests arrive but their replies are lost.
     OneWay,
 }
 
 /// A partition that cuts at least one link. Times are seconds since the load began.
 struct Cut {
     from: f64,
-    /// `None` if it lasts until the load ends.
+    /// When the partition heals, or `None` if it lasts until the load ends.
     until: Option<f64>,
     links: Links,
 }
@@ -67,7 +70,7 @@ impl Pattern {
         match (self, cuts) {
             (Pattern::None, []) | (Pattern::Any, [_, ..]) => true,
             (Pattern::Long, [cut]) => cut.from == 0.0 && lasts(cut, LONG) && cut.separates(1, nodes),
-            // Every plan begins with a partition, and in most clusters each kind cuts a link.
+            // Allow a brief first partition: every plan begins with one, and in most clusters it cuts a link.
             (Pattern::Late, [first, cut]) => {
                 let is_late = cut.until.is_none() && lasts(cut, SOME_SECONDS..end - SOME_SECONDS);
                 lasts(first, BRIEF) && is_late && cut.separates(nodes / 2, nodes)

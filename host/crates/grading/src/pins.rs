@@ -17,13 +17,13 @@ use super::list::{self, Challenge};
 use super::solution::Solution;
 use super::toml_update;
 
-/// The start of a part of a suggested command that the user must replace. It ends with `>`.
+/// The prefix of a placeholder that the user must replace in a suggested command. A `>` closes it.
 pub(super) const PLACEHOLDER: &str = "<TODO:";
 
-/// A challenge and its solutions. Without any, the challenge is not started.
+/// A challenge and its pinned solutions. An empty list marks the challenge as not started.
 pub(super) type Pinned = (&'static Challenge, Vec<Solution>);
 
-/// The pins of a file. A part such as `3d` takes precedence over `3`.
+/// Reads the pins of a `host.toml`. A part such as `3d` takes precedence over `3`.
 pub(super) fn read(file: &Path) -> Result<Vec<Pinned>> {
     let directory = dunce::canonicalize(file.parent().unwrap_or(file))?;
     let mut pinned: Vec<Pinned> = Vec::new();
@@ -54,7 +54,7 @@ fn solution(pin: Pin, directory: &Path) -> Result<Solution> {
     if let Some(line) = command.iter().chain(&build).find(|line| line.contains(PLACEHOLDER)) {
         bail!("replace the placeholder in `{line}`");
     }
-    // A missing path fails its own challenge when it is built, and not the others.
+    // Keep a missing path, so that only its own challenge fails, at build time.
     let resolved = |path: &str| {
         let path = directory.join(path);
         dunce::canonicalize(&path).unwrap_or(path)
@@ -79,10 +79,10 @@ fn solution(pin: Pin, directory: &Path) -> Result<Solution> {
     })
 }
 
-/// Pins these challenges in `file`, which is in the working directory. Unchanged pins, all comments, the line ends and a
-/// byte-order mark stay.
+/// Pins these challenges in `file`, which is in the working directory. Unchanged pins, all comments, the line
+/// ends and a byte-order mark stay.
 pub(super) fn write(file: &Path, pinned: &[Pinned]) -> Result<()> {
-    // This reports a damaged file with its line, and leaves it alone.
+    // Validate the file first, so that a malformed one is reported with a line number and left unchanged.
     ProjectFile::read(file)?;
     let before = std::path::absolute(file).ok().and_then(|file| read(&file).ok()).unwrap_or_default();
     let is_unchanged = |(challenge, solutions): &Pinned| {

@@ -1,6 +1,7 @@
-//! Overlaps building with grading. The calling thread selects and builds the solutions, the cheapest challenge first, and each
-//! entry is graded on a thread of its own as soon as it is built. Each core has one simulated entry or one build at a time, so that
-//! later work does not delay the first rows. The rows do not depend on the order in which they finish.
+//! Overlaps building with grading. The calling thread selects and builds the solutions, the cheapest
+//! challenge first, and each entry is graded on a thread of its own as soon as it is built. Each core has one
+//! simulated entry or one build at a time, so that later work does not delay the first rows. The rows do not
+//! depend on the order in which they finish.
 
 use std::cell::RefCell;
 use std::sync::atomic::AtomicBool;
@@ -26,11 +27,12 @@ pub struct Pipeline<'a> {
     pub seeds: u64,
     /// Resolves names and receives the progress.
     pub frontend: &'a dyn Frontend,
-    /// Ends all runs when it is set. The rows are then worthless.
+    /// Setting this flag cancels all runs. The resulting rows must then be discarded.
     pub interrupt: Arc<AtomicBool>,
 }
 
-/// A value that other threads wait for. They get `None` if this is dropped first, as it is after an error or a panic.
+/// A value that other threads wait for. They receive `None` if the promise is dropped unfulfilled, as happens
+/// after an error or a panic.
 struct Promise<T>(Awaited<T>);
 
 type Awaited<T> = Arc<OnceLock<Option<T>>>;
@@ -53,7 +55,8 @@ impl<T> Drop for Promise<T> {
 }
 
 impl Pipeline<'_> {
-    /// Grades the `requested` challenges, or all challenges if there are none. Where there is no solution, the bundled plugins run.
+    /// Grades the `requested` challenges, or all challenges if there are none. Where there is no solution,
+    /// the bundled plugins run.
     pub fn grade(&self, origin: &Origin, requested: &[&'static Challenge]) -> Result<Summary> {
         let (selection, rows) = self.run(origin, |work| Selection::of(origin, requested, work))?;
         Ok(Summary::new(selection, rows, !requested.is_empty()))
@@ -100,7 +103,7 @@ impl Pipeline<'_> {
                 let earlier: Vec<_> = earlier.map(|(_, verdict, _)| verdict.clone()).collect();
                 let ((promise, verdict), own, are_built) = (Promise::new(), entry.clone(), are_built.clone());
                 frontend.on_queued();
-                // A native entry waits for all builds, so it must not hold them up.
+                // A native entry waits for all builds, so it must not reserve a core that those builds need.
                 let core = (!solution.is_native()).then(free_core);
                 let thread = scope.spawn(move || -> Result<Row> {
                     let _core = core;
@@ -131,7 +134,7 @@ impl Pipeline<'_> {
         })
     }
 
-    /// Waits for what an entry depends on, and grades it.
+    /// Grades an entry once its earlier parts have verdicts and, if it is native, all builds have finished.
     fn grade_entry(
         &self,
         grader: &Grader<'_>,
@@ -141,7 +144,8 @@ impl Pipeline<'_> {
         are_built: &Awaited<()>,
     ) -> Result<Row> {
         if solution.is_native() {
-            // A build would take the processor from a real-time run, and might replace its files.
+            // A concurrent build would compete with a real-time run for CPU time, and might replace its
+            // files.
             are_built.wait().context("the selection failed")?;
         }
         let earlier: Option<Vec<_>> = earlier.iter().map(|verdict| *verdict.wait()).collect();

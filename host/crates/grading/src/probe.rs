@@ -15,28 +15,28 @@ use super::slots::{Need, Priority, Slots};
 use super::solution::Solution;
 use crate::Frontend;
 
-/// A challenge of each workload, and the operation that no other workload has.
+/// For each workload, the challenge that probes it and an operation that no other workload has.
 const PROBES: [(&str, &str); 6] =
     [("1", "echo"), ("2", "generate"), ("3a", "broadcast"), ("4", "add"), ("5a", "send"), ("6a", "txn")];
 
 const FLAGS: &str = "--time-limit 1 --rate 50";
 
-/// Ends the probe of a node that sends messages in a loop.
+/// The event limit of a probe, which stops a node that sends messages in a loop.
 const MAX_EVENTS: u64 = 20_000;
 
 /// How a solution responds to a workload.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Response {
-    /// Its own operation succeeds.
+    /// The workload's characteristic operation succeeds at least once.
     Handles,
     /// The node does not refuse the operation, but it never succeeds.
     Fails,
-    /// The node ends or gets stuck before the load begins.
+    /// The run is aborted because the node dies, loops or uses an unsupported feature.
     Dies,
     Refuses,
 }
 
-/// What the probes of a solution show.
+/// How a solution responded to a short run of each workload.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Probes {
     responses: Vec<(u8, Response)>,
@@ -62,7 +62,8 @@ impl Response {
 }
 
 impl Probes {
-    /// Probes a solution that is built, unless the cache has the result. It keeps only that of a solution that handles a workload.
+    /// Probes a built solution, or loads the cached result. A result is cached only if the solution handles
+    /// at least one workload.
     pub fn of(solution: &Solution, slots: &Slots, frontend: &dyn Frontend) -> Result<Probes> {
         let test = solution.test(CHALLENGES[0].spec(), frontend)?;
         let key = Key::of("probes", &test, frontend);
@@ -99,7 +100,7 @@ impl Probes {
         self.with(Response::Handles)
     }
 
-    /// The workloads for which it starts, and neither refuses nor completes an operation.
+    /// The workloads for which the solution starts, and neither refuses nor completes an operation.
     pub fn failed(&self) -> Vec<u8> {
         self.with(Response::Fails)
     }
@@ -108,12 +109,13 @@ impl Probes {
         [self.failed(), self.with(Response::Dies)].concat()
     }
 
-    /// Whether it handles some workload, and neither handles nor refuses this one.
+    /// Whether the solution handles some workload, and neither handles nor refuses this one.
     pub fn works_except_on(&self, number: u8) -> bool {
         !self.handled().is_empty() && self.failed_or_died().contains(&number)
     }
 
-    /// The workloads that the solution is meant for, broken or not. Its source mentions the replies of `mentioned`.
+    /// The workloads that the solution attempts, correctly or not. `mentioned` lists the workloads whose
+    /// reply types appear in its source.
     pub fn attempted(&self, mentioned: &[u8]) -> Vec<u8> {
         let (handled, failed) = (self.handled(), self.failed_or_died());
         if !handled.is_empty() {
@@ -123,16 +125,17 @@ impl Probes {
                 .collect();
         }
         match mentioned {
-            // A node that dies of every request gives nothing away. One that refuses most workloads does.
+            // Failures identify the intended workloads only if the node refuses most of the others.
             [] if failed.len() * 2 < self.responses.len() => failed,
             [only] => vec![*only],
-            // A program with several workloads that handles none probably has to be told which one to serve.
+            // A program that mentions several workloads and handles none probably needs an argument to select
+            // one.
             _ => Vec::new(),
         }
     }
 }
 
-/// Whether a solution ends before `init` without any output, as a module does that only declares things.
+/// Whether a solution exits before `init` without any output, like a module with only declarations.
 pub(super) fn exits_silently(solution: &Solution, slots: &Slots, frontend: &dyn Frontend) -> Result<bool> {
     let run = run_briefly(&CHALLENGES[0], "--time-limit 0.01", solution, slots, frontend)?.run;
     let has_exited =

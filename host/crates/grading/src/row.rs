@@ -1,4 +1,5 @@
-//! The result of one solution on one challenge: its verdict over all runs, its worst metrics, and the reason for a failure.
+//! The result of one solution on one challenge: its verdict over all runs, its worst metrics, and the reason
+//! for a failure.
 
 use std::sync::Arc;
 
@@ -23,13 +24,13 @@ use crate::{Frontend, Invocation};
 /// A metric below this multiple of its target may meet the target in another run.
 const NEAR_MISS: f64 = 1.05;
 
-/// The grade of a challenge. Those of runs are ordered from best to worst.
+/// The grade of a solution on a challenge. From `Pass` on, the variants are ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Grade {
-    /// No solution claims the challenge.
+    /// No solution is assigned to the challenge.
     NotStarted,
-    /// The solution failed an earlier part, and does not claim this one.
+    /// The solution failed an earlier part, and is not explicitly assigned to this one.
     Skipped,
     /// Valid, and below every target.
     Pass,
@@ -45,13 +46,13 @@ pub enum Grade {
     NotRun,
 }
 
-/// One line of the table.
+/// One row of the results table: a solution's result on one challenge.
 #[derive(Clone, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Row {
     #[serde(skip)]
     pub(crate) of: &'static Challenge,
-    /// `None` if the challenge is not started.
+    /// The graded solution, or `None` if the challenge is not started.
     #[serde(skip)]
     pub solution: Option<Solution>,
     /// The run that the reason and the replay command are about.
@@ -66,28 +67,28 @@ pub struct Row {
     pub title: &'static str,
     /// The solution's name, whatever its kind.
     pub plugin: String,
-    /// The grade over all its runs.
+    /// The worst grade among the row's runs.
     pub verdict: Grade,
-    /// The worst over the runs with the challenge's own flags.
+    /// The worst value of each metric over the runs with the challenge's own flags.
     pub figures: Vec<Metric>,
-    /// Why it does not pass.
+    /// Why the solution does not pass.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// Indented lines that support the reason.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub evidence: Vec<String>,
-    /// What is suspicious, although it passes.
+    /// Suspicious behaviour that does not fail the challenge.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
-    /// The command that shows the verdict. Empty if nothing ran.
+    /// The command that reproduces the verdict. Empty if nothing ran.
     pub replay: String,
-    /// The sum over its runs.
+    /// The total wall-clock time of the row's runs.
     pub wall_seconds: f64,
-    /// Whether it is a pass of an earlier command, for which nothing ran now.
+    /// Whether the row is a cached pass, for which nothing was run this time.
     pub cached: bool,
 }
 
-/// What the cache keeps of a row that passes.
+/// The cached form of a passing row.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Pass {
     /// The flags and the seed of the run that the row shows.
@@ -102,11 +103,11 @@ pub(crate) struct Pass {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Metric {
     name: String,
-    /// None if it was not measured.
+    /// The measured value, or `None` if the metric could not be measured.
     pub value: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     below: Option<f64>,
-    /// Its name, value and target, as text.
+    /// The metric's name, value and target, formatted for display.
     #[serde(skip)]
     pub text: String,
 }
@@ -129,14 +130,14 @@ impl Grade {
         match Verdict::of(results) {
             Verdict::Expected | Verdict::Valid => Grade::Pass,
             Verdict::Unproven => Grade::Unproven,
-            // `NotRun` is the grade of a solution that does not build.
+            // `Grade::NotRun` is reserved for solutions that cannot be built or started at all.
             Verdict::Unknown | Verdict::NotRun => Grade::Unknown,
             Verdict::Missed => Grade::Missed,
             Verdict::Unexpected | Verdict::Invalid => Grade::Invalid,
         }
     }
 
-    /// Whether a solution was meant to be tested.
+    /// Whether the challenge was attempted, which excludes `NotStarted` and `Skipped`.
     pub fn is_graded(self) -> bool {
         self >= Grade::Pass
     }
@@ -189,7 +190,7 @@ impl Row {
         })
     }
 
-    /// What the cache keeps of it, if it passes.
+    /// Converts the row to its cached form. Returns `None` unless it passes.
     pub(crate) fn to_pass(&self) -> Option<Pass> {
         let test = self.shown_test().filter(|_| self.verdict == Grade::Pass)?;
         Some(Pass {
@@ -215,7 +216,7 @@ impl Row {
         Row { reason, evidence, ..Row::without_run(challenge, Some(solution), Grade::NotRun) }
     }
 
-    /// Grades the runs whose metrics count.
+    /// Builds a row from the main runs, with their worst verdict and their worst metrics.
     pub(crate) fn of(
         challenge: &'static Challenge,
         solution: &Solution,
@@ -230,7 +231,7 @@ impl Row {
             true => run.verdict.max(Grade::Missed),
             false => run.verdict,
         };
-        // Of equals the first, which has the lowest seed.
+        // Reverse the runs so that a tie goes to the first, which has the lowest seed.
         let worst = runs.iter().rev().max_by_key(verdict_of).expect("there is a seed");
         let row = Row {
             figures,
@@ -241,13 +242,14 @@ impl Row {
         row.showing(worst, frontend)
     }
 
-    /// Adds the runs that must be valid, and whose metrics do not count.
+    /// Adds the failures and warnings of the further runs to the row. Their metrics are not reported.
     pub(crate) fn with_further(mut self, runs: &[Arc<Run>], frontend: &dyn Frontend) -> Row {
         self.wall_seconds += wall_seconds(runs);
         if let Some(failed) = runs.iter().find(|run| run.verdict > Grade::Missed) {
             return Row { verdict: failed.verdict, ..self }.showing(failed, frontend);
         }
-        // A short or dense run has errors and late replies by design, but a transaction must never contradict itself.
+        // Most warnings of further runs are omitted, because short and dense runs provoke errors and late
+        // replies. A transaction that contradicts itself is always worth reporting.
         let contradiction = |run: &Run| {
             let mut warnings = run.results.warnings.iter();
             warnings
@@ -295,7 +297,7 @@ impl Row {
         test
     }
 
-    /// Whether it misses its targets by no more than metrics vary between runs.
+    /// Whether the row misses its targets by no more than the usual variation between runs.
     pub(crate) fn is_near_miss(&self) -> bool {
         let is_near = |metric: &Metric| {
             metric.below.is_none_or(|below| metric.value.is_some_and(|value| value < below * NEAR_MISS))
@@ -315,17 +317,18 @@ impl Row {
         self.shown.as_ref().map(|run| &run.test).or(self.cached_test.as_ref())
     }
 
-    /// Whether a run was graded, now or earlier. Only then does the row have a replay command.
+    /// Whether the row comes from a run, fresh or cached. Only then does it have a replay command.
     pub fn has_run(&self) -> bool {
         self.shown_test().is_some()
     }
 
-    /// Why it does not pass, with the evidence and the replay command.
+    /// Why the solution does not pass, with the evidence and the replay command.
     pub fn cause(&self) -> Option<String> {
         self.reason.as_ref().and_then(|_| self.remarks(true, &[]))
     }
 
-    /// The text below the table. `has_rivals`: whether the challenge has other solutions. It does not repeat `earlier` rows.
+    /// The row's explanation, printed below the table. A cause that an `earlier` row shares is not repeated.
+    /// `has_rivals` says whether the challenge has other solutions.
     fn remarks(&self, has_rivals: bool, earlier: &[Row]) -> Option<String> {
         let subject = if has_rivals {
             format!("challenge {} ({})", self.challenge, self.plugin)
@@ -342,7 +345,7 @@ impl Row {
             None => "was not run".to_owned(),
         };
         let mut text = match earlier.iter().find(|other| self.has_cause_of(other)) {
-            // Its targets are its own.
+            // Challenges that share a run have different targets, so the reason is still printed.
             Some(other) if self.verdict == Grade::Missed => findings::line(
                 "",
                 &format!("{subject} {what}: {reason}; the run is that of {}", other.challenge),
@@ -363,7 +366,7 @@ impl Row {
         Some(text.trim_end().to_owned())
     }
 
-    /// The texts below a table of these rows, each with its row.
+    /// The explanations to print below a table of these rows, each with its row.
     pub fn remarks_of(rows: &[Row]) -> Vec<(&Row, String)> {
         remarks(rows, None)
     }
@@ -372,7 +375,8 @@ impl Row {
         self.shown.as_ref()?.confirmation.as_deref()
     }
 
-    /// The circumstances of its failure and the run's other findings, without the violation itself.
+    /// The text that introduces a shrunk run: the circumstances of the failure and the run's other findings,
+    /// without the violation itself.
     fn introduction(&self) -> Option<String> {
         let run = self.shown.as_ref()?;
         let (challenge, circumstances, leads) =
@@ -383,7 +387,8 @@ impl Row {
         ))
     }
 
-    /// Whether it failed in the same run as another row of its solution, or could not start for the same reason.
+    /// Whether this row and `other` have the same solution, and failed in the same run or were aborted for
+    /// the same reason.
     fn has_cause_of(&self, other: &Row) -> bool {
         let (Some(run), Some(other_run)) = (&self.shown, &other.shown) else { return false };
         let failure =
@@ -414,7 +419,8 @@ fn warnings(runs: &[Arc<Run>]) -> Vec<String> {
     let mut coverage = Coverage::default();
     for results in runs.iter().filter(|run| run.verdict == Grade::Pass).map(|run| &run.results) {
         coverage.runs += 1;
-        // A further series tests a risk of duplicate IDs, and other series add the faults that one run lacks.
+        // Hide the warnings that further series resolve: they test for duplicate IDs, and inject the faults
+        // that one run lacks.
         let is_shown = |warning: &&Finding| {
             warning.is_strict || !matches!(warning.kind, Anomaly::NothingJudged | Anomaly::DuplicateId)
         };
@@ -427,8 +433,8 @@ fn warnings(runs: &[Arc<Run>]) -> Vec<String> {
     coverage.lines().into_iter().chain(of_runs.into_iter().flatten()).collect()
 }
 
-/// The texts below the table. A build error that several rows share is printed once.
-/// The row at `shrunk` comes last, and only introduces its shrunk run.
+/// The explanations to print below the table. A build error that several rows share is printed once. The row
+/// at `shrunk` comes last, and only introduces its shrunk run.
 pub(super) fn remarks(rows: &[Row], shrunk: Option<usize>) -> Vec<(&Row, String)> {
     let is_repeated = |at: usize| {
         let is_same =

@@ -1,4 +1,4 @@
-//! What is kept of one run of a challenge: its results, and the explanations that need its history.
+//! Runs one test of a challenge, and keeps its results and the explanations that need its history.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -20,39 +20,42 @@ use super::list::{Challenge, Demand, Series};
 use super::row::Grade;
 use crate::Invocation;
 
-/// A run that completes less than one in this many of the requested operations has stalled.
+/// A run has stalled if it completes less than `1 / STALLED_SHARE` of the requested operations.
 const STALLED_SHARE: f64 = 10.0;
 
-/// A flood over 3d's grid takes fewer events than this. A node that repeats its messages forever would take minutes to finish.
+/// The number of events after which a run that exceeds its message budget is stopped. Flooding 3d's grid
+/// takes fewer, but a node that repeats its messages forever would run for minutes.
 const PATIENCE_EVENTS: u64 = 300_000;
 
-/// At the rate of 3d, this load has about five broadcasts.
+/// The duration of a minimal load. At the rate of 3d, it has about five broadcasts.
 const FEW_OPERATIONS_NS: u64 = 100_000_000;
 
-/// Maelstrom's round trips through pipes take longer than this.
+/// A lower bound on a client's round trip through Maelstrom's pipes.
 const REAL_ROUND_TRIP_NS: u64 = 20_000;
 
 /// A finished run.
 pub(super) struct Run {
     pub series: Series,
-    /// Its flags, with the seed.
+    /// The run's flags and seed.
     pub test: Invocation,
-    /// `Missed` if it was cut short. Otherwise targets do not affect it, because challenges with different targets share a run.
+    /// The run's grade, which is `Missed` only if the run was stopped at its message budget. Targets are
+    /// checked separately, because challenges with different targets share a run.
     pub verdict: Grade,
     pub results: Results,
-    /// How long it took, without waiting for other runs.
+    /// The run's wall-clock time, excluding the wait for a free core.
     pub wall_seconds: f64,
-    /// The lines that support the reason why it is not valid.
+    /// The lines of evidence for a failure. Empty if the run is valid.
     pub evidence: Vec<String>,
-    /// How to repeat its failure natively, if it had no faults.
+    /// Advice on reproducing the failure natively, if the run had no faults.
     pub confirmation: Option<String>,
-    /// Why it misses the targets of a challenge, by the challenge's ID.
+    /// The explanation of each challenge's missed targets, by challenge ID.
     pub misses: BTreeMap<&'static str, Vec<String>>,
-    /// Whether it has several nodes, which never tried to send a message to each other or to a service, and did not fail either.
+    /// Whether the cluster had several nodes that ran without failing, but never tried to contact each other
+    /// or a service. That suggests a single-node solution.
     pub is_solitary: bool,
     /// Whether a node stopped answering for good. That fails a challenge in every series.
     pub has_unresponsive_node: bool,
-    /// Whether it passes although IDs were equal, because a real client could not have sent its requests that fast.
+    /// Whether duplicate IDs were excused, because a real client could not have sent its requests that fast.
     has_instant_duplicates: bool,
 }
 
@@ -128,7 +131,7 @@ impl Run {
         }
     }
 
-    /// The value of a metric. A run that was cut short has measured only its cost.
+    /// The value of a metric. Latencies are infinite if the run was stopped at its message budget.
     pub fn figure(&self, figure: Figure) -> f64 {
         if self.verdict == Grade::Missed && figure.is_time() {
             f64::INFINITY
@@ -137,8 +140,9 @@ impl Run {
         }
     }
 
-    /// Whether a kafka run failed only because messages were never polled, while polls timed out and sends did not. A final poll
-    /// reads thousands of messages, which takes too long at 1 ms of latency if the node fetches them one by one.
+    /// Whether a kafka run failed only because messages were never polled, while polls timed out and sends
+    /// did not. A final poll reads thousands of messages, which takes too long at 1 ms of latency if the node
+    /// fetches them one by one.
     pub fn has_only_slow_polls(&self) -> bool {
         let results = &self.results;
         let has_timeouts = |f: &str| results.stats.by_f.get(f).is_some_and(|counts| counts.info_count > 0);
@@ -156,7 +160,8 @@ impl Run {
         workload.valid == Valid::False && nodes.crashes.is_empty() && stats.total.valid == Valid::True
     }
 
-    /// A warning if, without any fault, the nodes were so slow that the clients could send only a small part of the load.
+    /// A warning if, without any fault, the nodes were so slow that the clients could send only a small part
+    /// of the load.
     pub fn stall(&self) -> Option<String> {
         let (spec, count) = (&self.test.spec, self.results.stats.total.count);
         let wanted = spec.rate * spec.time_limit;
@@ -168,7 +173,7 @@ impl Run {
         })
     }
 
-    /// A warning if it passes only because its duplicate IDs cannot occur under Maelstrom.
+    /// A warning if the run passes only because its duplicate IDs cannot occur under Maelstrom.
     pub fn clock_ids(&self) -> Option<String> {
         self.has_instant_duplicates.then(|| {
             "one client got the same ID twice within microseconds, so the IDs seem to come from a clock. Maelstrom does not send requests \
@@ -191,7 +196,8 @@ impl Run {
         })
     }
 
-    /// Whether it failed only in ways that a lack of processor time can cause: replies came late, or not at all.
+    /// Whether the run failed only in ways that a lack of CPU time can cause: replies came late, or not at
+    /// all.
     pub fn may_be_overloaded(&self) -> bool {
         let results = &self.results;
         let is_late = |finding: &Finding| {
@@ -212,7 +218,7 @@ fn is_storm(outcome: &Outcome) -> bool {
     outcome.run.aborted.as_ref().is_some_and(|aborted| matches!(aborted.failure, Failure::Storm { .. }))
 }
 
-/// Whether the traffic of a few operations ends by itself.
+/// Whether the nodes eventually stop sending messages after a load of only a few operations.
 fn has_finite_traffic(plan: &Plan, test: &Test) -> bool {
     let mut test = Test { time_limit_ns: FEW_OPERATIONS_NS, max_events: PATIENCE_EVENTS, ..test.clone() };
     test.variation.message_loops = Some(MessageLoops::Allow);
@@ -220,7 +226,8 @@ fn has_finite_traffic(plan: &Plan, test: &Test) -> bool {
     run.aborted.is_none() && run.events < PATIENCE_EVENTS
 }
 
-/// Whether the only violations are IDs that one client got repeatedly, in less time than a real round trip takes.
+/// Whether the only violations are IDs that one client got repeatedly, in less time than a real round trip
+/// takes.
 fn has_only_instant_duplicates(Outcome { run, results, .. }: &Outcome) -> bool {
     if results.valid != Valid::False
         || results.violations.iter().any(|finding| finding.kind != Anomaly::DuplicateId)
@@ -234,7 +241,7 @@ fn has_only_instant_duplicates(Outcome { run, results, .. }: &Outcome) -> bool {
             invocations.insert(op.process, op.time_ns);
             true
         }
-        // The simulator may preempt the program after it has read the clock, which delays the reply.
+        // Compare invocation times, because preemption after the program reads its clock can delay the reply.
         Kind::Ok => {
             let first = *first_uses.entry(&op.value).or_insert(op);
             first.process == op.process && invocations[&op.process] < first.time_ns + REAL_ROUND_TRIP_NS
@@ -247,8 +254,8 @@ fn is_cost(target: &Target) -> bool {
     target.figure == Figure::MsgsPerOp
 }
 
-/// Runs a test, and returns whether it was cut short because it can no longer meet any of the challenges' limits on messages. That
-/// happens only after this many `events`.
+/// Runs a test, and returns whether it was stopped early for exceeding the message targets of all
+/// `challenges`. A run is never stopped before it has taken `events` events.
 fn run_within_budget(
     plan: &Plan,
     test: &Test,
@@ -259,7 +266,7 @@ fn run_within_budget(
     let limits = challenges.iter().flat_map(|challenge| challenge.targets).filter(|target| is_cost(target));
     let per_op =
         limits.map(|target| target.below).reduce(f64::max).filter(|_| plan.trial.subject.is_deterministic());
-    // The number of operations varies by a few percent.
+    // Add a margin, because the actual number of operations varies by a few percent.
     let operations = 1.1 * test.rate * test.time_limit_ns as f64 / 1e9;
     let budget = per_op.map(|per_op| Budget { events, messages: (per_op * operations) as usize });
     let mut test = test.clone();
@@ -271,8 +278,9 @@ fn run_within_budget(
     (outcome, is_cut_short)
 }
 
-/// The strict results of a run in which a node's final read lacks a value. Maelstrom fails such a run only if that node happens to
-/// read last. Other strict findings, such as a value that is listed twice, never fail fly.io's tests.
+/// The strict results of a run in which a node's final read lacks a value. Maelstrom fails such a run only if
+/// that node happens to read last. Other strict findings, such as a value that is listed twice, never fail
+/// fly.io's tests.
 fn with_unspread_values(test: &Test, Outcome { run, results, .. }: &Outcome) -> Option<Results> {
     let is_unspread = |warning: &Finding| warning.is_strict && warning.kind == Anomaly::LostElement;
     (results.valid == Valid::True && results.warnings.iter().any(is_unspread)).then_some(())?;

@@ -1,4 +1,4 @@
-//! From the command line and the working directory to the entries that are graded.
+//! Selects the solutions to grade from the command line and the working directory.
 
 use std::fs;
 use std::path::Path;
@@ -25,7 +25,7 @@ const MAX_OMISSIONS: usize = 12;
 pub enum Origin {
     /// The plugins that come with the host.
     Bundled,
-    /// The command line names them. A program's path may be a directory with several programs.
+    /// The solutions named on the command line. A program's path may be a directory with several programs.
     Given(Vec<Solution>),
     /// The working directory, and its `host.toml`.
     Repository,
@@ -35,27 +35,29 @@ pub enum Origin {
 #[derive(Default)]
 pub(super) struct Selection {
     pub entries: Vec<Entry>,
-    /// What the user should know about the choice.
+    /// Notes for the user about the selection, such as skipped programs.
     pub notes: Vec<String>,
     pub is_bundled: bool,
 }
 
-/// Where a selection runs its probes, and who gets its entries.
+/// The resources for building and probing candidates, and the callback that receives the selected entries.
 #[derive(Clone, Copy)]
 pub(super) struct Work<'w> {
     pub slots: &'w Slots,
     pub frontend: &'w dyn Frontend,
-    /// Receives each entry as soon as its solution is built, and returns when there is a core for the next build.
+    /// Receives each entry as soon as its solution is built, and returns when there is a core for the next
+    /// build.
     pub submit: &'w dyn Fn(&Entry),
 }
 
 impl Selection {
-    /// Selects and builds the solutions of the `requested` challenges, or of all challenges if there are none.
+    /// Selects and builds the solutions of the `requested` challenges, or of all challenges if there are
+    /// none.
     pub fn of(origin: &Origin, requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
         Selection::of_own(origin, requested, work)?.map_or_else(|| bundled(requested, work), Ok)
     }
 
-    /// Like [`Selection::of`], but `None` in place of the bundled plugins.
+    /// Like [`Selection::of`], but returns `None` instead of falling back to the bundled plugins.
     pub fn of_own(
         origin: &Origin,
         requested: &[&'static Challenge],
@@ -68,7 +70,7 @@ impl Selection {
         }
     }
 
-    /// Whether some nodes will be processes.
+    /// Whether any selected solution runs as a native process.
     pub fn has_native(&self) -> bool {
         self.entries.iter().filter_map(Entry::runnable).any(Solution::is_native)
     }
@@ -92,7 +94,7 @@ impl Selection {
         selection
     }
 
-    /// Notes what is not graded, unless the user has named challenges and each has a solution.
+    /// Adds a note for each skipped program, unless the user has named challenges and each has a solution.
     fn note_skipped(&mut self, skipped: impl Iterator<Item = String>, requested: &[&'static Challenge]) {
         if requested.is_empty() || self.entries.iter().any(|entry| entry.solution.is_none()) {
             self.notes.extend(skipped.map(|text| format!("skipping {text}")));
@@ -116,7 +118,7 @@ fn wanted(requested: &[&'static Challenge]) -> impl Iterator<Item = &'static Cha
         .filter(|challenge| requested.is_empty() || requested.iter().any(|other| other.id == challenge.id))
 }
 
-/// Runs each of the wanted challenges on the solution that `solution_of` gives.
+/// Assigns to each requested challenge the solution that `solution_of` returns, and builds it.
 fn fixed(
     requested: &[&'static Challenge],
     solution_of: impl Fn(&Challenge) -> Solution,
@@ -157,7 +159,7 @@ fn given(solutions: &[Solution], requested: &[&'static Challenge], work: Work<'_
     Ok(selection)
 }
 
-/// The programs that a path of the command line stands for: itself, or those inside it.
+/// Expands a path from the command line to the program at that path, or to the programs below it.
 fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidate>> {
     let itself = || vec![Candidate::of(solution.clone())];
     let Solution::Program { path, arguments, env } = solution else { return Ok(itself()) };
@@ -182,21 +184,23 @@ fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidat
         [] if is_pattern => {
             bail!("{} matches no Maelstrom program in Go, Rust, Python or JavaScript", path.display())
         }
-        // Building it again gives the error with its advice.
+        // Keep the path, so that its build reports the error with advice.
         [] => Ok(itself()),
         [only] if only.foreign.is_some() => Ok(itself()),
         _ => Ok(found),
     }
 }
 
-/// `None` if the working directory has no source code, and the repository around it has no solution.
+/// Selects solutions from the working directory or its repository. Returns `None` if the directory has no
+/// source code and the repository has no solution.
 fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Option<Selection>> {
     let here = dunce::canonicalize(".")?;
     if is_host_checkout(&here) {
         return Ok(None);
     }
     let mut found = search(&here)?;
-    // A directory such as `docs` belongs to the repository around it. A home directory may be a repository of settings.
+    // From a subdirectory such as `docs`, search the enclosing repository too. Skip the home directory, which
+    // may be a dotfiles repository.
     let repository = discovery::repository_of(&here);
     let is_project = |root: &&Path| {
         *root != here && !is_host_checkout(root) && std::env::home_dir().as_deref() != Some(*root)
@@ -254,7 +258,8 @@ fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Option
     Ok(Some(selection))
 }
 
-/// The error for source code among which there is no solution. The bundled plugins must not pass in its place.
+/// The error for a directory that has source code but no solution. Grading the bundled plugins instead would
+/// report a misleading pass.
 fn no_solution(omissions: &[Omission], requested: &[&'static Challenge]) -> anyhow::Error {
     let mut list: String =
         omissions.iter().take(MAX_OMISSIONS).map(|omission| format!("\n  {omission}")).collect();
@@ -272,7 +277,7 @@ fn has_solution((discovery, pinned): &(Discovery, Vec<Pinned>)) -> bool {
     !discovery.is_empty() || !pinned.is_empty()
 }
 
-/// The code and the pins below a directory. Outer files take precedence.
+/// Finds the solutions and the pins below a directory. Outer `host.toml` files take precedence.
 fn search(root: &Path) -> Result<(Discovery, Vec<Pinned>)> {
     let discovery = Discovery::of_own(root)?;
     let mut pinned: Vec<Pinned> = Vec::new();
@@ -307,14 +312,15 @@ fn pins_above(here: &Path, root: &Path) -> Result<Vec<Pinned>> {
     Ok(pinned)
 }
 
-/// `first`, and the challenges that only `second` pins.
+/// Merges two lists of pins. `first` wins if both pin a challenge.
 fn merged(mut first: Vec<Pinned>, mut second: Vec<Pinned>) -> Vec<Pinned> {
     second.retain(|(challenge, _)| first.iter().all(|(known, _)| known.id != challenge.id));
     first.extend(second);
     first
 }
 
-/// Whether a directory is a checkout of this project, or its `host` package. The programs there are test fixtures.
+/// Whether a directory is a checkout of this project, or its `host` package. The programs there are test
+/// fixtures.
 fn is_host_checkout(directory: &Path) -> bool {
     let root = if directory.ends_with("host") { directory.parent().unwrap_or(directory) } else { directory };
     ["wit/node.wit", "guest-sdk/Cargo.toml", "host/Cargo.toml"].iter().all(|file| root.join(file).is_file())

@@ -1,5 +1,5 @@
-//! Shares the machine between runs. Simulated runs take a core each. Real-time runs mostly wait, so several share a core, unless
-//! they measure latency.
+//! Shares the machine between runs. Simulated runs take a core each. Real-time runs mostly wait, so several
+//! share a core, unless they measure latency.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use glomers_simulator::Test;
 
 use super::list::Challenge;
 
-/// The slots of one core. A node of a real-time run takes one.
+/// The number of slots per core. Each node of a real-time run takes one slot.
 const PER_CORE: usize = 8;
 
 /// A real-time run takes one more slot for this many operations per second.
@@ -28,7 +28,8 @@ pub(super) struct Slots {
 
 struct State {
     free: usize,
-    /// The runs that wait, each with its ticket. Only the first may start, so that small runs cannot overtake a large one.
+    /// The waiting runs, ordered by priority and then by arrival. Only the first may start, so that small
+    /// runs cannot starve a large one.
     queue: BTreeSet<(Priority, u64)>,
     tickets: u64,
 }
@@ -36,12 +37,12 @@ struct State {
 /// The order in which waiting runs start.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Priority {
-    /// Later builds wait for it.
+    /// Builds and probes come first, because later builds wait for them.
     Selection,
     Run {
-        /// The cheapest challenge finishes first.
+        /// The challenge's position in the grading order, so that the cheapest one finishes first.
         rank: usize,
-        /// The main run decides whether further runs count.
+        /// Main runs start first, because their failure makes the further runs unnecessary.
         is_further: bool,
         /// Long runs start early, so that short ones keep all cores busy at the end.
         cost: Reverse<u64>,
@@ -61,7 +62,7 @@ impl Priority {
 pub(super) enum Need<'t> {
     Core,
     RealTime(&'t Test),
-    /// Nothing else may run.
+    /// The whole machine, with no concurrent run.
     Machine,
 }
 
@@ -82,7 +83,7 @@ impl Slots {
         }
     }
 
-    /// Waits until the run fits.
+    /// Blocks until this request is first in the queue and enough slots are free, and takes them.
     pub fn reserve(&self, need: Need<'_>, priority: Priority) -> Reservation<'_> {
         let count = self.all.min(match need {
             Need::Core => PER_CORE,

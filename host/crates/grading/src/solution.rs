@@ -1,4 +1,4 @@
-//! What a challenge is run on, how it is built, and how a test names it.
+//! The kinds of solution, and how each is built and turned into a test.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -16,10 +16,10 @@ use glomers_toolchains::{Missing, from_here, subprocess};
 use super::list::Challenge;
 use crate::{Code, Frontend, Invocation};
 
-/// Runs the commands of `host.toml`.
+/// The shell that runs the commands of `host.toml`.
 const SHELL: &str = "/bin/sh";
 
-/// Lines of a failed build command that are shown. Build tools print the error last.
+/// How many final lines of a failed build's output are shown. Build tools print the error last.
 const BUILD_LINES: usize = 20;
 
 /// The exit status of a shell that cannot find a command.
@@ -43,36 +43,36 @@ impl BuildError {
 /// A node to grade. Paths are absolute, or relative to the working directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Solution {
-    /// A name, a component, or the source directory of a plugin.
+    /// A plugin, given by its name, its component file or its source directory.
     Plugin {
-        /// As for `--plugin`.
+        /// The plugin's name or path, as `--plugin` accepts it.
         name: String,
-        /// As for `--set`.
+        /// The plugin's settings, as `--set` passes them.
         settings: Vec<(String, String)>,
     },
     /// An ordinary program in the simulator.
     Program {
-        /// As for `--program`.
+        /// The program's path, as `--program` accepts it.
         path: PathBuf,
-        /// Its arguments.
+        /// The program's command-line arguments.
         arguments: Vec<OsString>,
-        /// Its environment variables.
+        /// The program's environment variables.
         env: Vec<(String, String)>,
     },
     /// A native executable.
     Executable {
-        /// As for `--bin`.
+        /// The executable's path, as `--bin` accepts it.
         path: PathBuf,
-        /// Its arguments.
+        /// The executable's command-line arguments.
         arguments: Vec<OsString>,
     },
     /// A shell command that starts a native node in `directory`, and the command that builds it.
     Command {
-        /// Starts a node.
+        /// The shell command that starts a node.
         line: String,
-        /// Runs once, before any node starts.
+        /// The build command, which runs once before any node starts.
         build: Option<String>,
-        /// The directory of its `host.toml`.
+        /// The directory of the `host.toml` that defines the commands.
         directory: PathBuf,
     },
 }
@@ -96,7 +96,7 @@ impl Solution {
         Solution::Plugin { name, settings: Vec::new() }
     }
 
-    /// The file or directory that it is built from, unless it is a command.
+    /// The solution's file or directory, or `None` for a shell command.
     pub(crate) fn path(&self) -> Option<&Path> {
         match self {
             Solution::Plugin { name, .. } => Some(Path::new(name)),
@@ -114,7 +114,8 @@ impl Solution {
         })
     }
 
-    /// Builds and compiles it, so that its tests only have to load it. Errors suggest commands with the flags of `challenge`.
+    /// Builds and compiles the solution, so that its tests only have to load it. Errors suggest commands with
+    /// the flags of `challenge`.
     pub(crate) fn build(&self, challenge: &Challenge, frontend: &dyn Frontend) -> Result<()> {
         if let Solution::Command { build: Some(line), directory, .. } = self {
             run_build(line, directory, frontend.loader())?;
@@ -122,7 +123,8 @@ impl Solution {
         self.test(challenge.spec(), frontend)?.plan(frontend).map(drop)
     }
 
-    /// Whether both run the same code with the same features, whatever their arguments. A directory stands for the only program in it.
+    /// Whether both solutions run the same code with the same features, whatever their arguments. A directory
+    /// stands for the only program in it.
     pub(crate) fn is_same_code(&self, other: &Solution) -> bool {
         let real = |solution: &Solution| Variant::find(solution.path()?).ok();
         let contains = |outer: &Path, inner: &Path| {
@@ -138,7 +140,7 @@ impl Solution {
         }
     }
 
-    /// Whether one build serves both.
+    /// Whether building this solution also builds `other`.
     pub(crate) fn shares_build_with(&self, other: &Solution) -> bool {
         match (self, other) {
             (
@@ -149,7 +151,7 @@ impl Solution {
         }
     }
 
-    /// The test that runs `spec` on it.
+    /// Creates the test that runs this solution with the options in `spec`.
     pub(crate) fn test(&self, mut spec: TestSpec, frontend: &dyn Frontend) -> Result<Invocation> {
         let (code, arguments) = match self {
             Solution::Plugin { name, settings } => {
@@ -163,7 +165,8 @@ impl Solution {
             }
             Solution::Executable { path, arguments } => (Code::Executable(path.clone()), arguments.clone()),
             Solution::Command { line, directory, .. } => {
-                // Nodes start in the temporary directory, as they do under Maelstrom.
+                // The `cd` is needed because nodes start in the temporary directory, as they do under
+                // Maelstrom.
                 let script = format!("cd {} && {line}", quoted(&directory.to_string_lossy()));
                 (Code::Executable(SHELL.into()), vec!["-c".into(), script.into()])
             }
@@ -171,24 +174,25 @@ impl Solution {
         Ok(Invocation { code, arguments, spec, seed: None, targets: Vec::new() })
     }
 
-    /// Whether it can be started from this directory. A command belongs to the directory of its `host.toml`.
+    /// Whether the solution can be started from `here`. A shell command runs only in the directory of its
+    /// `host.toml`.
     pub(crate) fn runs_in(&self, here: &Path) -> bool {
         !matches!(self, Solution::Command { directory, .. } if directory != here)
     }
 
-    /// Whether its nodes are processes that run in real time.
+    /// Whether the solution's nodes are native processes that run in real time.
     pub(crate) fn is_native(&self) -> bool {
         matches!(self, Solution::Executable { .. } | Solution::Command { .. })
     }
 }
 
-/// Its name in the table.
+/// Formats the solution's name for the results table.
 impl fmt::Display for Solution {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Solution::Plugin { name, settings } => {
                 f.write_str(name)?;
-                // The settings of a user's plugin are on the command line or in `host.toml`, and can be long.
+                // Show settings only for bundled plugins. Users already know their own, which can be long.
                 let is_bundled =
                     super::list::CHALLENGES.iter().any(|challenge| *self == Solution::bundled(challenge));
                 settings

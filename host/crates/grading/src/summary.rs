@@ -1,4 +1,4 @@
-//! The rows of one command, and what follows from them: the remarks, the pins, and whether it passed.
+//! The overall result of grading: the rows, their explanations, the pins to save, and the verdict.
 
 use std::path::Path;
 
@@ -12,10 +12,10 @@ use super::row::{self, Grade, Row};
 use super::selection::Selection;
 use crate::Invocation;
 
-/// A graded selection.
+/// The results of grading all selected solutions.
 pub struct Summary {
     selection: Selection,
-    /// One for each entry.
+    /// One row for each entry of `selection`, in the same order.
     rows: Vec<Row>,
     /// Whether the user named the challenges. Each must then be tested.
     is_requested: bool,
@@ -23,7 +23,7 @@ pub struct Summary {
 
 impl Summary {
     pub(super) fn new(mut selection: Selection, mut rows: Vec<Row>, is_requested: bool) -> Summary {
-        // Of several programs for one workload, some may not attempt a part that another one solves.
+        // Omit a `not started` row if another program has a row for the same challenge.
         while let Some(at) =
             rows.iter().position(|row| row.verdict == Grade::NotStarted && row.has_rivals(&rows))
         {
@@ -33,12 +33,12 @@ impl Summary {
         Summary { selection, rows, is_requested }
     }
 
-    /// The rows that decide whether it passed.
+    /// The rows that determine the overall verdict.
     pub fn counted(&self) -> impl Iterator<Item = &Row> {
         self.rows.iter().filter(|row| self.is_requested || row.verdict.is_graded())
     }
 
-    /// Whether some row counts, and all that count pass.
+    /// Whether [`Summary::counted`] has at least one row, and all of its rows pass.
     pub fn has_passed(&self) -> bool {
         self.counted().next().is_some() && self.counted().all(|row| row.verdict == Grade::Pass)
     }
@@ -48,13 +48,13 @@ impl Summary {
         &self.rows
     }
 
-    /// Like [`Row::remarks_of`], if the caller goes on to show a shrunk run of [`Summary::shown_test`]. That failure comes last, without
-    /// its evidence.
+    /// Like [`Row::remarks_of`], for a caller that then prints a shrunk run of [`Summary::shown_test`]. That
+    /// test's failure comes last, without its evidence.
     pub fn remarks_before_shrunk_run(&self) -> Vec<(&Row, String)> {
         row::remarks(&self.rows, self.rows.iter().position(|row| row.has_run() && row.verdict != Grade::Pass))
     }
 
-    /// What was tested and what was not, where the table does not show it.
+    /// Notes about skipped programs and untested challenges, which the table does not show.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = self.selection.notes.clone();
         if self.selection.is_bundled {
@@ -83,12 +83,12 @@ impl Summary {
         notes
     }
 
-    /// The test that each row shows.
+    /// The test that each row's replay command runs.
     pub fn shown_tests(&self) -> impl Iterator<Item = &Invocation> {
         self.rows.iter().filter_map(Row::shown_test)
     }
 
-    /// The test that shows the first failure, or else the first test, and whether it is invalid.
+    /// The test of the first failing row, or else of the first row that ran, and whether it is invalid.
     pub fn shown_test(&self) -> Option<(&Invocation, bool)> {
         let ran = || self.rows.iter().filter_map(|row| Some((row, row.shown_test()?)));
         let (row, test) = ran().find(|(row, _)| row.verdict != Grade::Pass).or_else(|| ran().next())?;

@@ -3,8 +3,8 @@
 use toml_edit::visit::{self, Visit};
 use toml_edit::{Array, Decor, InlineTable, Item, RawString, Table, TableLike, Value};
 
-/// Sets the entry `name` of a table. An entry with a header keeps that form if it can. Comments inside the old entry move to the
-/// start of the new one.
+/// Sets the entry `name` of a table. An entry with a header keeps that form if it can. Comments inside the
+/// old entry move to the start of the new one.
 pub(super) fn replace(table: &mut Item, name: &str, mut new: Value) {
     let mut comments = Comments::default();
     match table.get_mut(name) {

@@ -1,4 +1,5 @@
-//! Recognizes nodes in languages that the simulator cannot run, so that the user gets a command for `host.toml`.
+//! Recognizes nodes in languages that the simulator cannot run, so that the user gets a command for
+//! `host.toml`.
 
 use glomers_campaign::trial::spec::shell::quoted_path;
 use glomers_toolchains::from_here;
@@ -10,7 +11,7 @@ use super::{Program, is_node, mentions_reply, repository_of, suggestions};
 struct Language {
     name: &'static str,
     extensions: &'static [&'static str],
-    /// The interpreter, if a program can be a single script with a `#!` line.
+    /// The interpreter's command, if a program can be a single script with a `#!` line.
     interpreter: Option<&'static str>,
 }
 
@@ -55,13 +56,13 @@ const LANGUAGES: &[Language] = &[
 /// Source code of a node that needs commands in `host.toml`.
 pub(crate) struct Project {
     pub language: &'static str,
-    /// A file that speaks the protocol.
+    /// A source file that mentions Maelstrom's protocol.
     pub file: String,
     /// The suggested lines for the `[challenges]` table of `host.toml`.
     pub pins: String,
 }
 
-/// The extensions of source files in these languages.
+/// The source file extensions of the languages that run only natively.
 pub fn extensions() -> impl Iterator<Item = &'static str> {
     LANGUAGES.iter().flat_map(|language| language.extensions).copied()
 }
@@ -85,7 +86,7 @@ pub(super) fn scripts(tree: &Tree) -> Vec<Program<'_>> {
     tree.sources.iter().filter(|source| mentions_reply(&[source])).filter_map(program).collect()
 }
 
-/// A node in a language of which `programs` has none.
+/// Finds a node in a native-only language for which `programs` contains no script.
 pub(super) fn project(tree: &Tree, programs: &[Program<'_>]) -> Option<Project> {
     let has_script =
         |name: &str| programs.iter().flat_map(|program| &program.native).any(|(known, _)| *known == name);

@@ -32,7 +32,7 @@ pub(super) fn programs(tree: &Tree) -> (Vec<Program<'_>>, Vec<Omission>) {
         importers.map(|(command, _)| command.files.all_mains().len()).sum::<usize>() == 1
     };
     for (package, libraries) in &commands {
-        // A single-file program also has the files beside it that are not programs.
+        // A single-file program is built with the files in its directory that have no `main`.
         let imports_node =
             is_node(&package.shared()) || libraries.iter().any(|other| is_node(&other.sources));
         for (list, found) in [&mut programs, &mut excluded].into_iter().zip(package.programs()) {
@@ -49,7 +49,8 @@ pub(super) fn programs(tree: &Tree) -> (Vec<Program<'_>>, Vec<Omission>) {
             }
         }
     }
-    // Some repositories mark every program `ignore`, and build it by its file name. Elsewhere such a file is a draft or a tool.
+    // Some repositories mark every program `ignore`, and build it by its file name. Elsewhere such a file is
+    // a draft or a tool.
     let is_solution =
         |program: &Program<'_>| program.standing != Standing::Uncertain || program.hint.is_definite();
     excluded.retain(is_solution);
@@ -94,7 +95,7 @@ impl<'t> Package<'t> {
         (programs, mains)
     }
 
-    /// Its programs, and those that only a file name or an arbitrary tag would select.
+    /// Returns the package's programs, followed by those that build constraints exclude.
     fn programs(&self) -> [Vec<Program<'t>>; 2] {
         let (mut programs, mains) = self.programs_with(&[]);
         let mut excluded = self.files.all_mains();
@@ -102,7 +103,7 @@ impl<'t> Package<'t> {
         let mut variants = Vec::new();
         let mut tags = self.files.custom_tags();
         tags.retain(|tag| Hint::of_feature(tag).number.is_some());
-        // Tags that only repeat the program's name are options of one solution.
+        // Tags that name the same challenge as the program's path are build options, not separate solutions.
         let is_option = |tag: &&str| {
             programs.iter().any(|program| program.hint.is_same_challenge(&Hint::of_feature(tag)))
         };

@@ -1,17 +1,19 @@
-//! Recognizes Maelstrom's own files. Users unpack its release or clone it, under any name, and some write their solutions inside.
+//! Recognizes Maelstrom's own files. Users unpack its release or clone it, under any name, and some write
+//! their solutions inside.
 
 use std::fs;
 use std::path::Path;
 
-/// Files of Maelstrom's release or repository, from its top directory. A user's repository often omits the jar.
+/// Files of Maelstrom's release or repository, from its top directory. A user's repository often omits the
+/// jar.
 const MARKERS: [&str; 5] = ["lib/maelstrom.jar", "maelstrom.jar", SOURCE, "demo/ruby", "doc/02-echo"];
 
 const SOURCE: &str = "src/maelstrom/core.clj";
 
-/// The parts of the repository that the release lacks, and that have source code.
+/// The source paths that Maelstrom's repository contains and its release omits.
 const SOURCE_PARTS: [&str; 4] = ["src/maelstrom", "test/maelstrom", "pkg/maelstrom", "project.clj"];
 
-/// Files of a `demo` directory that has been copied elsewhere.
+/// Files that identify Maelstrom's `demo` directory after it has been copied elsewhere.
 const DEMO_MARKERS: [&str; 3] =
     ["ruby/datomic_list_append.rb", "js/echo_minimal.js", "clojure/flake_ids.clj"];
 
@@ -26,7 +28,8 @@ fn is_top(directory: &Path) -> bool {
 
 /// Whether a directory holds Maelstrom's example programs.
 pub(super) fn is_demos(directory: &Path) -> bool {
-    // People copy the library for Go, which contains one example. A repository that starts from such a copy is their own.
+    // Users copy Maelstrom's Go library, which contains one example. If the copy is the root of a repository,
+    // the example counts as the user's own code.
     let is_go_library = |module: &Path| {
         let manifest = fs::read_to_string(module.join("go.mod")).unwrap_or_default();
         manifest.lines().any(|line| line.trim() == GO_LIBRARY) && super::repository_of(module) != Some(module)

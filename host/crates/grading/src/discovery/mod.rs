@@ -1,4 +1,5 @@
-//! Finds the node programs and plugins below a directory. It reads source text only, so it needs no toolchain and runs nothing.
+//! Finds the node programs and plugins below a directory. It reads source text only, so it needs no toolchain
+//! and runs nothing.
 
 mod build_files;
 mod foreign;
@@ -25,17 +26,19 @@ use super::solution::Solution;
 /// Text that shows that code speaks Maelstrom's protocol, in lower case and without underscores.
 const PROTOCOL: [&str; 4] = ["initok", "inreplyto", "maelstrom", "nodeids"];
 
-/// The reply that only one workload has, likewise, by the workload's number.
+/// Each workload's number, and a reply type that only this workload uses, in lower case and without
+/// underscores.
 const REPLIES: [(u8, &str); 6] =
     [(1, "echook"), (2, "generateok"), (3, "broadcastok"), (4, "addok"), (5, "sendok"), (6, "txnok")];
 
-/// Something that may solve a challenge.
+/// A program or plugin that may solve a challenge.
 pub(super) struct Candidate {
     pub solution: Solution,
     pub hint: Hint,
-    /// The workloads whose replies appear in its own source.
+    /// The numbers of the workloads whose reply types appear in the candidate's own source.
     pub mentions: Vec<u8>,
-    /// Its language, if the simulator cannot run that. Such a program runs only once `host.toml` names it.
+    /// The candidate's language, if the simulator cannot run it. Such a program runs only once `host.toml`
+    /// names it.
     pub foreign: Option<&'static str>,
     pub standing: Standing,
 }
@@ -43,15 +46,16 @@ pub(super) struct Candidate {
 /// How certain it is that a candidate is a node.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Standing {
-    /// Its own code, or code that it imports, speaks the protocol.
+    /// The candidate's own code, or code that it imports, mentions Maelstrom's protocol.
     Node,
-    /// Only other code in its repository does, so it may be a tool.
+    /// Only other code in the repository mentions the protocol, so the candidate may be a tool.
     Uncertain,
-    /// It may be only a part of other programs: they import it, or add a feature to it. It counts if it runs as a node.
+    /// The candidate may be only a module that other programs import or extend with a feature. It is graded
+    /// only if a probe shows that it runs as a node.
     Fallback,
 }
 
-/// What is below a directory.
+/// The result of searching a directory for solutions.
 #[derive(Default)]
 pub(super) struct Discovery {
     pub candidates: Vec<Candidate>,
@@ -59,12 +63,12 @@ pub(super) struct Discovery {
     pub project_files: Vec<PathBuf>,
     /// A node in a language for which no command can be guessed.
     pub unknown: Option<foreign::Project>,
-    /// The programs that were left out. If nothing was found, it lists all source code.
+    /// The skipped programs. If the search found no solution, this lists all source code.
     pub omissions: Vec<Omission>,
 }
 
 impl Candidate {
-    /// A solution of which only the path is known.
+    /// Creates a candidate from a solution's path alone, without reading its source.
     pub fn of(solution: Solution) -> Candidate {
         let hint = solution.path().map(hint_of).unwrap_or_default();
         Candidate { solution, hint, mentions: Vec::new(), foreign: None, standing: Standing::Node }
@@ -72,14 +76,14 @@ impl Candidate {
 }
 
 impl Discovery {
-    /// Searches `root`.
+    /// Searches `root` and its subdirectories for solutions.
     pub fn of(root: &Path) -> Result<Discovery> {
         let tree = Tree::read(root)?;
         let (go, mut omissions) = go::programs(&tree);
         let mut programs =
             [go, rust::programs(&tree), scripts::entry_points(&tree), foreign::scripts(&tree)].concat();
         programs.sort_by(|a, b| (&a.path, &a.features).cmp(&(&b.path, &b.features)));
-        // A program that is too broken to mention the protocol still has its name.
+        // If no program mentions the protocol, keep those named after a challenge: they may be unfinished.
         let has_nodes = programs.iter().any(|program| program.speaks_protocol);
         let (programs, others): (Vec<_>, Vec<_>) = programs.into_iter().partition(|program| {
             if has_nodes { program.speaks_protocol } else { program.hint.is_definite() }
@@ -108,8 +112,8 @@ impl Discovery {
         Ok(Discovery { candidates, unknown, omissions, project_files: tree.project_files })
     }
 
-    /// Like [`Discovery::of`], for a directory that the user has not chosen. It finds nothing in Maelstrom's `demo` directory, or in
-    /// that of one language there.
+    /// Like [`Discovery::of`], for a directory that the user has not chosen. It finds nothing in Maelstrom's
+    /// `demo` directory, or in a direct subdirectory of it.
     pub fn of_own(root: &Path) -> Result<Discovery> {
         let found = Discovery::of(root)?;
         Ok(match root.ancestors().take(2).find(|directory| maelstrom::is_demos(directory)) {
@@ -127,8 +131,8 @@ impl Discovery {
     }
 }
 
-/// The directories of the plugins that grading finds below `root`. There are none if `root` is itself a plugin, or is too large
-/// to search.
+/// The directories of the plugins that grading finds below `root`. There are none if `root` is itself a
+/// plugin, or is too large to search.
 pub fn plugins_below(root: &Path) -> Vec<PathBuf> {
     let Some(Ok(Tree { mut plugins, .. })) = (!tree::is_plugin(root)).then(|| Tree::read(root)) else {
         return Vec::new();
@@ -157,26 +161,26 @@ pub(super) fn variants_of(path: &Path) -> Option<Vec<Candidate>> {
     (is_one_program && variants.iter().any(|variant| variant.features.is_some())).then_some(found)
 }
 
-/// An entry point.
+/// A program's entry point, with the source files that belong to it.
 #[derive(Clone)]
 struct Program<'t> {
     /// The file or directory for `--program`.
     path: PathBuf,
-    /// The Cargo features or Go build tags that select it.
+    /// The Cargo features or Go build tags that select this program.
     features: Option<Vec<String>>,
-    /// The workloads that its code serves only with further features.
+    /// The workloads that the program handles only if further features are enabled.
     disabled_workloads: Vec<u8>,
     hint: Hint,
     /// The code that no other program shares.
     sources: Vec<&'t Source>,
     speaks_protocol: bool,
     standing: Standing,
-    /// Its language and the command that runs it, if the simulator cannot.
+    /// The program's language and start command, if the simulator cannot run it.
     native: Option<(&'static str, String)>,
 }
 
 impl<'t> Program<'t> {
-    /// A node for the simulator.
+    /// Creates a program that is assumed to be a node and to run in the simulator.
     fn new(path: PathBuf, sources: Vec<&'t Source>) -> Program<'t> {
         Program {
             hint: hint_of(&path),
@@ -191,7 +195,7 @@ impl<'t> Program<'t> {
     }
 
     fn candidate(&self) -> Candidate {
-        // The text of a variant also has the replies of the others.
+        // Feature variants share their source, so its reply types do not identify a variant's workload.
         let is_mentioned = |(number, reply): &&(u8, &str)| {
             self.features.is_none()
                 && !self.disabled_workloads.contains(number)
@@ -222,7 +226,8 @@ pub(super) fn repository_of(path: &Path) -> Option<&Path> {
     path.ancestors().find(|directory| [".git", ".hg", ".jj"].iter().any(|name| directory.join(name).exists()))
 }
 
-/// What the path says. Directories above the project say nothing about it, and the project's own name counts last.
+/// Infers a challenge from a path. Directories above the project are ignored, and the project's own name is
+/// used only if the rest of the path gives no hint.
 fn hint_of(path: &Path) -> Hint {
     let here = dunce::canonicalize(".").unwrap_or_default();
     let Ok(Variant { source: path, features }) = Variant::find(path) else { return Hint::of(path) };
@@ -238,8 +243,8 @@ fn hint_of(path: &Path) -> Hint {
     if is_better { with_project } else { own }
 }
 
-/// Whether the repository of a compiled program has code in its language that speaks the protocol. That code is often in a
-/// library.
+/// Whether the repository of a compiled program has code in its language that speaks the protocol. That code
+/// is often in a library.
 fn has_protocol(tree: &Tree, file: &Path, extensions: &[&str]) -> bool {
     let scope = repository_of(file).unwrap_or(&tree.root);
     let is_relevant =
@@ -247,7 +252,7 @@ fn has_protocol(tree: &Tree, file: &Path, extensions: &[&str]) -> bool {
     tree.sources.iter().filter(is_relevant).any(Source::speaks_protocol)
 }
 
-/// Whether these files speak the protocol.
+/// Whether these files mention Maelstrom's protocol or a workload's reply type.
 fn is_node(sources: &[&Source]) -> bool {
     sources.iter().any(|source| source.speaks_protocol()) || mentions_reply(sources)
 }

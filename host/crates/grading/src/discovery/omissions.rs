@@ -1,4 +1,5 @@
-//! Says which source code the search has skipped, and why. Without a solution, that is the command's error.
+//! Reports which source code the search skipped, and why. If no solution was found, this list becomes the
+//! command's error message.
 
 use std::fmt;
 use std::fs;
@@ -14,7 +15,7 @@ use super::{foreign, is_node, scripts};
 const OTHER_SOURCES: &str = "h hpp kts tsx jsx pyw ipynb lisp scm rkt hy fnl janet d v odin pony roc elm purs res re sml pas adb \
     f90 r m mm vb ps1 tcl raku wat sol mojo c3 ha jai nix";
 
-/// Extensions of text that quotes messages without being a node.
+/// Extensions of documents and data files, which may quote protocol messages but are never nodes.
 const DOCUMENTS: &str = "md txt rst org adoc html json jsonl edn log out svg xml yml yaml toml lock";
 
 /// The most entries of a skipped directory that are examined.
@@ -32,7 +33,7 @@ impl Omission {
         Omission { path: path.to_owned(), reason: reason.into() }
     }
 
-    /// Whether a program's path is this one, or below it.
+    /// Whether `program` is at or below the omitted path.
     pub fn contains(&self, program: &Path) -> bool {
         Variant::find(program).is_ok_and(|variant| variant.source.starts_with(&self.path))
     }
@@ -51,7 +52,8 @@ impl fmt::Display for Omission {
     }
 }
 
-/// Adds all other source code of a tree that has no solution to `known`. The files of a directory that share a reason appear once.
+/// Extends `known` with all remaining source code of a tree that has no solution. Files that share a
+/// directory and a reason are listed once.
 pub(super) fn complete(mut known: Vec<Omission>, tree: &Tree) -> Vec<Omission> {
     let sources =
         tree.sources.iter().filter_map(|source| Some(Omission::new(&source.path, reason_of(source, tree)?)));
@@ -74,7 +76,8 @@ pub(super) fn complete(mut known: Vec<Omission>, tree: &Tree) -> Vec<Omission> {
             Skip::Name => ("a directory of this name usually holds dependencies or build output", is_code),
             Skip::Link => ("links to directories are not followed", is_code),
             Skip::Maelstrom => ("it is a part of Maelstrom", is_code),
-            // Editors and other tools keep scripts in hidden directories, and a store of runs has none.
+            // Editors and other tools keep scripts in hidden directories. Report such a directory, or an
+            // apparent run store, only if it contains a node.
             Skip::Hidden => ("it is hidden", |source| is_code(source) && is_node(&[source])),
             Skip::Store => ("it has an entry `latest`, like a store of runs", |source| {
                 is_code(source) && is_node(&[source])

@@ -8,7 +8,7 @@ use super::tree::{Source, Tree};
 use super::{Program, REPLIES, Standing, has_protocol, is_node};
 use crate::names::Hint;
 
-/// A `Cargo.toml`. One that cannot be parsed is empty, and its build says why.
+/// A parsed `Cargo.toml`. An invalid file is treated as empty, because the build reports the error.
 struct Manifest<'t> {
     source: &'t Source,
     document: DocumentMut,
@@ -44,7 +44,7 @@ pub(super) fn programs(tree: &Tree) -> Vec<Program<'_>> {
         let used = || libraries.iter().filter(|(name, _)| uses(main, name));
         let unshared = used().filter(|(name, _)| mains.iter().filter(|other| uses(other, name)).count() == 1);
         program.sources.extend(unshared.flat_map(|(_, sources)| sources));
-        // The modules beside a shared `main.rs` may be its own.
+        // A `main.rs` that shares its directory with other targets may still declare the modules there.
         let has_modules = main.has_line(&["mod ", "pub mod "]);
         let modules = || tree.with_extension(&["rs"]).filter(|file| file.path.starts_with(main.directory()));
         let imports_node = used().next().is_some() || has_modules && is_node(&Vec::from_iter(modules()));
@@ -65,7 +65,8 @@ pub(super) fn programs(tree: &Tree) -> Vec<Program<'_>> {
     programs
 }
 
-/// The modules beside a `main.rs` are its own, unless other targets share them.
+/// The source files of one binary. The modules beside a `main.rs` are included unless other targets share the
+/// directory.
 fn own_sources<'t>(main: &Source, tree: &'t Tree) -> Vec<&'t Source> {
     let is_shared = ["lib.rs", "bin"].iter().any(|name| main.directory().join(name).exists());
     let has_modules = main.name() == "main.rs" && !is_shared;
@@ -109,13 +110,13 @@ impl<'t> Manifest<'t> {
             .collect()
     }
 
-    /// The features that a feature lists.
+    /// The features that `feature` enables directly.
     fn listed_by(&self, feature: &str) -> Vec<&str> {
         let list = self.document.get("features").and_then(|features| features.get(feature)?.as_array());
         list.into_iter().flatten().filter_map(|name| name.as_str()).collect()
     }
 
-    /// A feature and all that it enables, directly or not.
+    /// Returns `feature` and all features that it enables, directly or transitively.
     fn enabled_by<'m>(&'m self, feature: &'m str) -> Vec<&'m str> {
         let (mut found, mut next) = (vec![feature], 0);
         while let Some(feature) = found.get(next) {
@@ -138,7 +139,7 @@ impl<'t> Manifest<'t> {
             let test = format!("feature=\"{name}\"");
             let own = || code().filter(|file| file.path.starts_with(self.directory()));
             let is_tested = own().any(|file| file.text.replace(' ', "").contains(&test));
-            // A feature such as `uuid` may only enable a dependency.
+            // A name alone is not enough, because a feature such as `uuid` may only enable a dependency.
             match self.listed_by(name).is_empty() {
                 true => is_tested,
                 false => is_mentioned(reply),
@@ -152,15 +153,16 @@ impl<'t> Manifest<'t> {
         named.filter(is_used).collect()
     }
 
-    /// A program for each feature that selects a challenge and is off by default. Such features often exclude each other, so each
-    /// replaces those among the defaults. `is_general`: whether the package has no other binary for other workloads.
+    /// Creates a program for each non-default feature that selects a challenge. Such features often exclude
+    /// each other, so each variant disables the default features that select a challenge. `is_general` says
+    /// whether `program` is the package's main or only binary.
     fn variants(&self, program: &mut Program<'t>, is_general: bool, tree: &Tree) -> Vec<Program<'t>> {
         let mut features = self.challenge_features(tree);
         if !is_general {
             features.retain(|(_, hint)| hint.number == program.hint.number && !hint.parts.is_empty());
             features.retain(|_| program.hint.parts.is_empty());
         }
-        // Features that only repeat the program's name are options of one solution.
+        // Features that name the same challenge as the program's path are options, not separate solutions.
         if features.iter().all(|(_, hint)| hint.is_same_challenge(&program.hint)) {
             return Vec::new();
         }
@@ -178,7 +180,7 @@ impl<'t> Manifest<'t> {
         };
         let variants: Vec<_> = off.iter().map(variant).collect();
         if !variants.is_empty() {
-            // Its text has the replies of all variants.
+            // The source mentions the reply types of all variants, including those that are off by default.
             program.disabled_workloads = off.iter().filter_map(|(_, hint)| hint.number).collect();
             match on[..] {
                 [] => program.standing = Standing::Fallback,

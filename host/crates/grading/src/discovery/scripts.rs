@@ -1,4 +1,4 @@
-//! Tells the entry points among Python and JavaScript files from the modules that they import.
+//! Distinguishes the entry points among Python and JavaScript files from the modules that they import.
 
 use std::path::{Component, Path, PathBuf};
 
@@ -14,11 +14,11 @@ pub(super) const EXTENSIONS: &[&str] = &["py", "js", "mjs", "cjs", "ts", "mts", 
 const DECLARATIONS: &str = "import from export const let var function class def type interface enum declare abstract namespace \
     async if else elif try except finally catch";
 
-/// A script, and the places of the scripts that it imports.
+/// A script, with the indices of the scripts that it imports.
 struct Script<'t> {
     source: &'t Source,
     imports: Vec<usize>,
-    /// Those among them of which it needs more than types.
+    /// The subset of `imports` that is loaded at run time, which excludes type-only imports.
     loads: Vec<usize>,
 }
 
@@ -67,7 +67,8 @@ pub(super) fn entry_points(tree: &Tree) -> Vec<Program<'_>> {
     programs
 }
 
-/// Whether a script is a program, or may be one. `reach` has the scripts that each one imports, directly or not.
+/// Classifies the script at index `at`, or returns `None` if it is only a module. `reach` holds each script's
+/// transitive imports.
 fn standing(at: usize, scripts: &[Script<'_>], reach: &[Vec<usize>]) -> Option<Standing> {
     let source = scripts[at].source;
     if source.name() == "__init__.py" {
@@ -75,7 +76,7 @@ fn standing(at: usize, scripts: &[Script<'_>], reach: &[Vec<usize>]) -> Option<S
     }
     let importers: Vec<_> =
         (0..scripts.len()).filter(|other| *other != at && reach[*other].contains(&at)).collect();
-    // Some of the files that import each other, and that nothing else imports, must be programs.
+    // An import cycle that no other file imports must contain a program. Choose its likeliest member.
     if importers.iter().all(|other| reach[at].contains(other)) {
         let rank = |at: usize| {
             let source = scripts[at].source;
@@ -125,7 +126,8 @@ fn is_type_import(line: &str) -> bool {
     line.starts_with("import type ") || line.starts_with("export type ")
 }
 
-/// Whether a script handles messages itself, or imports a library for that. A plotting script may mention Maelstrom too.
+/// Whether a script handles protocol messages itself, or imports a Maelstrom library. Merely mentioning
+/// Maelstrom is not enough, because plotting scripts do too.
 fn is_node(source: &Source) -> bool {
     source.mentions("initok")
         || source.mentions("inreplyto")
@@ -157,7 +159,7 @@ fn import_lines(source: &Source) -> impl Iterator<Item = &str> {
     source.text.lines().map(str::trim_start).filter(is_import)
 }
 
-/// The places in `all` of the scripts that these lines of `source` import.
+/// The indices in `all` of the scripts that these lines of `source` import.
 fn imports<'s>(source: &Source, lines: impl Iterator<Item = &'s str>, all: &[&Source]) -> Vec<usize> {
     let modules: Vec<PathBuf> = match is_python(source) {
         true => lines.flat_map(python_modules).collect(),
@@ -207,7 +209,7 @@ fn normalized(path: &Path) -> PathBuf {
     })
 }
 
-/// A script and all that it imports, directly or not.
+/// The indices of the script `start` and of its transitive imports.
 fn reachable(scripts: &[Script<'_>], start: usize) -> Vec<usize> {
     let (mut found, mut next) = (vec![start], 0);
     while let Some(at) = found.get(next) {

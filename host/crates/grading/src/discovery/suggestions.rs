@@ -28,14 +28,14 @@ const MAINS: [&str; 11] = [
     "extends App",
 ];
 
-/// Below one of these files, the sources of an interpreted language are modules instead of scripts.
+/// Project manifests. Below one of them, the sources of an interpreted language are modules, not scripts.
 const PROJECT_FILES: [&str; 6] =
     ["mix.exs", "rebar.config", "project.clj", "deps.edn", "build.gradle", "pom.xml"];
 
-/// A key of the table: a workload's number, and optionally one of its parts.
+/// A key of the `[challenges]` table: a workload's number, and optionally one of its parts.
 type Key = (u8, Option<char>);
 
-/// The lines of the table for the `sources` of one language. `root` is their repository.
+/// Drafts the `[challenges]` entries for the `sources` of one language. `root` is their repository.
 pub(super) fn table(sources: &[&Source], interpreter: Option<&str>, root: &Path) -> String {
     let sources: Vec<_> = sources.iter().copied().filter(|source| !is_test(source, root)).collect();
     let interpreter_of = |source: &Source| {
@@ -59,7 +59,8 @@ pub(super) fn table(sources: &[&Source], interpreter: Option<&str>, root: &Path)
             pin(&EntryPoint { path: &program.path, root, all: &all }, interpreter_of(program), is_shared);
         keys.into_iter().for_each(|key| pins.entry(key).or_default().push(pin.clone()));
     }
-    // A shared library may know every workload, so modules count only if some program is unaccounted for.
+    // A shared library may mention every workload, so modules are used only if the programs' own challenges
+    // are not all known.
     if pins.is_empty() || programs.iter().any(|program| keys(program).is_empty()) {
         let covered: Vec<_> = pins.keys().map(|key| key.0).collect();
         let open = module_keys.into_iter().filter(|key| !covered.contains(&key.0));
@@ -107,7 +108,8 @@ fn keys(source: &Source) -> BTreeSet<Key> {
         Some(number) if !hint.parts.is_empty() => {
             hint.parts.iter().map(|part| (number, Some(*part))).collect()
         }
-        // A number alone may follow the author's own numbering.
+        // A bare number in the path may be the author's own numbering, so the reply types must not contradict
+        // it.
         Some(number) if hint.has_word || mentioned.is_empty() || mentioned.contains(&(number, None)) => {
             [(number, None)].into()
         }

@@ -6,7 +6,7 @@ const GO_MOD: &str = "module glomers\n\nrequire github.com/jepsen-io/maelstrom/d
 const GO_MAIN: &str = "package main\n\nfunc main() {}\n";
 const RUST_MAIN: &str = "#[tokio::main]\nasync fn main() {}\n";
 
-/// Searches these files, and returns the texts that `describe` gives, with paths relative to their directory.
+/// Runs discovery on a directory with these files. Returns the output of `describe`, with relative paths.
 fn search(files: &[(&str, &str)], describe: fn(Discovery) -> Vec<String>) -> Vec<String> {
     let directory = tempfile::tempdir().unwrap();
     // The random name of the directory could be read as that of a challenge, such as `5a`.
@@ -20,7 +20,7 @@ fn search(files: &[(&str, &str)], describe: fn(Discovery) -> Vec<String>) -> Vec
     texts.iter().map(|text| text.replace(&format!("{}/", root.display()), "")).collect()
 }
 
-/// The candidates. A `?` follows those that count only if they run as nodes.
+/// The names of the candidates among `files`. A `?` marks those with `Standing::Fallback`.
 fn found(files: &[(&str, &str)]) -> Vec<String> {
     search(files, |Discovery { candidates, unknown, .. }| {
         let mark = |candidate: &Candidate| if candidate.standing == Standing::Fallback { "?" } else { "" };

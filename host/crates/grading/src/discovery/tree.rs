@@ -1,4 +1,5 @@
-//! Reads the source files below a directory, and leaves out dependencies, build products and Maelstrom's own files.
+//! Reads the source files below a directory, and leaves out dependencies, build products and Maelstrom's own
+//! files.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,10 +10,11 @@ use glomers_toolchains::{Language, program};
 
 use super::{PROTOCOL, foreign, maelstrom, scripts};
 
-/// A solutions repository has hundreds of entries. A home directory has far more, and is refused.
+/// The most directory entries that a search visits. A repository of solutions has hundreds. A home directory
+/// has far more, and is refused.
 const MAX_ENTRIES: usize = 50_000;
 
-/// Larger files are generated.
+/// The size limit of a source file. Larger files are assumed to be generated.
 pub(super) const MAX_FILE_BYTES: u64 = 512 << 10;
 
 /// Directories of other people's code, and of generated code.
@@ -33,7 +35,7 @@ pub(super) enum Skip {
     Store,
     Hidden,
     Name,
-    /// Links can form cycles.
+    /// A symbolic link, which could form a cycle.
     Link,
     Unreadable,
 }
@@ -46,7 +48,7 @@ pub(super) struct Source {
     folded: String,
 }
 
-/// What may matter below `root`, in a fixed order.
+/// The files and plugins below `root`, in a deterministic order.
 pub(super) struct Tree {
     pub root: PathBuf,
     pub sources: Vec<Source>,
@@ -84,12 +86,12 @@ impl Source {
         self.path.parent().unwrap_or(&self.path)
     }
 
-    /// Its `#!` line, or nothing.
+    /// The rest of the file's `#!` line, or an empty string if it has none.
     pub fn shebang(&self) -> &str {
         self.text.strip_prefix("#!").and_then(|text| text.lines().next()).unwrap_or_default()
     }
 
-    /// Whether its `#!` line runs this interpreter, in any version.
+    /// Whether the file's `#!` line runs this interpreter, in any version.
     pub fn is_run_by(&self, interpreter: &str) -> bool {
         let is_version = |rest: &str| rest.chars().all(|c| c.is_ascii_digit() || c == '.');
         self.shebang().split([' ', '/']).any(|word| word.strip_prefix(interpreter).is_some_and(is_version))
@@ -100,7 +102,7 @@ impl Source {
         self.text.lines().any(|line| starts.iter().any(|start| line.starts_with(start)))
     }
 
-    /// Whether it contains a word, which is given in lower case and without underscores.
+    /// Whether the file contains `word`, which must be in lower case and without underscores.
     pub fn mentions(&self, word: &str) -> bool {
         self.folded.contains(word)
     }
@@ -196,8 +198,8 @@ fn skip_of(directory: &Path) -> Option<Skip> {
     skips.into_iter().find_map(|(skip, applies)| applies.then_some(skip))
 }
 
-/// Whether a directory holds the source of a node plugin. Ordinary projects have `go.mod` and `Cargo.toml` too, and a workload
-/// is not a node.
+/// Whether a directory holds the source of a node plugin. Ordinary projects have `go.mod` and `Cargo.toml`
+/// too, and a workload is not a node.
 pub(super) fn is_plugin(directory: &Path) -> bool {
     let Some(language) = Language::marked(directory).filter(|_| glomers_toolchains::is_plugin(directory))
     else {

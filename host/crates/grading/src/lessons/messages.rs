@@ -1,9 +1,10 @@
-//! The messages of the challenges' workloads. `--explain` prints them, and a starter gets one handler for each request.
+//! The messages of the challenges' workloads. `--explain` prints them, and a starter gets one handler for
+//! each request.
 
 /// A request from a client, with its reply. The reply's type is the request's, followed by `_ok`.
 pub(super) struct Request {
     pub kind: &'static str,
-    /// What the client asks for.
+    /// A description of the request, for the learner.
     pub meaning: &'static str,
     /// The TODO in a starter's handler. It must not give away a solution.
     pub todo: &'static str,
@@ -16,7 +17,7 @@ pub(super) struct Request {
 pub(super) struct Field {
     pub name: &'static str,
     pub shape: Shape,
-    /// A value, as JSON.
+    /// An example value, as JSON.
     pub example: &'static str,
 }
 
@@ -168,7 +169,7 @@ pub(super) enum Service {
 }
 
 impl Service {
-    /// The `dest` of a request to it.
+    /// The service's name, which requests use as their `dest`.
     pub fn name(self) -> &'static str {
         match self {
             Service::SeqKv => "seq-kv",
@@ -196,7 +197,7 @@ pub(super) struct ServiceRequest {
     pub reply: &'static str,
 }
 
-/// In this order, the examples form one valid conversation.
+/// Example calls to a key-value service. Each reply is correct if the calls are made in this order.
 pub(super) const SERVICE_REQUESTS: &[ServiceRequest] = &[
     ServiceRequest {
         meaning: "Sets a key.",

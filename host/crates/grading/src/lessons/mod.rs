@@ -1,5 +1,5 @@
-//! Teaching material for the Gossip Glomers challenges: the text of `host challenges --explain`, and the [starter]s of
-//! `host new --challenge`. Both are generated from one table of messages.
+//! Teaching material for the Gossip Glomers challenges: the text of `host challenges --explain`, and the
+//! [starter]s of `host new --challenge`. Both are generated from one table of messages.
 
 mod explanation;
 mod messages;
@@ -13,7 +13,8 @@ pub use self::explanation::explain;
 /// The longest line of prose, without its indentation or comment marker.
 const WIDTH: usize = 74;
 
-/// Breaks a paragraph into lines of at most [`WIDTH`] characters. Text in backticks or brackets stays on one line.
+/// Breaks a paragraph into lines of at most [`WIDTH`] characters. Text in backticks or brackets stays on one
+/// line.
 fn wrap(paragraph: &str) -> String {
     let (mut in_code, mut depth) = (false, 0);
     let words = paragraph.split(|character| {

@@ -1,16 +1,17 @@
-//! The task and the hints of each challenge. Loads and targets are not repeated here: they come from the challenge.
+//! The task and the hints of each challenge. Loads and targets are not repeated here: they come from the
+//! challenge.
 
 use super::messages::{BROADCAST, COUNTER, ECHO, KAFKA, Request, Service, TRANSACTIONS, UNIQUE_IDS};
 use crate::list::Challenge;
 
-/// What a learner needs to know about one challenge.
+/// The task, the messages and the hints of one challenge.
 pub(super) struct Lesson {
     pub id: &'static str,
     pub task: &'static str,
     pub requests: &'static [Request],
     /// The key-value service that the challenge offers.
     pub service: Option<Service>,
-    /// From a gentle nudge to the outline of a solution.
+    /// The hints, ordered from the least revealing to the outline of a solution.
     pub hints: &'static [&'static str],
 }
 

@@ -41,7 +41,7 @@ fn assert_fields(body: &str, fields: &[Field]) {
     assert!(fields.iter().all(|field| has_shape(&body[field.name], field.shape)), "{body}");
 }
 
-/// Checks a real request against its description, and returns that.
+/// Checks a real request against the lesson's description of it, and returns the description.
 fn described(lesson: &Lesson, body: &str) -> &'static Request {
     let request = lesson.requests.iter().find(|request| parse(body)["type"] == request.kind);
     let request = request.unwrap_or_else(|| panic!("challenge {} does not describe {body}", lesson.id));

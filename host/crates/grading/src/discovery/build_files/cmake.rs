@@ -6,7 +6,7 @@ use glomers_campaign::trial::spec::shell::quoted;
 
 use super::{BuildFile, Commands, EntryPoint, literal};
 
-/// Settings that move or rename an executable.
+/// CMake settings that move or rename an executable, so that its path cannot be predicted.
 const RELOCATIONS: [&str; 4] =
     ["RUNTIME_OUTPUT_DIRECTORY", "EXECUTABLE_OUTPUT_PATH", "OUTPUT_NAME", "SUFFIX"];
 
@@ -16,7 +16,7 @@ pub(super) fn commands(entry: &EntryPoint<'_>) -> Option<Commands> {
         return None;
     }
     let (at, name) = files.iter().enumerate().find_map(|(at, file)| Some((at, target(file, entry.path)?)))?;
-    // The build starts at the outermost file that includes this one.
+    // The build starts at the outermost `CMakeLists.txt` that includes the target's directory.
     let top = files[at + 1..].iter().fold(&files[at], |inner, outer| {
         let is_inner =
             |call: &Vec<&str>| matches!(call[..], [path] if resolves(outer, path, inner.directory));

@@ -1,9 +1,9 @@
-//! Reads Gradle's and Maven's files. A plain JAR lacks its dependencies and its main class, so a project needs
-//! a plugin that packages them.
+//! Reads Gradle's and Maven's files. A plain JAR lacks its dependencies and its main class, so a project
+//! needs a plugin that packages them.
 
 use super::{BuildFile, Commands, EntryPoint, between, literal};
 
-/// The start script of Gradle's `application` plugin.
+/// The commands that build and run the start script of Gradle's `application` plugin.
 pub(super) fn gradle(entry: &EntryPoint<'_>) -> Option<Commands> {
     let file = entry.files(&["build.gradle.kts", "build.gradle"]).next()?;
     let is_application = file.mentions(&["application"]) && starts(&file, entry);
@@ -21,7 +21,7 @@ pub(super) fn gradle(entry: &EntryPoint<'_>) -> Option<Commands> {
     Some(Commands::in_directory(file.directory, &format!("build/install/{name}/bin/{name}"), &build))
 }
 
-/// The JAR of Maven's Shade plugin, in a project without a parent.
+/// The commands that build and run the JAR of Maven's Shade plugin, in a project without a parent POM.
 pub(super) fn maven(entry: &EntryPoint<'_>) -> Option<Commands> {
     let file = entry.files(&["pom.xml"]).next()?;
     let is_runnable = file.mentions(&["<goal>shade</goal>"]) && starts(&file, entry);

@@ -62,7 +62,7 @@ pub(super) fn zig(entry: &EntryPoint<'_>) -> Option<Commands> {
     Some(Commands::in_directory(file.directory, &format!("zig-out/bin/{name}"), "zig build"))
 }
 
-/// A rule that links its target directly from the entry point.
+/// The commands for a Makefile rule that links its target directly from the entry point.
 pub(super) fn make(entry: &EntryPoint<'_>) -> Option<Commands> {
     let file = entry.files(&["Makefile", "makefile"]).next()?;
     let rules = file.text.replace("\\\n", " ").replace("\n\t", " ");

@@ -16,9 +16,9 @@ use glomers_toolchains::from_here;
 /// The source file with a program's `main`.
 pub(super) struct EntryPoint<'a> {
     pub path: &'a Path,
-    /// The outermost directory that may belong to its project.
+    /// The outermost directory that may belong to the program's project.
     pub root: &'a Path,
-    /// The entry points of all programs in its language.
+    /// The entry points of all programs in the same language.
     pub all: &'a [&'a Path],
 }
 
@@ -31,7 +31,7 @@ pub(super) struct Commands {
 struct BuildFile<'a> {
     directory: &'a Path,
     path: PathBuf,
-    /// Its contents, without the lines that are comments.
+    /// The file's contents, without comment lines.
     text: String,
 }
 
@@ -59,12 +59,13 @@ impl<'a> EntryPoint<'a> {
         declared.or_else(|| manifests::make(self))
     }
 
-    /// Whether a directory above it has one of these files.
+    /// Whether an ancestor directory of the entry point contains a file with one of these names.
     pub fn is_below(&self, names: &[&str]) -> bool {
         self.files(names).next().is_some()
     }
 
-    /// The files with these names in the directories above it, nearest first. `*.x` matches an extension.
+    /// The files with these names in the directories above the entry point, nearest first. `*.x` matches an
+    /// extension.
     fn files(&self, names: &[&str]) -> impl Iterator<Item = BuildFile<'a>> {
         let directories = self.path.ancestors().skip(1).take_while(|above| above.starts_with(self.root));
         directories.filter_map(move |directory| {
@@ -86,7 +87,7 @@ impl<'a> EntryPoint<'a> {
         })
     }
 
-    /// Whether a directory has no other program.
+    /// Whether this entry point is the only one below `directory`.
     fn is_alone_in(&self, directory: &Path) -> bool {
         self.all.iter().all(|other| *other == self.path || !other.starts_with(directory))
     }
@@ -103,7 +104,7 @@ fn between<'t>(text: &'t str, start: &str, end: &str) -> Option<&'t str> {
     Some(text.split_once(start)?.1.split_once(end)?.0.trim())
 }
 
-/// The name, if it contains no variable and is safe in a shell command.
+/// Returns `name` if it contains no variable and is safe in a shell command.
 fn literal(name: &str) -> Option<&str> {
     let is_plain = name.chars().all(|c| c.is_alphanumeric() || "-_./".contains(c));
     (is_plain && name.starts_with(char::is_alphanumeric)).then_some(name)

@@ -1,21 +1,22 @@
-//! What differs between the languages of starters: their files in `templates/`, and how they spell the types of fields.
-//! Files that end with `.in` are [templates](super::template). The others are copied, so linters can check them.
+//! The language-specific parts of starters: their files in `templates/`, and how they spell the types of
+//! fields. Files that end with `.in` are [templates](super::template). The others are copied, so linters can
+//! check them.
 
 use crate::lessons::messages::Shape;
 
-/// A path in the starter, and the text for it.
+/// A file of a starter: its relative path and its template text.
 pub(super) type Source = (&'static str, &'static str);
 
-/// The starters of one language.
+/// The templates and type names from which one language's starters are generated.
 pub(super) struct Skeleton {
-    /// As in `--lang`.
+    /// The language's name, as `--lang` accepts it.
     pub language: &'static str,
-    /// The handlers of a plugin. They replace those of the SDK's template.
+    /// The file with a plugin's handlers, which replaces the one in the SDK's template.
     pub plugin: Source,
     /// The unit test of a plugin, if it has a file of its own.
     pub test: Option<Source>,
     pub program: Option<Program>,
-    /// The name of a type, in languages whose handlers declare it.
+    /// Maps a JSON shape to the language's type name, for languages whose handlers declare types.
     pub type_of: fn(Shape) -> &'static str,
     /// Expressions for zero and for an empty string, list and map. `TYPE` stands for the name of the type.
     empty: [&'static str; 4],
@@ -26,7 +27,7 @@ pub(super) struct Skeleton {
 /// The starter of an ordinary program.
 pub(super) struct Program {
     pub handlers: Source,
-    /// The protocol: reading, writing and matching replies to requests.
+    /// The files of the protocol library, which reads and writes messages and matches replies to requests.
     pub library: &'static [Source],
     /// The client of the key-value services.
     pub kv: Source,
@@ -34,7 +35,7 @@ pub(super) struct Program {
     pub build: Option<&'static str>,
     /// The native executable. `<%name%>` stands for the starter's name.
     pub executable: &'static str,
-    /// The lines of `.gitignore`, besides the store.
+    /// The lines of `.gitignore`, in addition to `/store`.
     pub ignored: &'static str,
 }
 

@@ -24,13 +24,13 @@ use crate::list::Challenge;
 
 /// A starter that has been written.
 pub struct Created {
-    /// Its directory.
+    /// The starter's directory.
     pub dir: PathBuf,
     /// The file with the TODOs, relative to `dir`.
     pub handlers: &'static str,
-    /// Whether it is a plugin, and not an ordinary program.
+    /// Whether the starter is a plugin, and not an ordinary program.
     pub is_plugin: bool,
-    /// Whether it is a new Go module that the surrounding `go.work` has yet to list.
+    /// Whether the starter is a new Go module that the surrounding `go.work` has yet to list.
     pub needs_go_work_entry: bool,
 }
 
@@ -39,7 +39,8 @@ pub fn default_name(challenge: &Challenge) -> String {
     format!("challenge-{}", challenge.id)
 }
 
-/// Writes a starter to a new directory. It is an ordinary program, unless `wants_plugin` is set or the language has only plugins.
+/// Writes a starter to a new directory. It is an ordinary program, unless `wants_plugin` is set or the
+/// language has only plugins.
 pub fn create(
     path: &Path,
     challenge: &Challenge,
@@ -62,7 +63,7 @@ fn create_plugin(path: &Path, language: &Language, handlers: Source, mut values:
     values["plugin"] = true.into();
     values["handlers"] = handlers.0.into();
     let mut sources = vec![handlers, README, HOST_TOML];
-    // The SDK's manifest has a script for the echo test.
+    // Replace the SDK's `package.json`, whose script runs the echo test.
     sources.extend(["js", "ts"].contains(&language.name).then_some(PACKAGE_JSON));
     sources.extend(Skeleton::of(language.name).test);
     let dir = project::create_with(path, language, rendered(&sources, &values))?;
@@ -98,7 +99,7 @@ fn rendered(sources: &[Source], values: &Value) -> Vec<(&'static str, String)> {
     sources.iter().map(|(path, text)| (*path, render(text, values))).collect()
 }
 
-/// A program's directory can have any name, such as `3c`, but its package cannot.
+/// Uses the directory's name as the package name, unless it is invalid for a package, as `3c` is.
 fn package_name(directory: &str, challenge: &Challenge) -> String {
     let is_valid = directory.starts_with(|first: char| first.is_ascii_alphabetic())
         && directory.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));

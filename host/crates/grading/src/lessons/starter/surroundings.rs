@@ -1,4 +1,5 @@
-//! The project around a new starter: its language, and the Go module or Cargo workspace that the starter must fit into.
+//! The project around a new starter: its language, and the Go module or Cargo workspace that the starter must
+//! fit into.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,7 +8,8 @@ use glomers_campaign::trial::spec::toml_file;
 use glomers_toolchains::program::is_program;
 use serde::Deserialize;
 
-/// For each language, the files that mark a project and the extensions of its sources. Earlier entries win a tie.
+/// For each language, the files that mark a project and the extensions of its sources. Earlier entries win a
+/// tie.
 const SIGNS: [(&str, &[&str], &[&str]); 7] = [
     ("go", &["go.mod", "go.work"], &["go"]),
     ("rust", &["Cargo.toml"], &["rs"]),
@@ -18,15 +20,15 @@ const SIGNS: [(&str, &[&str], &[&str]); 7] = [
     ("c", &[], &["c"]),
 ];
 
-/// The place of a directory that does not exist yet.
+/// The location of a starter's directory before it is created, used to detect the enclosing project.
 pub struct Surroundings {
-    /// Its nearest ancestor that exists, without links.
+    /// The nearest existing ancestor of `dir`, with symbolic links resolved.
     parent: PathBuf,
     dir: PathBuf,
 }
 
 impl Surroundings {
-    /// The surroundings of `dir`.
+    /// Resolves `dir`, which need not exist, against its nearest existing ancestor.
     pub fn of(dir: &Path) -> Surroundings {
         let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
         let resolved = dir.ancestors().skip(1).find_map(|ancestor| {
@@ -36,8 +38,8 @@ impl Surroundings {
         resolved.unwrap_or(Surroundings { parent: PathBuf::new(), dir })
     }
 
-    /// The language of the nearest project. Outside a repository, only the parent and earlier starters in it count, so
-    /// that unrelated projects in a home directory do not decide.
+    /// The language of the nearest project. Outside a repository, only the parent and earlier starters in it
+    /// count, so that unrelated projects in a home directory do not decide.
     pub fn language(&self) -> Option<&'static str> {
         let depth = self.parent.ancestors().position(|dir| dir.join(".git").exists());
         self.parent.ancestors().take(depth.unwrap_or(0) + 1).find_map(|dir| {
@@ -58,7 +60,8 @@ impl Surroundings {
         self.nearest_with("go.work").is_some()
     }
 
-    /// Whether a crate here is inside a Cargo workspace that does not list it. Cargo builds it only as a workspace of its own.
+    /// Whether a crate here is inside a Cargo workspace that does not list it. Cargo builds it only as a
+    /// workspace of its own.
     pub(super) fn needs_own_cargo_workspace(&self) -> bool {
         let found = self.parent.ancestors().find_map(|root| {
             Some((root, toml_file::read::<Manifest>(&root.join("Cargo.toml")).ok()?.workspace?))

@@ -1,8 +1,9 @@
 //! The template language of starters: a subset of Mustache, with delimiters that no target language uses.
 //!
-//! `<%name%>` inserts a string. If it has several lines, each repeats the text before the tag, such as a comment marker.
-//! `<%#name%>…<%/name%>` is rendered once for `true` or an object, once for each element of a list, and otherwise not at all.
-//! Names are looked up in the innermost object first. A line that has only a section's tag leaves no trace.
+//! `<%name%>` inserts a string. If it has several lines, each repeats the text before the tag, such as a
+//! comment marker. `<%#name%>…<%/name%>` is rendered once for `true` or an object, once for each element of a
+//! list, and otherwise not at all. Names are looked up in the innermost object first. A line that has only a
+//! section's tag leaves no trace.
 
 use serde_json::Value;
 
