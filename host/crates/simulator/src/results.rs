@@ -1,5 +1,5 @@
-//! What a run amounts to: every checker's result under Maelstrom's keys (spec §14), the verdict over all, and the
-//! findings.
+//! The results of a run: every checker's result under Maelstrom's keys (spec §14), the overall verdict, and
+//! the findings.
 
 pub(crate) mod causes;
 mod checks;
@@ -40,7 +40,7 @@ pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
 pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
 pub use self::verdict::{Conditions, StoredVerdict, Verdict, checker_doubt, is_limitation};
 
-/// `results.json`.
+/// The results of all checkers, as stored in `results.json`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Results {
@@ -54,43 +54,44 @@ pub struct Results {
     pub availability: AvailabilityResult,
     /// Counts of messages.
     pub net: NetStats,
-    /// Nodes that died or misbehaved. Beyond Maelstrom, which gives no verdict when a node has died.
+    /// Node crashes and protocol violations. Maelstrom lacks this section, and gives no verdict after a
+    /// crash.
     pub nodes: Nodes,
-    /// What plugins asserted. Beyond Maelstrom, as are invariants.
+    /// The outcomes of the plugins' assertions. Maelstrom has neither assertions nor invariants.
     pub assertions: Assertions,
-    /// What was to hold over all nodes at every moment.
+    /// The result of checking the cluster-wide invariants.
     pub invariants: Invariants,
     /// Whether the cluster recovered from its faults. Only with `--liveness` or `--final-invariant`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub liveness: Option<LivenessResult>,
-    /// The errors that nodes answered. Beyond Maelstrom; not part of the verdict.
+    /// The nodes' error replies. Maelstrom lacks this section, and it does not affect the verdict.
     pub errors: Errors,
-    /// The workload's own checker.
+    /// The result of the workload's own checker.
     pub workload: Checked,
-    /// Why the run could not begin, if it could not. Nothing was judged then, and all verdicts are unknown.
+    /// Why the run was aborted, if it was. The verdict is then unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub aborted: Option<Aborted>,
-    /// What the run was drawn from.
+    /// The run's random seed.
     pub seed: u64,
-    /// The worst verdict of all parts.
+    /// The worst verdict of all checkers.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// Why it proves little, though it is valid: words to follow "no anomalies found, but".
+    /// Why a valid run is unproven, as a clause that follows "no anomalies found, but".
     #[serde(skip_serializing_if = "Option::is_none")]
     pub doubt: Option<String>,
-    /// Why it is not valid. Empty unless it is invalid.
+    /// The findings that make the run invalid, or the reason why it was aborted.
     pub violations: Vec<Finding>,
-    /// What could not be judged, whatever the verdict.
+    /// The checks that were inconclusive, whatever the overall verdict.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unjudged: Vec<Finding>,
-    /// What is suspicious.
+    /// Suspicious findings that do not make the run invalid.
     pub warnings: Vec<Finding>,
 }
 
 /// Quantiles of the latencies of operations that succeeded, in milliseconds, by operation.
 #[derive(Debug, Serialize)]
 pub struct Perf {
-    /// For each operation a map from quantile to milliseconds.
+    /// For each operation, a map from quantile to latency in milliseconds.
     pub latencies: BTreeMap<String, BTreeMap<&'static str, f64>>,
     #[serde(rename = "valid?")]
     valid: bool,
@@ -102,8 +103,8 @@ pub struct Exceptions {
     /// Each kind of exception with how often it happened and an example.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exceptions: Vec<Exception>,
-    /// Whether service calls were made to fail, so that a correct node may reply with error 13. It is here because
-    /// [`Results`] cannot gain a field compatibly.
+    /// Whether service calls were made to fail, so that a correct node may reply with error 13. It is here
+    /// because [`Results`] cannot gain a field compatibly.
     #[serde(skip)]
     has_failed_calls: bool,
     #[serde(rename = "valid?")]
@@ -113,16 +114,16 @@ pub struct Exceptions {
 /// One kind of exception.
 #[derive(Debug, Serialize)]
 pub struct Exception {
-    /// How often.
+    /// How many operations ended with this kind of exception.
     pub count: usize,
-    /// The message, the first time. Others may have other numbers.
+    /// The message of the first occurrence. Later ones may differ in their numbers.
     pub class: String,
-    /// The index of the first operation it happened to.
+    /// The history index of the first occurrence.
     pub example: usize,
 }
 
 impl Results {
-    /// Judges a run, or says why there is nothing to be judged.
+    /// Checks a run and explains its failures. An aborted run gets an unknown verdict with the reason.
     pub fn of(test: &Test, workload: &dyn Workload, run: &Run) -> Results {
         let judged = checks::check(test, workload, run);
         let results = match &run.aborted {
@@ -133,7 +134,8 @@ impl Results {
         results.with_server_evidence(&run.observed().server_evidence)
     }
 
-    /// Notes below the first violation of each kind that the run had a fault which Maelstrom lacks.
+    /// Notes below the first violation of each kind that service calls failed, which they never do in
+    /// Maelstrom.
     fn with_failed_calls(mut self, count: usize) -> Results {
         let calls = match count {
             0 => return self,
@@ -159,7 +161,8 @@ impl Results {
         self
     }
 
-    /// The results of a run that could not begin. It proves nothing, good or bad.
+    /// Makes the verdict of an aborted run unknown, and replaces its violations with the reason for the
+    /// abort.
     fn without_run(mut self, aborted: &Aborted) -> Results {
         let reason = [vec![aborted.sentence()], aborted.failure.advice()].concat().join("; ");
         self.violations = vec![aborted.finding(reason)];
@@ -170,7 +173,8 @@ impl Results {
         self
     }
 
-    /// Why the run is not valid, or proves little, in a line. If operations merely did not succeed, it adds the errors of the nodes.
+    /// A one-line reason why the run is not valid, or is unproven. If the only problem is that operations
+    /// failed, the nodes' error replies are appended.
     pub fn reason(&self) -> String {
         let of_doubt = self.warnings.iter().filter(|warning| warning.says_that_nothing_was_judged());
         let violation = self.gravest().filter(|_| self.aborted.is_none());
@@ -190,7 +194,8 @@ impl Results {
     pub fn explanation(&self) -> Vec<&str> {
         let details =
             self.gravest().or(self.unjudged.first()).into_iter().flat_map(|finding| &finding.details);
-        // A hang that explains a violation is among its details. Beside any other, it is only a warning.
+        // If there is a violation, its details already include any hang that explains it. An unrelated hang
+        // remains a warning.
         let logged =
             self.warnings.iter().filter(|warning| self.violations.is_empty() && causes::is_cause(warning));
         let logged = logged.flat_map(|warning| [&warning.text].into_iter().chain(&warning.details));
@@ -203,20 +208,20 @@ impl Results {
         exceptions.filter(|warning| !causes::is_cause(warning))
     }
 
-    /// What is wrong, each problem once.
+    /// The distinct problems among the violations.
     pub fn problems(&self) -> BTreeSet<Problem> {
         self.violations.iter().map(Finding::problem).collect()
     }
 
-    /// What is wrong and is meant by this text, as [`Problem::is`] has it.
+    /// The first problem that matches `text` according to [`Problem::is`].
     pub fn problem(&self, text: &str) -> Option<Problem> {
-        // A scenario may expect an operation without success that `violations` leaves out.
+        // A scenario may expect that an operation never succeeds, even if `violations` omits that finding.
         let unsuccessful =
             self.stats.violations().iter().filter(|_| self.aborted.is_none()).map(Finding::problem);
         self.problems().into_iter().chain(unsuccessful).find(|problem| problem.is(text))
     }
 
-    /// The first thing that is wrong, but for what only was not done, if there is anything else.
+    /// The first violation that is more than unavailability, or else the first violation.
     pub fn gravest(&self) -> Option<&Finding> {
         self.violations.get(self.place_of_gravest())
     }
@@ -225,8 +230,8 @@ impl Results {
         self.violations.iter().position(|finding| !finding.kind.is_mere_unavailability()).unwrap_or(0)
     }
 
-    /// Whether all that is wrong is that something was not done, which under faults nobody can promise. An availability that was
-    /// asked for is a promise, and a node that breaks over a request or does not answer as it should is no good reason.
+    /// Whether the run's only problem is that operations did not succeed, which faults can cause in a correct
+    /// system. A missed availability requirement, a crashed handler and a malformed message are not excused.
     pub fn is_merely_undone(&self) -> bool {
         let is_broken = self.errors.have_any(&[ErrorCode::CRASH]) && !self.exceptions.has_failed_calls
             || self.errors.have_any(&[ErrorCode::MALFORMED_REQUEST])
@@ -240,20 +245,22 @@ impl Results {
             && self.violations.iter().chain(&self.unjudged).all(is_mere)
     }
 
-    /// Whether nodes did anything, or said that they could not do it just then. Others may know nothing of what they were asked.
+    /// Whether an operation succeeded, or failures were transient. Otherwise the nodes may not implement the
+    /// workload at all.
     pub fn shows_some_sense(&self) -> bool {
         let passing = [ErrorCode::TIMEOUT, ErrorCode::TEMPORARILY_UNAVAILABLE];
         self.stats.total.ok_count > 0 || self.errors.have_any(&passing) || self.exceptions.has_failed_calls
     }
 
-    /// What is suspicious in a run in which nothing is wrong.
+    /// The warnings of a valid run, or the findings of a run whose only problem is unavailability.
     pub fn doubts(&self) -> impl Iterator<Item = &Finding> {
         let undone = self.violations.iter().chain(&self.unjudged).filter(|_| self.is_merely_undone());
         undone.chain(self.warnings.iter().filter(|_| self.valid == Valid::True))
     }
 
-    /// Whether it means something that nothing is wrong: there was something to judge, and more than one kind of operation
-    /// succeeded, if there is more than one. A register need not have a `cas`.
+    /// Whether the absence of anomalies is meaningful: the run is valid, or the workload's checker passed and
+    /// at least two kinds of operation succeeded (one, if there is only one). Not every kind is required,
+    /// because a register may lack `cas`.
     pub fn is_telling(&self) -> bool {
         let by_f = &self.stats.by_f;
         let succeeded = by_f.values().filter(|counts| counts.ok_count > 0).count();
@@ -262,7 +269,7 @@ impl Results {
             || (self.workload.valid == Valid::True && succeeded >= by_f.len().min(2) && !lacks_swap)
     }
 
-    /// A figure of the workload's own result, by its path.
+    /// Looks up a number in the workload checker's JSON result by its key path.
     pub fn figure(&self, path: &[&str]) -> Option<f64> {
         let mut value = &serde_json::from_str::<serde_json::Value>(self.workload.result.get()).ok()?;
         for key in path {
@@ -285,7 +292,7 @@ impl Perf {
     }
 }
 
-/// The usual quantiles, in milliseconds.
+/// The latency quantiles that `USUAL` lists, in milliseconds.
 fn quantiles(mut samples_ns: Vec<u64>) -> BTreeMap<&'static str, f64> {
     samples_ns.sort_unstable();
     let in_ms = |(name, fraction)| Some((name, quantile(&samples_ns, fraction)? as f64 / 1e6));
@@ -309,7 +316,7 @@ impl Exceptions {
         Exceptions { exceptions, has_failed_calls: run.observed().failed_calls > 0, valid: true }
     }
 
-    /// One finding for each kind, which quotes the first such reply.
+    /// One finding for each kind of exception, which quotes the first reply that caused it.
     fn findings(&self, run: &Run) -> Vec<Finding> {
         let finding = |exception: &Exception| {
             let op = run.history.op(exception.example)?;

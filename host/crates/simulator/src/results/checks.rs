@@ -15,7 +15,8 @@ use crate::workload::monitor::Watched;
 use crate::workload::{self, Errors, Workload};
 use crate::{Run, Test};
 
-/// Next to another violation, an operation that never succeeded is reported only if the load tried it this often.
+/// If the run has another violation, an operation that never succeeded is reported only if the load tried it
+/// this often.
 pub(super) const MIN_TRIES: usize = 30;
 
 /// The verdict and the findings of a run, without their causes.
@@ -37,7 +38,7 @@ pub(super) fn check(test: &Test, workload: &dyn Workload, run: &Run) -> Results 
         let doubt = doubt::of(test, run, workload, &required, &results.errors, &results.warnings);
         results.doubt = doubt.or_else(|| rules.doubt());
     }
-    // Beside a violation, it does not matter that an operation never succeeded.
+    // Outages are reported only if the run has no violation, which would matter more.
     let outages = outages.into_iter().filter(|_| results.violations.is_empty());
     results.unjudged = outages
         .chain(results.workload.unjudged.iter().cloned())
@@ -207,8 +208,8 @@ fn check_workload(test: &Test, workload: &dyn Workload, run: &Run) -> Checked {
     checked
 }
 
-/// The operations that never succeeded, but that the load tried so rarely that this says nothing next to another violation.
-/// Shrinking leaves such operations behind.
+/// The operations that never succeeded, but were tried too rarely to be reported alongside another violation.
+/// Shrinking often leaves such operations.
 fn rarely_tried(history: &History, stats: &StatsResult) -> Vec<String> {
     let is_rare = |f: &String| {
         let tries = history.requests().filter(|op| op.f == *f);

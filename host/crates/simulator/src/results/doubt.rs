@@ -1,5 +1,5 @@
-//! Why a valid verdict may say little: there was nothing to check, the nodes refused most requests, one of them served none, or their
-//! replies do not depend on the writes.
+//! Decides whether a valid run is unproven: there was nothing to check, the nodes refused most requests, one
+//! of them served none, or their replies do not depend on the writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,16 +15,16 @@ use crate::outcome::StoppedNode;
 use crate::workload::{Errors, Workload, must_succeed};
 use crate::{Run, Test};
 
-/// A node is named once this many operations of a kind have failed at it, and none has succeeded.
+/// A node is reported once this many operations of a kind have failed at it, and none has succeeded.
 const MIN_FAILURES: usize = 10;
 
-/// Fewer timeouts suffice, because a client that waits sends few requests.
+/// Like `MIN_FAILURES`, for timeouts. It is lower because a waiting client sends few requests.
 const MIN_TIMEOUTS: usize = 3;
 
-/// Equal reads are suspicious if this many values were added after the first.
+/// Identical read results are suspicious if this many values were added after the first read.
 const MIN_ADDITIONS: usize = 10;
 
-/// The reason, to follow "no anomalies found, but"; none if there is no doubt.
+/// Why a valid run is unproven, if it is, as a clause that follows "no anomalies found, but".
 pub(super) fn of(
     test: &Test,
     run: &Run,
@@ -70,7 +70,7 @@ pub(super) fn is_disturbed(run: &Run, from_ns: u64, to_ns: u64) -> bool {
     run.faults.iter().any(|fault| overlaps(fault) && !fault.hits_nobody())
 }
 
-/// The first node and the number of the others, if there is any.
+/// Formats a list of nodes as "n0 and 2 other nodes". Returns `None` if it is empty.
 pub(super) fn and_others<'n>(mut nodes: impl Iterator<Item = &'n str>) -> Option<String> {
     let first = nodes.next()?;
     Some(match nodes.count() {
@@ -80,7 +80,7 @@ pub(super) fn and_others<'n>(mut nodes: impl Iterator<Item = &'n str>) -> Option
     })
 }
 
-/// Whether faults explain that operations failed: of those that had nothing to do with any, half or more succeeded.
+/// Whether faults explain the failures of `f`: at least half of its operations outside faults succeeded.
 fn is_excused(run: &Run, f: &str) -> bool {
     let of_kind = run.history.completed().filter(|(_, end)| end.f == f);
     let calm = of_kind.filter(|(begin, end)| !is_disturbed(run, begin.time_ns, end.time_ns));
@@ -98,7 +98,8 @@ struct Outcomes {
     timeouts: usize,
 }
 
-/// Names the nodes at which a kind of operation never succeeded. The other nodes take over the load, so the totals hide them.
+/// Names the nodes at which a kind of operation never succeeded. The other nodes take over the load, so the
+/// totals hide them.
 fn idle_nodes(run: &Run, workload: &dyn Workload) -> Option<String> {
     let mut all: BTreeMap<(&str, &str), Outcomes> = BTreeMap::new();
     for (begin, end) in run.history.completed() {
@@ -120,7 +121,7 @@ fn idle_nodes(run: &Run, workload: &dyn Workload) -> Option<String> {
     Some(format!("no `{f}` succeeded at {nodes}"))
 }
 
-/// Names the nodes that hang at the end. Checkers skip a read without a result.
+/// Reports the nodes whose final read timed out without a fault. Checkers would silently skip such a read.
 fn unanswered_final_reads(run: &Run) -> Option<String> {
     let reads = run.history.completed().filter(|(begin, _)| begin.is_final && begin.f == "read");
     let unanswered = reads
@@ -132,7 +133,7 @@ fn unanswered_final_reads(run: &Run) -> Option<String> {
     ))
 }
 
-/// Notices a set that contains every value from the start, and so never lacks one.
+/// Detects reads that never change. A node that returns every possible value would pass the set checker.
 fn constant_reads(run: &Run, add: &str) -> Option<String> {
     let succeeded = || run.history.completed().filter(|(_, end)| end.kind == Kind::Ok);
     let mut reads =

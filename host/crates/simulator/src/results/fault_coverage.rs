@@ -7,7 +7,7 @@ use glomers_checker::history::Kind;
 use crate::nemesis::{Description, Faults, Span, describe, describe_named};
 use crate::{Run, Test};
 
-/// Whether faults were wanted, and there was none that a node could have noticed: then the run says nothing of them.
+/// Whether faults were requested but none affected a node, so that the run did not test fault tolerance.
 pub fn is_harmless(test: &Test, run: &Run) -> bool {
     are_faults_wanted(test, run) && test.script.is_none() && run.faults.iter().all(Span::hits_nobody)
 }
@@ -27,7 +27,7 @@ pub(super) fn warning(test: &Test, run: &Run) -> Option<Finding> {
         };
         format!("no fault affected any node, although --nemesis is set: {why}")
     } else {
-        // Each run of rounds leaves most faults out on purpose.
+        // Do not warn about a hunt's rounds, which omit most faults on purpose.
         let is_steady = are_faults_wanted(test, run) && test.variation.rounds.is_none();
         let gap = is_steady.then(|| missed_state(test, run)).flatten()?;
         format!("{gap}; try a longer --time-limit, a shorter --nemesis-interval or another --seed")
@@ -35,12 +35,12 @@ pub(super) fn warning(test: &Test, run: &Run) -> Option<Finding> {
     Some(Finding::overall(Anomaly::NothingJudged, text))
 }
 
-/// Why the faults say nothing about the nodes' state, if that is so.
+/// Explains why the faults did not test the nodes' state, if they did not.
 fn missed_state(test: &Test, run: &Run) -> Option<&'static str> {
     run.faults.iter().find(|fault| !fault.hits_nobody())?;
     let history = &run.history;
     let successes = || history.completed().filter(|(_, end)| end.kind == Kind::Ok);
-    // A node can have state without a client of its own, through replication.
+    // Any node may have state after the cluster's first success, through replication.
     let first_ns = successes().map(|(_, end)| end.time_ns).min()?;
     let is_crash = |fault: &&Span| describe_named(&fault.family).is_some_and(Description::is_crash);
     let is_tested = |crash: &Span| {

@@ -1,4 +1,4 @@
-//! What was wrong inside nodes: assertions that plugins broke, and invariants that did not hold over all of them.
+//! The results of checks on node state: plugins' assertions and cluster-wide invariants.
 
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, Valid};
@@ -12,44 +12,44 @@ use crate::inspection::assertions::{self, Name};
 use crate::inspection::turns::Cause;
 use crate::{Run, payload};
 
-/// What plugins asserted.
+/// The outcomes of the plugins' assertions.
 #[derive(Debug, Serialize)]
 pub struct Assertions {
-    /// What they claim and what has been seen to be so, each as `claim: name`.
+    /// The assertions that were observed to hold and never failed, each as `claim: name`.
     pub seen: Vec<String>,
-    /// What they claim and what nothing in this run showed.
+    /// The assertions that this run neither confirmed nor violated.
     pub unseen: Vec<String>,
-    /// What turned out to be wrong.
+    /// The assertions that failed.
     pub broken: Vec<BrokenReport>,
     #[serde(rename = "valid?")]
     pub(super) valid: Valid,
 }
 
-/// An assertion that a node broke.
+/// An assertion that failed on a node.
 #[derive(Debug, Serialize)]
 pub struct BrokenReport {
-    /// Which one, as `claim: name`.
+    /// The assertion, as `claim: name`.
     pub assertion: String,
     /// The node's name.
     pub node: String,
-    /// The first time, in nanoseconds since the load began; negative before.
+    /// The time of the first failure, in nanoseconds since the load began. Negative if it preceded the load.
     pub time: i64,
-    /// What the plugin adds.
+    /// The JSON details that the plugin attached to the assertion.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub details: Option<Box<RawValue>>,
-    /// What the node held then.
+    /// The node's state at the first failure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state: Option<Box<RawValue>>,
-    /// How often.
+    /// How many times the assertion failed on this node.
     pub count: usize,
     #[serde(skip)]
     cause: Cause,
 }
 
-/// What was to hold over all nodes at every moment.
+/// The result of checking the invariants, which must hold across all nodes throughout the run.
 #[derive(Debug, Serialize)]
 pub struct Invariants {
-    /// What did not hold, or cannot be said to.
+    /// The invariants that were violated or could not be evaluated.
     pub breaches: Vec<BreachReport>,
     #[serde(rename = "valid?")]
     pub(super) valid: Valid,
@@ -58,15 +58,15 @@ pub struct Invariants {
 /// An invariant that did not hold.
 #[derive(Debug, Serialize)]
 pub struct BreachReport {
-    /// Its name, or its expression.
+    /// The invariant's name, or else its expression.
     pub invariant: String,
-    /// The node whose change shows it.
+    /// The node whose state change revealed the violation.
     pub node: String,
-    /// When, in nanoseconds since the load began; negative before.
+    /// The time of the violation, in nanoseconds since the load began. Negative if it preceded the load.
     pub time: i64,
-    /// What each node held then.
+    /// Each node's state at the time of the violation.
     pub states: serde_json::Map<String, serde_json::Value>,
-    /// Why it cannot be said whether it held, if so.
+    /// The error, if the invariant could not be evaluated.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub undecided: Option<String>,
     #[serde(skip)]
@@ -89,7 +89,7 @@ fn raw(json: &str) -> Option<Box<RawValue>> {
     RawValue::from_string(json.to_owned()).ok()
 }
 
-/// What a node was doing when something showed, in a line, with the message that shows it.
+/// Describes the event that a node was handling, and returns the message behind that event, if any.
 fn doing(run: &Run, cause: Cause) -> (String, Option<u32>) {
     match cause {
         Cause::Message(message) => {
@@ -130,7 +130,7 @@ impl Assertions {
         }
     }
 
-    /// What was broken, each assertion once.
+    /// One finding for each failed assertion, covering all nodes on which it failed.
     pub(super) fn findings(&self, run: &Run) -> Vec<Finding> {
         let is_first = |(place, broken): &(usize, &BrokenReport)| {
             self.broken[..*place].iter().all(|other| other.assertion != broken.assertion)
@@ -176,7 +176,7 @@ impl Invariants {
         Invariants { breaches, valid }
     }
 
-    /// Those that did not hold, or those of which nobody can say it.
+    /// The findings for violated invariants or, if `are_undecided`, for those that could not be evaluated.
     pub(super) fn findings(&self, run: &Run, are_undecided: bool) -> impl Iterator<Item = Finding> {
         let wanted = move |breach: &&BreachReport| breach.undecided.is_some() == are_undecided;
         self.breaches.iter().filter(wanted).map(|breach| breach.finding(run))

@@ -1,4 +1,4 @@
-//! What became of the nodes of a run: who died, who misbehaved, whose plugin was swapped; as data and as findings.
+//! Reports the crashes, protocol violations and plugin swaps of a run, as data and as findings.
 
 use glomers_checker::checker::verdict::{Finding, InvolvedNode, seconds};
 use glomers_checker::checker::{Anomaly, Valid};
@@ -9,76 +9,78 @@ use crate::journal::MessageId;
 use crate::offence::{MUTED, Offence};
 use crate::{Crash, Run, Swap};
 
-/// How many lines of details a death has; a process may have written many.
+/// The most lines of details in a crash finding. A process may have written many more.
 const MAX_DETAILS: usize = 10;
 
-/// What became of the nodes.
+/// The `nodes` section of `results.json`: crashes, protocol violations and swaps.
 #[derive(Debug, Serialize)]
 pub struct Nodes {
-    /// Nodes that died by themselves, with the reason, the time in nanoseconds since the load began, and what is known.
+    /// The node crashes that no fault injected.
     pub crashes: Vec<CrashReport>,
-    /// What nodes did that they should not.
+    /// The nodes' protocol violations.
     pub offences: Vec<OffenceReport>,
-    /// Swaps of plugins, done and refused.
+    /// The plugin swaps, both completed and refused.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub swaps: Vec<SwapReport>,
     #[serde(rename = "valid?")]
     pub(super) valid: Valid,
 }
 
-/// How a node died.
+/// A node crash, as `results.json` reports it.
 #[derive(Debug, Serialize)]
 pub struct CrashReport {
-    /// Its name.
+    /// The node's name.
     pub node: String,
-    /// Nanoseconds since the load began; negative before.
+    /// The time of the crash, in nanoseconds since the load began. Negative if it preceded the load.
     pub time: i64,
     /// The reason in one line.
     pub reason: String,
-    /// The author's own functions, innermost first (`at FUNCTION`), or the last lines of a process.
+    /// The stack frames in the user's code, innermost first (`at FUNCTION`), or a process's last output
+    /// lines.
     pub details: Vec<String>,
 }
 
-/// A node's plugin that was to be swapped.
+/// An attempt to swap a node's plugin.
 #[derive(Debug, Serialize)]
 pub struct SwapReport {
     /// The node's name.
     pub node: String,
-    /// Nanoseconds since the load began; negative before.
+    /// The time of the swap, in nanoseconds since the load began. Negative if it preceded the load.
     pub time: i64,
-    /// Whether it was swapped.
+    /// Whether the swap succeeded.
     pub done: bool,
-    /// With what, or why not.
+    /// A description of the swap, or the reason why it was refused.
     pub text: String,
 }
 
-/// What a node did that it should not.
+/// A protocol violation by one node, with the number of its occurrences.
 #[derive(Debug, Serialize)]
 pub struct OffenceReport {
-    /// Its name.
+    /// The node's name.
     pub node: String,
-    /// The first time, in nanoseconds since the load began; negative before.
+    /// The time of the first occurrence, in nanoseconds since the load began. Negative if it preceded the
+    /// load.
     pub time: i64,
-    /// What kind of misbehaviour.
+    /// The kind of protocol violation.
     pub kind: Anomaly,
     /// Whether Maelstrom would read nothing further from the node.
     #[serde(rename = "fatal-under-maelstrom")]
     pub is_fatal: bool,
-    /// Whether it makes the run invalid.
+    /// Whether the offence makes the run invalid.
     #[serde(skip)]
     pub(super) is_violation: bool,
-    /// What tells it from other offences of its kind.
+    /// A key that distinguishes offences of the same kind when findings are grouped.
     #[serde(skip)]
     cause: Option<String>,
-    /// The first message that shows it.
+    /// The first offending message.
     #[serde(skip)]
     message: Option<MessageId>,
-    /// What, the first time, in words.
+    /// A description of the first occurrence.
     pub text: String,
-    /// The beginning of what it wrote, the first time.
+    /// An excerpt of the node's output at the first occurrence.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub quote: Option<String>,
-    /// How often.
+    /// The number of occurrences.
     pub count: usize,
 }
 
@@ -120,12 +122,12 @@ impl Nodes {
         }
     }
 
-    /// Why nodes died.
+    /// The reason for each crash.
     pub(super) fn reasons(&self) -> Vec<&str> {
         self.crashes.iter().map(|crash| crash.reason.as_str()).collect()
     }
 
-    /// The deaths, those of one reason together.
+    /// One finding for each group of crashes with the same reason.
     pub(super) fn deaths(&self) -> Vec<Finding> {
         let mut alike: Vec<Vec<&CrashReport>> = Vec::new();
         for crash in &self.crashes {
@@ -148,7 +150,7 @@ pub(super) fn involved(node: &str, time_ns: i64) -> InvolvedNode {
 }
 
 impl CrashReport {
-    /// Deaths of the same reason, the first of them first.
+    /// Combines crashes with the same reason, given in time order, into one finding.
     fn finding(alike: &[&CrashReport]) -> Finding {
         let first = alike[0];
         let time = |crash: &CrashReport| seconds(u64::try_from(crash.time).unwrap_or_default());
@@ -156,7 +158,7 @@ impl CrashReport {
         let (node, others) = (&first.node, others.collect::<String>());
         let text = format!("node {node} died at {}{others}: {}", time(first), first.reason);
         let nodes = alike.iter().map(|crash| involved(&crash.node, crash.time)).collect();
-        // Frames are few; of a process's lines the last ones say most.
+        // Keep the end: a backtrace is short enough to fit, and a process's last lines are the most useful.
         let details = first.details.iter().skip(first.details.len().saturating_sub(MAX_DETAILS));
         Finding { details: details.cloned().collect(), ..Finding::of_nodes(Anomaly::NodeDied, nodes, text) }
     }
@@ -170,7 +172,8 @@ impl SwapReport {
     }
 }
 
-/// What nodes did, one finding for each kind and cause. It describes the first case and names the other nodes.
+/// Groups protocol violations into one finding for each kind and cause. A finding describes the first case
+/// and names the other nodes.
 pub(super) fn offence_findings<'o>(offences: &'o [&'o OffenceReport]) -> impl Iterator<Item = Finding> + 'o {
     /// How many nodes are named after the first.
     const NAMED: usize = 4;
@@ -195,7 +198,7 @@ impl OffenceReport {
         self.kind == other.kind && self.cause == other.cause
     }
 
-    /// `also` names other nodes that did the same.
+    /// Describes the offence in one line. `also` names the other nodes that committed it.
     fn told(&self, also: &str) -> String {
         let when = match u64::try_from(self.time) {
             Ok(time_ns) => format!("at {}", seconds(time_ns)),

@@ -14,7 +14,8 @@ use crate::workload::errors::{error_code, is_expected};
 /// The time after a fault in which a cluster may still be electing a leader or reading its disks.
 const RECOVERY_NS: u64 = 2_000_000_000;
 
-/// The violations of `stats` as open questions. It is empty unless faults explain all of them.
+/// Turns the violations of `stats` into inconclusive findings. Returns none unless faults explain all of
+/// them.
 pub(super) fn findings(run: &Run, stats: &StatsResult) -> Vec<Finding> {
     let excuse = |finding: &Finding| {
         let fault = &explaining_fault(run, finding.which.as_deref())?.family;
@@ -41,7 +42,7 @@ fn explaining_fault<'r>(run: &'r Run, f: Option<&str>) -> Option<&'r Span> {
         let fault = run.faults.iter().filter(is_relevant).find(|fault| can_prevent(fault, begin, end));
         match (error_code(&op), fault) {
             (Some(ErrorCode::NOT_SUPPORTED | ErrorCode::MALFORMED_REQUEST), _) => return None,
-            // A few comparisons can all fail by chance.
+            // A few `cas` operations can all fail their comparisons by chance.
             (Some(code), _) if is_expected(end.f, code) => unaffected += 1,
             (_, fault) => first = first.or(Some(fault?)),
         }

@@ -1,7 +1,8 @@
 //! Decides which protocol violations make a run invalid.
 //!
-//! Maelstrom has no such verdict. It stops reading the node or discards the reply, and its checkers see only the timeouts that follow.
-//! The simulator reads on, so it has to derive whether those checkers would have failed.
+//! Maelstrom has no such verdict. It stops reading the node or discards the reply, and its checkers see only
+//! the timeouts that follow. The simulator reads on, so it has to derive whether those checkers would have
+//! failed.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,7 @@ use crate::rejection::ProtocolViolations;
 use crate::workload::{Workload, must_succeed};
 use crate::{Run, Strict, Test};
 
-/// The rules for one run.
+/// Decides which protocol violations fail one particular run.
 pub(super) struct Rules<'r> {
     run: &'r Run,
     mode: ProtocolViolations,
@@ -25,7 +26,7 @@ pub(super) struct Rules<'r> {
 
 impl<'r> Rules<'r> {
     pub fn of(test: &Test, workload: &dyn Workload, run: &'r Run) -> Rules<'r> {
-        // An aborted run has one violation, which is its reason.
+        // An aborted run reports the reason for the abort as its only violation.
         let mode = match run.aborted {
             Some(_) => ProtocolViolations::Warn,
             None => test.variation.protocol_violations.unwrap_or_default(),
@@ -56,14 +57,15 @@ impl<'r> Rules<'r> {
             .then(|| format!("Maelstrom would have stopped reading the output of {}", first.culprit))
     }
 
-    /// Whether Maelstrom rejects this output, and neither a race nor a fault is needed for that.
+    /// Whether Maelstrom would reject this output even without a race or a fault.
     fn is_mistake(&self, offence: &Offence) -> bool {
         let journal = &self.run.journal;
         match (offence.kind, offence.message) {
             (Kind::AnswersNothing, Some(message)) => {
                 self.run.observed().rejections.unmatched.contains(&message)
             }
-            // Maelstrom cannot run a server, whose clients may wait for as long as they like.
+            // Late replies are allowed for servers, which Maelstrom cannot run and whose clients set their
+            // own timeouts.
             (Kind::TooLate, _) if self.run.observed().server.is_some() => false,
             // A second `init_ok` usually reaches Maelstrom before the client closes.
             (Kind::TooLate, Some(message)) if journal.kind(message) == "init_ok" => false,
@@ -77,8 +79,8 @@ impl<'r> Rules<'r> {
     }
 }
 
-/// Whether Maelstrom's test fails without the replies that it would not have read: it cannot start (spec §4.1), a kind of operation
-/// never succeeds (§12.2), or availability is not total (§12.3).
+/// Whether Maelstrom's test fails without the replies that it would not have read: it cannot start (spec
+/// §4.1), a kind of operation never succeeds (§12.2), or availability is not total (§12.3).
 fn lacks_replies(test: &Test, workload: &dyn Workload, run: &Run) -> bool {
     let rejections = &run.observed().rejections;
     if rejections.has_unread_setup || rejections.unread_operations.is_empty() {

@@ -1,5 +1,6 @@
-//! Notices txn-rw-register nodes that do not store or replicate writes. Weak consistency models such as read committed allow a node to
-//! ignore every other transaction, so no checker objects, but the run then says nothing about the store.
+//! Notices txn-rw-register nodes that do not store or replicate writes. Weak consistency models such as read
+//! committed allow a node to ignore every other transaction, so no checker objects, but the run then says
+//! nothing about the store.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +10,14 @@ use rustc_hash::FxHashMap;
 use super::doubt::{and_others, is_disturbed};
 use crate::Run;
 
-/// A conclusion needs this many reads.
+/// The minimum number of reads from which a conclusion is drawn.
 const MIN_READS: usize = 50;
 
 /// How long after a fault a node may still be catching up with its peers.
 const CATCH_UP_NS: u64 = 2_000_000_000;
 
-/// A kind of write that some read of each node must return. The more basic ones come first.
+/// A kind of write that each node must return in some read, to show that it stores and replicates data. The
+/// more basic kinds come first.
 #[derive(Clone, Copy)]
 enum Evidence {
     OtherTransaction,
@@ -24,10 +26,10 @@ enum Evidence {
     OtherNode,
 }
 
-/// The transaction that wrote a value, or that reads.
+/// The transaction that performed a read or a write.
 #[derive(Clone, Copy)]
 struct Origin<'h> {
-    /// The index of its invocation.
+    /// The history index of the transaction's invocation.
     invocation: usize,
     process: Process,
     node: &'h str,
@@ -36,16 +38,16 @@ struct Origin<'h> {
 #[derive(Clone, Copy)]
 struct Write<'h> {
     origin: Origin<'h>,
-    /// Whether its node had acknowledged a write of the key before.
+    /// Whether the same node had already acknowledged a write of this key.
     is_overwrite: bool,
 }
 
-/// What clients wrote to one key.
+/// The clients' writes to one key.
 #[derive(Default)]
 struct Register<'h> {
-    /// Values are unique per key.
+    /// The writes by value. Values are unique per key.
     writes: FxHashMap<i64, Write<'h>>,
-    /// The acknowledged writes: one for each process, with and without `is_overwrite`.
+    /// A sample of the acknowledged writes: one for each combination of process and `is_overwrite`.
     acknowledged: Vec<Write<'h>>,
 }
 
@@ -55,25 +57,26 @@ type Counts = [usize; Evidence::ALL.len()];
 /// The reads of one node.
 #[derive(Default)]
 struct Reads {
-    /// Those outside faults that began after such a write was acknowledged.
+    /// For each kind of write, the reads outside faults that began after one was acknowledged.
     chances: Counts,
-    /// Those that returned such a write.
+    /// For each kind of write, the reads that returned one.
     hits: Counts,
 }
 
 #[derive(Default)]
 struct Scan<'h> {
     registers: FxHashMap<i64, Register<'h>>,
-    /// The chances of each open transaction. They come from its request, because a reply may leave out the reads.
+    /// Each pending transaction's contribution to `Reads::chances`. It is computed from the request, because
+    /// a reply may omit the reads.
     open: FxHashMap<usize, Counts>,
     reads: BTreeMap<&'h str, Reads>,
     /// The number of reads that returned a value which a client had written to that key.
     written: usize,
-    /// The number of reads that returned another value.
+    /// The number of reads that returned a value which no client had written to that key.
     unwritten: usize,
 }
 
-/// What the reads fail to show, to follow "no anomalies found, but".
+/// Describes missing evidence of storage or replication, as a clause that follows "no anomalies found, but".
 pub(super) fn doubt(run: &Run) -> Option<String> {
     let mut scan = Scan::default();
     for op in run.history.each() {
@@ -114,7 +117,8 @@ impl Evidence {
             }
     }
 
-    /// Whether `reader` could provide it. Only the evidence of replication is expected from another node's write.
+    /// Whether `reader` can be expected to provide this evidence by returning `write`. Another node's write
+    /// counts only for `OtherNode`.
     fn is_possible(self, write: &Write<'_>, reader: Origin<'_>) -> bool {
         self.is_in(write, reader) && (matches!(self, Evidence::OtherNode) || write.origin.node == reader.node)
     }

@@ -1,4 +1,4 @@
-//! What a server's profile changes in the results: operations are left out or missed, and the warnings say so.
+//! Adjusts the results for the operations that a server lacks or refuses, and adds warnings about them.
 
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Checked, Valid};
@@ -18,7 +18,7 @@ pub(super) fn left_out<'r>(test: &Test, run: &'r Run) -> Vec<&'r str> {
     lacking(run).filter(|f| Data::of(test).is_optional(f)).collect()
 }
 
-/// Adds to a checker's result what the server does not promise.
+/// Adds findings about the server's unsupported operations and refused requests to a checker's result.
 pub(super) fn qualify(checked: &mut Checked, test: &Test, run: &Run) {
     let Some(server) = &run.observed().server else { return };
     for f in lacking(run) {
@@ -65,7 +65,7 @@ fn refusal_warning(Refusals { reads, writes }: &Refusals) -> Option<Finding> {
     (!refused.is_empty()).then(|| Finding::overall(Anomaly::NoProgress, text))
 }
 
-/// Names the weaker level below the first read that is not linearizable.
+/// Suggests a weaker consistency level in the first finding about a non-linearizable read.
 fn suggest_stale_reads(checked: &mut Checked, run: &Run) {
     let is_stale_read = |finding: &&mut Finding| {
         let op = finding.op_index.and_then(|index| run.history.outline(index));

@@ -1,4 +1,4 @@
-//! What the swaps of a run prove: a test of a swap passes only if a swap succeeded.
+//! Findings about plugin swaps. A test of a swap passes only if a swap succeeded.
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
@@ -27,8 +27,8 @@ pub(super) fn none_succeeded(test: &Test, run: &Run) -> Option<Finding> {
     ))
 }
 
-/// Why the history is not checked, if a degraded node's crashes ended the run. Operations and replication were still in progress, so a
-/// checker would report false anomalies.
+/// Why the history is not checked, if a degraded node's crashes ended the run. Operations and replication
+/// were still in progress, so a checker would report false anomalies.
 pub(super) fn ended_early(run: &Run) -> Option<Finding> {
     let node = run.observed().crash_loop.as_ref()?;
     let time = seconds(run.ended_ns.saturating_sub(run.load_began_ns));

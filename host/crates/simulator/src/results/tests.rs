@@ -1,4 +1,4 @@
-//! The verdicts on small models of nodes, each in a correct and a wrong form.
+//! Tests the verdicts on small model nodes, each in a correct and a buggy version.
 
 mod replies;
 pub(super) mod ring;

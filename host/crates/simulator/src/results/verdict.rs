@@ -1,4 +1,5 @@
-//! Maps a run's results to its verdict. No other module does: commands store this verdict, fold it or translate it.
+//! Maps a run's results to its verdict. No other module does: commands store this verdict, combine it or
+//! translate it.
 
 use glomers_checker::checker::Valid;
 use glomers_checker::checker::verdict::Finding;
@@ -8,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::Results;
 use crate::readiness::Failure;
 
-/// The verdict on a run. The variants are ordered from best to worst, and the verdict on several runs is the worst of theirs.
+/// The verdict on a run. The variants are ordered from best to worst, and the verdict on several runs is the
+/// worst of theirs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
@@ -30,14 +32,14 @@ pub enum Verdict {
     Invalid,
 }
 
-/// What a verdict depends on besides the results.
+/// The inputs to a verdict other than the checkers' results.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Conditions {
-    /// Whether the run has the result that its scenario expects, if that expects one.
+    /// Whether the run has the result that its scenario expects. `None` if there is no expectation.
     pub meets_expectation: Option<bool>,
-    /// Whether it misses a target.
+    /// Whether the run misses a performance target.
     pub misses_target: bool,
-    /// Whether it was ended at its limit on events.
+    /// Whether the run was stopped at its event limit.
     pub is_cut_short: bool,
     /// Whether all operations may fail, because the run is one of many with random configurations.
     pub allows_unavailability: bool,
@@ -86,12 +88,13 @@ impl Verdict {
         self <= Verdict::Unproven
     }
 
-    /// Whether the subject is at fault. A verdict that is neither a pass nor a failure says nothing about the subject.
+    /// Whether the code under test is at fault. A verdict that is neither a pass nor a failure is
+    /// inconclusive.
     pub fn is_failure(self) -> bool {
         self >= Verdict::Missed
     }
 
-    /// The verdict as lists show it.
+    /// The verdict's label in lists of runs.
     pub fn word(self) -> &'static str {
         match self {
             Verdict::Expected => "expected",
@@ -121,9 +124,9 @@ pub fn checker_doubt(warnings: &[Finding]) -> Option<&str> {
 
 /// The verdict in a `results.json`.
 pub struct StoredVerdict {
-    /// The verdict.
+    /// The run's overall verdict.
     pub verdict: Verdict,
-    /// The first violation, the first missed target, or the doubt.
+    /// The first violation, the first missed target, or the reason why the run is unproven.
     pub reason: Option<String>,
     /// The name of the first violation's anomaly.
     pub anomaly: Option<String>,
@@ -132,7 +135,7 @@ pub struct StoredVerdict {
 }
 
 impl StoredVerdict {
-    /// Reads the text of the file. For a run from before the key `verdict`, it derives the verdict from the other keys.
+    /// Parses a `results.json`. Older files lack the key `verdict`, so theirs is derived from the other keys.
     pub fn parse(text: &str) -> Option<StoredVerdict> {
         #[derive(Deserialize)]
         struct File {

@@ -1,5 +1,5 @@
-//! What a workload is told of a run that no client has seen. It is told afterwards: a run goes the same way whether somebody
-//! watches or not.
+//! Replays a run's messages and node states to a workload's monitor. This happens after the run, so
+//! monitoring cannot change it.
 
 use serde_json::Value;
 
@@ -8,7 +8,7 @@ use crate::inspection::difference;
 use crate::journal::Happening;
 use crate::workload::monitor::{Event, Message, Watched, Watcher};
 
-/// Tells of messages and of changed states, as far as they are wanted, in order of time.
+/// Passes the messages and state changes that `watched` selects to `watcher`, in time order.
 pub(super) fn tell(run: &Run, nodes: &[String], watched: Watched, watcher: &mut Watcher<'_>) {
     let since_load = |time_ns: u64| time_ns as i64 - run.load_began_ns as i64;
     let mut states: Vec<Option<Value>> = vec![None; nodes.len()];

@@ -1,7 +1,9 @@
-//! Follows the messages that carried a lost element to a node that lacks it: they were all dropped, or the node ignored one.
+//! Explains a lost set element by tracing the messages that carried it to a node that lacks it. Either they
+//! were all dropped, or the node ignored one.
 //!
-//! Elements are small integers, and so are terms, sequence numbers and hop counts. A field therefore counts as carrying elements
-//! only if, throughout the run, it held nothing but elements that its sender had received before.
+//! Elements are small integers, and so are terms, sequence numbers and hop counts. A field therefore counts
+//! as carrying elements only if, throughout the run, it held nothing but elements that its sender had
+//! received before.
 
 use std::collections::BTreeMap;
 
@@ -18,44 +20,45 @@ use crate::journal::{Happening, Journal, MessageId, Moment, describe_drop};
 /// How many dropped or ignored messages a finding names, each to another receiver.
 const MAX_MESSAGES: usize = 4;
 
-/// The number of a scalar that a client added.
+/// The index of a value that a client added to the set.
 type Element = usize;
 
-/// A place in [`Journal::names`].
+/// A sender or receiver, as an index into [`Journal::names`].
 type Participant = u32;
 
-/// The dropped messages that had one element in one field, and the same receiver.
+/// The dropped messages that carried one element in the same field to the same receiver.
 #[derive(Clone, Copy)]
 struct Drops {
     first: MessageId,
-    /// When the first was dropped, on the run's clock.
+    /// When the first message was dropped, on the run's clock.
     time_ns: u64,
-    /// Why, as a place in [`Journal::reasons`].
+    /// Why the first message was dropped, as an index into [`Journal::reasons`].
     reason: u32,
-    /// Whether there was more than one.
+    /// Whether more than one message was dropped.
     is_repeated: bool,
 }
 
-/// The messages with one lost element to one receiver.
+/// The attempts to deliver one lost element to one receiver.
 #[derive(Default)]
 struct Attempts {
     dropped: FxHashMap<Field, Drops>,
-    /// The fields in which it arrived, each with the first such delivery.
+    /// The fields in which the element arrived, each with the first such delivery.
     received: FxHashMap<Field, Moment>,
     is_from_client: bool,
 }
 
-/// What the journal shows about the lost elements.
+/// The deliveries and drops of the lost elements, collected from the journal.
 struct Trace<'r> {
     journal: &'r Journal,
     elements: FxHashMap<String, Element>,
-    /// For each element, by receiver. It has only lost elements, and only receivers that missed a message with the element or lack it.
+    /// The delivery attempts, by element and receiver. Only lost elements are tracked, and only for receivers
+    /// that lack the element or missed a message with it.
     attempts: Vec<BTreeMap<Participant, Attempts>>,
     /// The fields that do not carry elements.
     unrelated: FxHashSet<Field>,
 }
 
-/// Adds to each lost element the messages that should have brought it to a node.
+/// Adds to each lost-element finding the dropped or ignored messages that carried the element.
 pub(super) fn explain(findings: &mut [Finding], run: &Run) {
     let (history, journal) = (&run.history, &run.journal);
     let lost = findings.iter_mut().filter_map(|finding| {
@@ -79,7 +82,7 @@ pub(super) fn explain(findings: &mut [Finding], run: &Run) {
     trace.follow_deliveries();
     for (scalar, add, finding) in lost {
         let mut drops = trace.decisive_drops(&scalar);
-        // An element may also arrive in a form that cannot be recognised, such as a range.
+        // Skip receivers that have the element. It may have arrived in an unrecognised form, such as a range.
         drops.retain(|drops| {
             held.get(journal.dest(drops.first)).is_none_or(|held| !held.contains(&add.value))
         });
@@ -101,7 +104,7 @@ pub(super) fn explain(findings: &mut [Finding], run: &Run) {
 }
 
 impl<'r> Trace<'r> {
-    /// `add` is the name of the operation that adds elements.
+    /// Indexes the elements of a history. `add` is the name of the operation that adds them.
     fn new(journal: &'r Journal, history: &History, add: &str) -> Trace<'r> {
         let mut elements = FxHashMap::default();
         for op in history.invocations().filter(|op| op.f == add) {
@@ -134,7 +137,7 @@ impl<'r> Trace<'r> {
         }
     }
 
-    /// Follows the deliveries of an element to the nodes that lack it.
+    /// Starts tracking an element's deliveries to the nodes that lack it.
     fn watch(&mut self, scalar: &str, lacks: impl Fn(&str) -> bool) {
         let Some(&element) = self.elements.get(scalar) else { return };
         for (node, _) in (0..).zip(self.journal.names()).filter(|(_, name)| lacks(name)) {
@@ -188,7 +191,8 @@ impl<'r> Trace<'r> {
         self.attempts_of(scalar).filter_map(decisive).collect()
     }
 
-    /// For each server that received an element only from other servers, the first message that carried it there.
+    /// For each server that received an element only from other servers, the first message that carried it
+    /// there.
     fn deliveries(&self, scalar: &str) -> Vec<Moment> {
         let first = |attempts: &Attempts| {
             let carriers = attempts.received.iter().filter(|(field, _)| !self.unrelated.contains(field));
@@ -230,8 +234,8 @@ fn elements_of(read: &Op) -> impl Iterator<Item = &Value> {
     read.value.elements().into_iter().flatten()
 }
 
-/// Whether the receiver was read after a delivery, and never returned the element. A node that has restarted since may have
-/// handled the message and then lost its memory.
+/// Whether the receiver was read after a delivery, and never returned the element. A node that has restarted
+/// since may have handled the message and then lost its memory.
 fn is_ignored(delivery: &Moment, element: &Value, reads: &Reads<'_>, run: &Run) -> bool {
     let (journal, node) = (&run.journal, run.journal.dest(delivery.message));
     let Some(reads) = reads.get(node) else { return false };

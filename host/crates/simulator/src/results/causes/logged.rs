@@ -16,7 +16,7 @@ const MAX_FRAMES: usize = 3;
 /// How many characters of a warning are quoted.
 const MAX_WARNING: usize = 300;
 
-/// Logs have whole milliseconds.
+/// The resolution of log timestamps.
 const NS_PER_MS: i64 = 1_000_000;
 
 /// The first of the most severe exceptions, with its innermost frames as details.
@@ -28,7 +28,7 @@ pub(super) fn first_exception(nodes: &[String], run: &Run) -> Option<Finding> {
         firsts.extend(survived.min_by_key(rank).map(|exception| (node.as_str(), exception)));
     }
     let (node, first) = firsts.iter().min_by_key(|(_, exception)| rank(exception))?;
-    // Nodes fail on different keys and values, so the same frame is the same bug.
+    // Compare the innermost frames, because one bug gives different keys and values in each node's message.
     let is_alike = |other: &Exception| match first.frames.first() {
         Some(frame) => other.frames.first() == Some(frame),
         None => without_numbers(&other.reason) == without_numbers(&first.reason),
@@ -61,7 +61,8 @@ pub(super) fn first_runtime_warning(nodes: &[String], run: &Run) -> Option<Findi
     Some(Finding::overall(Anomaly::UnhandledException, text))
 }
 
-/// The innermost frames. If they are all in one file, which is often a protocol library, the first caller in another file follows.
+/// The innermost frames. If they are all in one file, which is often a protocol library, the first caller in
+/// another file follows.
 fn quoted_frames(frames: &[String]) -> impl Iterator<Item = &String> {
     fn file(frame: &str) -> Option<&str> {
         Some(frame.rsplit('(').next()?.split_once(':')?.0)
@@ -71,7 +72,7 @@ fn quoted_frames(frames: &[String]) -> impl Iterator<Item = &String> {
     frames.iter().take(MAX_FRAMES).chain(caller.filter(|at| *at >= MAX_FRAMES).map(|at| &frames[at]))
 }
 
-/// Whether the node may have died of it. The finding about the crash quotes it then.
+/// Whether the exception may have crashed the node. The crash's own finding then quotes it.
 fn is_fatal(exception: &Exception, node: &str, run: &Run) -> bool {
     run.crashes.iter().filter(|crash| crash.node == node).any(|crash| {
         let died_ns = crash.time_ns as i64 - run.load_began_ns as i64;

@@ -1,4 +1,5 @@
-//! Names common mistakes that leave no trace in a log: rounded IDs, nodes that never talk, timers without a unit, a livelock, and a slow server.
+//! Names common mistakes that leave no trace in a log: rounded IDs, nodes that never communicate, timers
+//! without a unit, a livelock, and a slow server.
 
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
@@ -11,7 +12,7 @@ use crate::results::Results;
 /// The largest integer below which a double holds every integer.
 const MAX_EXACT: f64 = (1u64 << 53) as f64;
 
-/// The causes that the run supports, for its most serious finding.
+/// The common mistakes that fit the run's evidence and may explain `finding`, its most serious violation.
 pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Vec<String> {
     let timer = run.observed().timer_advice.clone();
     let is_stuck = matches!(finding.kind, Anomaly::NoProgress | Anomaly::NotConverged);
@@ -29,7 +30,7 @@ pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: 
     .collect()
 }
 
-/// Every duplicated ID is a large number with exactly the digits that a double prints.
+/// Suggests rounding if every duplicated ID exceeds 2^53 and has exactly the digits that a double prints.
 fn rounded_ids(results: &Results, run: &Run) -> Option<String> {
     let is_rounded = |finding: &Finding| {
         let text = finding
@@ -53,7 +54,7 @@ fn rounded_ids(results: &Results, run: &Run) -> Option<String> {
     })
 }
 
-/// The nodes disagree, and have sent nothing that could make them agree.
+/// Explains a wrong result in a cluster whose nodes sent no message to each other or to a service.
 fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Option<String> {
     let journal = &run.journal;
     let needs_no_messages = matches!(
@@ -70,7 +71,7 @@ fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) ->
         .then(|| "no node sent a message to another node or to a service, so each knows only what its own clients told it".to_owned())
 }
 
-/// The built-in client gave up on requests.
+/// Suggests a longer timeout if an operation never succeeded and the built-in client timed out.
 fn slow_server(results: &Results, finding: &Finding) -> Option<String> {
     let is_timeout =
         |error: &Finding| error.text.contains("gave no complete reply") && error.text.contains("timeout");

@@ -1,5 +1,6 @@
-//! Looks for the causes of a failure in what checkers do not see: the messages between servers and the nodes' logs. Causes are added
-//! to the details of findings, so every output shows the same ones. They never change a verdict.
+//! Looks for the causes of a failure in data that checkers do not see: the messages between servers and the
+//! nodes' logs. Causes are added to the details of findings, so every output shows the same ones. They never
+//! change a verdict.
 
 mod carriers;
 mod hang;
@@ -20,10 +21,11 @@ use glomers_checker::history::{History, Op};
 use super::Results;
 use crate::Run;
 
-/// [`Finding::which`] of a warning about an exception in a node's log, an unhandled message or a failing call.
+/// [`Finding::which`] of a warning about an exception in a node's log, an unhandled message or a failing
+/// call.
 const LOGGED: &str = "logged";
 
-/// Characters of a message type that are quoted.
+/// The most characters of a message type that are quoted.
 const MAX_TYPE: usize = 60;
 
 /// Adds the causes to the findings of a run. A run that passes is not examined.
@@ -33,10 +35,10 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     }
     stale_reads::explain(&mut results.violations, nodes, run);
     carriers::explain(&mut results.violations, run);
-    // These concern the whole run, so they go to the finding that short outputs print.
+    // The remaining causes concern the whole run, so they are attached to the finding that summaries print.
     let gravest = results.place_of_gravest();
     let reported = [unhandled::first_message(nodes, run), logged::first_exception(nodes, run)];
-    // If a node has said why it failed, only a chain of calls adds anything.
+    // If a node has reported its own failure, a hang is worth adding only if it involves further calls.
     let hang =
         hang::first(run).filter(|hang| hang.messages.len() > 1 || reported.iter().all(Option::is_none));
     let failing_call = hang.is_none().then(|| service_errors::of_run(run)).flatten();
@@ -59,7 +61,8 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     results
 }
 
-/// A hang explains missing replies. Beside any other finding, it is a warning of its own.
+/// Attaches a hang to the most serious violation if that is about missing replies. Otherwise the hang becomes
+/// a separate warning.
 fn add_hang(results: &mut Results, hang: Finding) {
     let gravest = results.place_of_gravest();
     match results.violations.get_mut(gravest) {
@@ -68,14 +71,15 @@ fn add_hang(results: &mut Results, hang: Finding) {
             finding.messages.extend(hang.messages);
         }
         _ => {
-            // A long list of warnings shows only the first of each kind.
+            // Insert the hang before other warnings of its kind, because a long list shows only the first of
+            // each.
             let place = results.warnings.iter().take_while(|warning| warning.kind != hang.kind).count();
             results.warnings.insert(place, hang);
         }
     }
 }
 
-/// Whether a warning is a cause for which the run has no finding to explain.
+/// Whether a warning is a cause that could not be attached to any finding.
 pub(super) fn is_cause(warning: &Finding) -> bool {
     matches!(
         (warning.kind, warning.which.as_deref()),

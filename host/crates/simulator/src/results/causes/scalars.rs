@@ -1,5 +1,5 @@
-//! Lists the numbers and strings in a message body, each with the field that holds it. It knows no protocol and builds no tree,
-//! because it runs over whole journals.
+//! Lists the numbers and strings in a message body, each with the field that holds it. It knows no protocol
+//! and builds no tree, because it runs over whole journals.
 
 use std::hash::BuildHasher;
 
@@ -7,19 +7,21 @@ use glomers_protocol::json::closing_quote;
 use rustc_hash::FxBuildHasher;
 use smallvec::SmallVec;
 
-/// A hash of the path to a scalar. Digits in keys are ignored, so `{"n1":[…]}` and `{"n2":[…]}` have the same fields.
+/// A hash of the path to a scalar. Digits in keys are ignored, so `{"n1":[…]}` and `{"n2":[…]}` have the same
+/// fields.
 pub(super) type Field = u64;
 
-/// The positions in a list up to this one are different fields, because the list may be a tuple. Later ones share a field.
+/// List positions below this index are separate fields, because the list may be a tuple. All other positions
+/// share one field.
 const LAST_POSITION: u8 = 3;
 
-/// The field at which the paths of a message of this type start.
+/// The root field of a message of type `kind`, so that different types have different fields.
 pub(super) fn root(kind: &str) -> Field {
     FxBuildHasher.hash_one(kind)
 }
 
-/// Visits every number and string of a JSON text except message IDs. A number counts as well if it is an object's key, a whole
-/// float or quoted, and a string that holds JSON or a list of numbers is searched too.
+/// Visits every number and string of a JSON text except message IDs. A number counts as well if it is an
+/// object's key, a whole float or quoted, and a string that holds JSON or a list of numbers is searched too.
 pub(super) fn each(text: &str, root: Field, visit: &mut impl FnMut(Field, &str)) {
     let bytes = text.as_bytes();
     // The open containers, each with its field and, for a list, the current position.
@@ -82,7 +84,7 @@ pub(super) fn contains(text: &str, scalar: &str) -> bool {
     is_found
 }
 
-/// A JSON text as [`each`] passes it, if it has exactly one scalar.
+/// The only scalar of a JSON text, in the form that [`each`] yields. `None` unless there is exactly one.
 pub(super) fn only(text: &str) -> Option<String> {
     let mut all = Vec::new();
     each(text, 0, &mut |_, scalar| all.push(scalar.to_owned()));

@@ -14,7 +14,7 @@ use crate::journal::{Journal, MessageId};
 use crate::outcome::Observations;
 use crate::workload::told_error;
 
-/// The number of failures for one key, without a success of any node, that contention does not explain.
+/// How many calls for one key must fail in a row, across all nodes, before contention is ruled out.
 const MIN_FAILURES: usize = 20;
 
 /// How many of the last messages are examined. A call that never succeeds still fails at the end.
@@ -31,7 +31,7 @@ pub(super) struct FailingCall {
     is_read: bool,
 }
 
-/// The lines about the failing call of a message loop with this service.
+/// Describes the repeatedly failing call to `service` behind a message loop, if there is one.
 pub(crate) fn of_loop(journal: &Journal, observed: &Observations, service: &str) -> Vec<String> {
     FailingCall::find(journal, observed, |call| call.dest == service)
         .map(|call| call.describe(journal))
@@ -49,7 +49,8 @@ pub(super) fn of_run(run: &Run) -> Option<Finding> {
 }
 
 impl FailingCall {
-    /// The call that failed most often among those that count. An update outranks the read that precedes it.
+    /// The call that failed most often among those that `counts` accepts. An update outranks the read that
+    /// precedes it.
     pub fn find(
         journal: &Journal,
         observed: &Observations,
@@ -85,7 +86,7 @@ impl FailingCall {
         long.max_by_key(|(count, call)| (!call.is_read, *count)).map(|(_, call)| call)
     }
 
-    /// Whether correct programs do this too: they poll for a missing key, or for a lock that another node keeps.
+    /// Whether the failures may come from a correct program that polls for a missing key or a held lock.
     fn may_be_polling(&self) -> bool {
         self.is_read || self.code == ErrorCode::PRECONDITION_FAILED
     }

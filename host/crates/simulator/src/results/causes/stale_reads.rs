@@ -1,5 +1,6 @@
-//! Finds the stale read from `seq-kv` behind a violation. The service may serve old versions, so correct programs get stale reads
-//! all the time. One is blamed only if the node did not correct it and it fits what went wrong.
+//! Finds the stale read from `seq-kv` behind a violation. The service may serve old versions, so correct
+//! programs get stale reads all the time. One is blamed only if the node did not correct it and it fits the
+//! violation.
 
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
@@ -27,18 +28,18 @@ struct Reply<'r> {
     node: &'r str,
     key: Value,
     message: MessageId,
-    /// How many messages had been sent when it arrived. It orders events that have the same time.
+    /// How many messages had been sent when the reply arrived. It orders events that have the same time.
     arrival: MessageId,
-    /// When it arrived, in nanoseconds since the load began.
+    /// When the reply arrived, in nanoseconds since the load began.
     time_ns: u64,
     content: Content,
 }
 
 enum Content {
     Stale(Stale),
-    /// It acknowledges a `write`, which replaced this value.
+    /// The reply acknowledges a `write`, which replaced this value.
     Overwrote(Option<Value>),
-    /// A current value, or the outcome of a `cas`.
+    /// The reply has a current value, or the outcome of a `cas`.
     Other,
 }
 
@@ -83,7 +84,8 @@ pub(super) fn explain(findings: &mut [Finding], nodes: &[String], run: &Run) {
 /// The stale read that a node relied on, and the stale read after which a node overwrote the current value.
 type Blamed<'a> = (Option<StaleReply<'a>>, Option<StaleReply<'a>>);
 
-/// For a counter, a stale read counts if the current value would have brought the result closer to an acceptable sum.
+/// Finds the stale reads behind a counter's impossible sum. A read is blamed if the current value would have
+/// brought the result closer to an acceptable sum.
 fn behind_sum<'a>(
     finding: &Finding,
     sums: &[counter::Interval],
@@ -98,7 +100,8 @@ fn behind_sum<'a>(
     let fits = |(_, stale): &StaleReply<'_>| {
         error(result + total(stale.current.as_ref()) - total(stale.returned.as_ref())) < error(result)
     };
-    // The result may come from a cache or from another node, so a stale value that equals it counts wherever it was read.
+    // The result may come from a cache or from another node, so a stale value that equals it counts wherever
+    // it was read.
     let earlier = replies.iter().take_while(|reply| reply.arrival <= end).filter_map(stale);
     let same =
         earlier.filter(|(_, stale)| stale.returned.is_some() && total(stale.returned.as_ref()) == result);
@@ -116,7 +119,8 @@ fn behind_sum<'a>(
     Some((blamed, overwrites.iter().find(is_loss).copied().filter(|_| !is_complete)))
 }
 
-/// For a set, a stale read counts if it lacks the element and the current value has it.
+/// Finds the stale reads behind a lost set element. A read is blamed if it lacks the element and the current
+/// value has it.
 fn behind_lost_element<'a>(
     finding: &Finding,
     replies: &'a [Reply<'a>],
@@ -133,7 +137,7 @@ fn behind_lost_element<'a>(
     Some((read, overwrites.iter().copied().rfind(hides).filter(|_| read.is_none())))
 }
 
-/// For other violations, a stale read counts if the node got it while it served one of the violation's operations.
+/// Finds an uncorrected stale read that a node made while it served one of the finding's operations.
 fn during_operations<'a>(finding: &Finding, replies: &'a [Reply<'a>], run: &Run) -> Option<StaleReply<'a>> {
     let ops = finding.op_index.into_iter().chain(finding.involved.iter().map(|part| part.op_index));
     ops.take(MAX_FINDINGS).find_map(|op| {
@@ -148,7 +152,7 @@ fn during_operations<'a>(finding: &Finding, replies: &'a [Reply<'a>], run: &Run)
     })
 }
 
-/// From the first request of an operation to its last reply.
+/// The range of message IDs from an operation's first request to its last reply.
 fn messages_of(op: &Op, run: &Run) -> Option<RangeInclusive<MessageId>> {
     let invocation = run.history.partner(op.index).map_or(op.index, |partner| partner.min(op.index));
     let mut messages =
@@ -156,7 +160,8 @@ fn messages_of(op: &Op, run: &Run) -> Option<RangeInclusive<MessageId>> {
     Some(messages.next()?..=messages.next_back()?)
 }
 
-/// The stale reads that were a node's latest information about a key when message `end` was sent, in order of arrival.
+/// The stale reads that were a node's latest information about a key when message `end` was sent, in order of
+/// arrival.
 fn uncorrected<'a>(replies: impl IntoIterator<Item = &'a Reply<'a>>, end: MessageId) -> Vec<StaleReply<'a>> {
     let earlier = replies.into_iter().take_while(|reply| reply.arrival <= end);
     let latest: FxHashMap<_, _> = earlier.map(|reply| ((reply.node, &reply.key), reply)).collect();
@@ -165,7 +170,8 @@ fn uncorrected<'a>(replies: impl IntoIterator<Item = &'a Reply<'a>>, end: Messag
     reads
 }
 
-/// The stale reads after which the node replaced the value that it had missed, by a `write` rather than a `cas`.
+/// The stale reads after which the node replaced the value that it had missed, by a `write` rather than a
+/// `cas`.
 fn overwrites<'a>(replies: &'a [Reply<'a>]) -> Vec<StaleReply<'a>> {
     let mut latest = FxHashMap::default();
     let overwrite = |reply: &'a Reply<'a>| {
@@ -190,7 +196,7 @@ fn total(value: Option<&Value>) -> i128 {
     sum
 }
 
-/// Serves the version that is this far behind the newest.
+/// Makes `seq-kv` serve the state that is this many versions behind the newest.
 struct Behind(u64);
 
 impl Choices for Behind {
@@ -203,7 +209,8 @@ impl Choices for Behind {
     }
 }
 
-/// Sends the run's requests to a new `seq-kv`, to learn what each key held at the time. Empty if no old version was served.
+/// Sends the run's requests to a new `seq-kv`, to learn what each key held at the time. Empty if no old
+/// version was served.
 fn replay<'r>(nodes: &'r [String], run: &'r Run) -> Vec<Reply<'r>> {
     let behind = run.decided.iter().filter_map(|entry| match entry {
         Entry::Message(message) if message.fate.versions_back > 0 => {
@@ -223,7 +230,7 @@ fn replay<'r>(nodes: &'r [String], run: &'r Run) -> Vec<Reply<'r>> {
         sent += MessageId::from(moment.happening == Happening::Sent);
         match moment.happening {
             Happening::Received if node == SERVICE => request = Some(message),
-            // The service replies at once.
+            // The service replies immediately, so this message answers the last request that it received.
             Happening::Sent if journal.src(message) == SERVICE => {
                 let nth = counts.entry(node).and_modify(|count| *count += 1).or_insert(1);
                 let versions = behind.get(&(node, *nth)).copied().unwrap_or(0);
@@ -242,20 +249,21 @@ fn replay<'r>(nodes: &'r [String], run: &'r Run) -> Vec<Reply<'r>> {
     replies
 }
 
-/// Serves a request from a version that is `versions` old. Returns its key and what the reply means.
+/// Serves a request from the state that is `versions` versions old. Returns its key and the classified reply.
 fn serve(services: &mut Services, node: &str, body: &str, versions: u64) -> Option<(Value, Content)> {
     let kv::Request { key, operation } = kv::read(body).ok()?.1.ok()?;
     let mut value_in_reply = |src: &str, body: &str, versions| {
         let reply = services.handle(SERVICE, src, body, &mut Behind(versions))?.ok()?;
         Value::from_json(json::field(&reply, "value")?).ok()
     };
-    // A read by another requester changes nothing for the nodes.
+    // Read the current value under the service's own name, so that no node's view advances.
     let current = value_in_reply(SERVICE, &format!(r#"{{"type":"read","key":{key}}}"#), 0);
     let returned = value_in_reply(node, body, versions);
     let content = match operation {
         Operation::Read if returned != current => Content::Stale(Stale { versions, returned, current }),
         Operation::Write(_) => Content::Overwrote(current),
-        // A `cas` that changes nothing can succeed on an old version, so it says nothing about the current one.
+        // A `cas` that changes nothing can succeed on an old version, so it says nothing about the current
+        // one.
         Operation::Cas { from, to, .. } if from == to && current.as_ref() != Some(&from) => return None,
         Operation::Read | Operation::Cas { .. } => Content::Other,
     };

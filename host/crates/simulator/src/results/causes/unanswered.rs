@@ -13,7 +13,7 @@ use super::MAX_TYPE;
 use crate::Run;
 use crate::journal::calls::{self, Call};
 
-/// A node's message follows from a delivery if it is sent within this time.
+/// A message counts as caused by a delivery if the node sends it within this time.
 const REACTION_NS: u64 = 2_000_000;
 
 /// A request has waited for a call if it stayed open this long after the call was delivered.
@@ -23,7 +23,7 @@ const WAIT_NS: u64 = 20_000_000;
 const MAX_REQUESTS: usize = 200;
 const MAX_CALLS: usize = 2_000;
 
-/// Describes the type of call for which most slow requests waited in vain.
+/// Describes an unanswered call of the type that most of the slow client requests appear to have waited for.
 pub(super) fn first_call(run: &Run) -> Option<Finding> {
     // A node that a fault has stopped cannot reply.
     if !run.crashes.is_empty() || run.faults.iter().any(|fault| fault.family != "partition") {
@@ -43,7 +43,7 @@ pub(super) fn first_call(run: &Run) -> Option<Finding> {
             ignored.entry(&call.kind).or_default().push((request, call));
         }
     }
-    // A timer's message follows a few requests by chance.
+    // Require a majority, because a timer's message can follow a few requests by chance.
     let waits = ignored.into_values().find(|waits| 2 * waits.len() > slow.len())?;
     let (request, call) = waits[0];
     let time = |time_ns: u64| seconds(time_ns.saturating_sub(run.load_began_ns));

@@ -1,5 +1,5 @@
-//! Finds a message between nodes for whose type the receiver had no handler. The receiver must show this itself, with the error
-//! `not-supported` or in its log, so the search needs no knowledge of the workload.
+//! Finds a message between nodes for whose type the receiver had no handler. The receiver must show this
+//! itself, with the error `not-supported` or in its log, so the search needs no knowledge of the workload.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,16 +35,16 @@ const PHRASES: &[&str] = &[
 #[derive(Clone, Copy)]
 struct Delivery {
     message: MessageId,
-    /// On the run's clock.
+    /// The time of the delivery, on the run's clock.
     time_ns: u64,
 }
 
-/// What one node shows about its handlers.
+/// Evidence that a node has no handler for one message type.
 struct Complaint<'r> {
     node: &'r str,
     kind: String,
     delivery: Delivery,
-    /// A clause with the node's own words.
+    /// A clause that quotes the node's error reply or log line.
     evidence: String,
 }
 
@@ -110,7 +110,7 @@ fn suspects(node: &str, log: &Log) -> Vec<String> {
     log.entries(node).filter_map(suspect).collect()
 }
 
-/// Whether a line names this type. serde's message goes on to list the types that do have handlers.
+/// Whether a log line names `kind` as unhandled. The list of expected types in serde's errors is ignored.
 fn has_word(line: &str, kind: &str) -> bool {
     // The SDKs quote the type. Another word of their line may be a type that has a handler.
     if let Some((_, rest)) = line.split_once("dropped: no handler for \"") {
@@ -133,7 +133,8 @@ fn request_of(journal: &Journal, reply: MessageId) -> Option<(&str, &str, String
     Some((journal.dest(reply), journal.src(reply), id))
 }
 
-/// The type and `msg_id` of a message, unless it is a reply. Correct programs ignore acknowledgements that they do not need.
+/// The type and `msg_id` of a message, unless it is a reply. Correct programs ignore acknowledgements that
+/// they do not need.
 fn as_request(journal: &Journal, message: MessageId) -> Option<(String, Option<String>)> {
     let body = journal.body(message);
     let kind = kind(&body).filter(|kind| !kind.is_empty() && !kind.ends_with("_ok") && kind != "error")?;

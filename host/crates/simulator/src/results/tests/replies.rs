@@ -5,7 +5,8 @@ use serde_json::Value;
 use super::*;
 use crate::Strict;
 
-/// Asserts that only a strict verdict rejects `wrong`, and that it accepts `correct`. Returns the explanation.
+/// Asserts that only a strict verdict rejects `wrong`, and that it accepts `correct`. Returns the
+/// explanation.
 #[track_caller]
 fn assert_strict(workload: &str, kind: Anomaly, wrong: Handler, correct: Handler) -> String {
     let mut plain = Test { rate: 200.0, ..test_of(workload, 1, 5) };
@@ -25,7 +26,7 @@ fn assert_strict(workload: &str, kind: Anomaly, wrong: Handler, correct: Handler
     explanation
 }
 
-/// Serves a request. For some of those with this type, it then replaces the reply by an error.
+/// Serves a request, then replaces the reply with the error `code` if `is_chosen` selects the request.
 fn fail_after(node: &mut Node, message: &Message, serve: Handler, (kind, code): (&str, u32)) {
     serve(node, message);
     if is_chosen(node, message, kind) {
@@ -34,7 +35,7 @@ fn fail_after(node: &mut Node, message: &Message, serve: Handler, (kind, code): 
     }
 }
 
-/// Refuses some requests with this type, and serves the others.
+/// Replies with the error `code` if `is_chosen` selects the request, and serves it otherwise.
 fn refuse(node: &mut Node, message: &Message, serve: Handler, (kind, code): (&str, u32)) {
     if is_chosen(node, message, kind) {
         node.reply_with(message, json!({"code": code}))

@@ -55,7 +55,7 @@ impl Node {
         self.output.push((to.src.clone(), body));
     }
 
-    /// Replies with these fields. The type is that of a success, unless they have a `code`.
+    /// Replies with `body`. The reply's type is `error` if `body` has a `code`, and `…_ok` otherwise.
     pub fn reply_with(&mut self, to: &Message, mut body: Value) {
         body["type"] =
             if body["code"].is_null() { format!("{}_ok", to.kind()) } else { "error".to_owned() }.into();

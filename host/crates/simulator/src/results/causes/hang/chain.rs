@@ -1,7 +1,8 @@
 //! Follows the first request that a client never got a reply to, from node to node.
 //!
-//! The journal does not say which call a handler waits for. Many programs give every message a `msg_id` and never
-//! expect a reply, so a call joins the chain only if the rest of the run fits a sender that waits for it.
+//! The journal does not say which call a handler waits for. Many programs give every message a `msg_id` and
+//! never expect a reply, so a call joins the chain only if the rest of the run fits a sender that waits for
+//! it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,39 +10,42 @@ use glomers_protocol::{is_client, services};
 
 use crate::journal::calls::{Arrival, Call};
 
-/// A call that a node sends this soon after a delivery counts as its effect.
+/// A call counts as caused by a delivery if the node sends it within this time.
 const REACTION_NS: u64 = 10_000_000;
 
-/// A handler may also pause before its call, for example until the next batch.
+/// How long a handler may pause before its call, for example until the next batch.
 const PAUSE_NS: u64 = 250_000_000;
 
-/// Requests without a reply. Each was sent by the receiver of the one before it, and the first by a client.
+/// A chain of unanswered requests. Each was sent by the receiver of the one before it, and the first by a
+/// client.
 pub(super) struct Chain<'c> {
     pub links: Vec<&'c Call<'c>>,
-    /// The last answered call that the receiver of the last link made for it.
+    /// The last answered call that the chain's final receiver made while handling its request.
     pub last_answered: Option<&'c Call<'c>>,
-    /// Whether every link followed a request that stayed unanswered. Otherwise a link may be background work.
+    /// Whether every call of the chain was caused by an unanswered request. If not, one may be background
+    /// work.
     pub is_caused_by_requests: bool,
-    /// Whether the type of every link gets replies elsewhere in the run. Otherwise a link may be one-way.
+    /// Whether every call's type gets replies elsewhere in the run. If not, a call may be one-way.
     pub expects_replies: bool,
-    /// What the receiver of the last link did with later requests of clients.
+    /// How the chain's final receiver treated later client requests.
     pub progress: Progress,
-    /// How long after a delivery a message counted as its effect.
+    /// The time after a delivery within which a sent message counted as caused by that delivery.
     pub reaction_ns: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Progress {
-    /// It answered requests like the chain's first, or it sent messages for most of the unanswered ones.
+    /// The node answered a later request of the hanging type, or sent messages for most such requests.
     Continues,
-    /// It showed no reaction to those that it left unanswered.
+    /// The node left later requests unanswered, mostly without sending any message for them.
     Stopped,
-    /// No later request shows either.
+    /// No later request shows whether the node still makes progress.
     Unknown,
 }
 
 impl<'c> Chain<'c> {
-    /// `max_delay_ns` is how long nodes may have waited for a processor.
+    /// Builds the chain behind the first unanswered client request since `since_ns`. `max_delay_ns` is the
+    /// longest scheduling delay of a node.
     pub fn find(calls: &'c [Call<'c>], since_ns: u64, max_delay_ns: u64) -> Option<Chain<'c>> {
         let root = calls
             .iter()
@@ -83,7 +87,7 @@ impl<'c> Chain<'c> {
         self.links[self.links.len() - 1]
     }
 
-    /// The link that the receiver of the last link has sent itself.
+    /// The index of the link sent by the chain's final receiver, if the chain forms a cycle.
     pub fn start_of_cycle(&self) -> Option<usize> {
         self.links.iter().position(|link| link.src == self.last().dest)
     }
@@ -92,14 +96,14 @@ impl<'c> Chain<'c> {
 /// How nodes use one type of call in the whole run.
 struct Usage {
     is_ever_answered: bool,
-    /// Whether nodes send it from a timer, so that a call can follow a request by chance.
+    /// Whether nodes send this type from a timer, so that a call can follow a request by chance.
     is_background: bool,
     first_ns: u64,
     last_ns: u64,
 }
 
 /// Whether some node sent its first call of this type to a peer without a trigger: a request other than those
-/// of the set-up, or a reply. Later calls show less, because a handler retries from a timer too.
+/// of the set-up, or a reply. Later calls are not examined, because a handler retries from a timer too.
 fn is_background(kind: &str, calls: &[Call<'_>], reaction_ns: u64) -> bool {
     let triggers = |earlier: &Call<'_>, call: &Call<'_>| {
         let is_request = earlier.dest == call.src && !matches!(earlier.kind.as_str(), "init" | "topology");
@@ -149,7 +153,7 @@ impl<'c> Search<'c> {
         prompt.filter(move |call| call.src == node && !self.usage[call.kind.as_str()].is_background)
     }
 
-    /// Follows a handler from one call to the next, up to an unanswered one or to its last.
+    /// Follows a handler's consecutive calls, and returns the first unanswered one, or else the last.
     fn last_effect(&self, node: &str, mut arrival: Arrival) -> Option<&'c Call<'c>> {
         let mut last = None;
         loop {
@@ -173,8 +177,8 @@ impl<'c> Search<'c> {
             .any(|it| it.message == call.message)
     }
 
-    /// Whether a background task may hold up the node while it waits for this call: it made the call before
-    /// the node stopped answering, and none of its type afterwards.
+    /// Whether a background task that waits for `call` may be blocking its node. The task must have made the
+    /// call before the node stopped answering, and no call of that type afterwards.
     fn may_block(&self, call: &Call<'_>) -> bool {
         let is_ignored = |request: &Call<'_>| {
             let expects_reply = is_client(request.src) || self.usage[request.kind.as_str()].is_ever_answered;
@@ -199,7 +203,7 @@ impl<'c> Search<'c> {
         !usage.is_ever_answered && usage.first_ns < self.root.sent_ns
     }
 
-    /// The unanswered call of another task, behind which a request that had no effect may be queued.
+    /// Finds another task's unanswered call that may be blocking a request to which the node did not react.
     fn blocker(&self, node: &str, arrival: Arrival) -> Option<&'c Call<'c>> {
         let served = self.client_requests(node).filter(|(request, _)| request.reply.is_some());
         let alike = served
@@ -211,7 +215,8 @@ impl<'c> Search<'c> {
             stuck.and_then(|(_, arrival)| self.last_effect(node, arrival)).map(|call| call.message);
         let earlier = self.calls.iter().take_while(|call| call.sent_ns <= arrival.time_ns + PAUSE_NS);
         earlier.filter(|call| call.src == node && call.reply.is_none()).find(|call| {
-            // Calls that continue although none is ever answered are gossip, unless a stuck handler retries them.
+            // Calls that continue although none is ever answered are gossip, unless a stuck handler retries
+            // them.
             let usage = &self.usage[call.kind.as_str()];
             let is_awaited = usage.is_ever_answered || usage.last_ns <= call.sent_ns + PAUSE_NS;
             alike <= Some(call.message)

@@ -1,5 +1,6 @@
-//! Explains a request that never got a reply: the [`chain`] of unanswered calls behind it, how that ends, and where
-//! the last node's tasks wait. It says nothing if the node may only be slow, or may recover when a fault ends.
+//! Explains a request that never got a reply: the [`chain`] of unanswered calls behind it, the reason why the
+//! chain ends, and where the last node's tasks wait. It says nothing if the node may only be slow, or may
+//! recover when a fault ends.
 
 mod chain;
 #[cfg(test)]
@@ -19,17 +20,17 @@ use crate::offence::{Kind, Offence};
 use crate::results::doubt::is_disturbed;
 use crate::workload::RPC_TIMEOUT_NS;
 
-/// [`Finding::which`] of the warning about a hang. The report opens at it.
+/// The [`Finding::which`] that marks the warning about a hang. The report selects it when it opens.
 pub(super) const HANG: &str = "hang";
 
-/// How many calls of the chain, places at which tasks wait, and frames of each are listed.
+/// The most calls of a chain that are listed. The next constants limit the blocked tasks and their frames.
 const MAX_LINKS: usize = 8;
 const MAX_PLACES: usize = 5;
 const MAX_FRAMES: usize = 3;
 
 /// The first hang of a run. The finding's messages are the chain.
 pub(super) fn first(run: &Run) -> Option<Finding> {
-    // Without a timeout, the run has recorded no waiting node.
+    // `waiting` is empty if no request timed out, and then there is no hang to explain.
     let max_delay_ns = run.observed().waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
     let calls = calls::since(&run.journal, 0);
     // Nodes have recovered from any earlier request that they ignored.
@@ -99,7 +100,7 @@ fn is_calm(call: &Call<'_>, run: &Run) -> bool {
     !is_disturbed(run, from_ns, from_ns + RPC_TIMEOUT_NS)
 }
 
-/// Whether the reply may only have been due after the end of the run.
+/// Whether the node may only be slow, so that its reply could have arrived after the run ended.
 fn may_be_slow(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     let last = chain.last();
     if last.delivery.is_none() && !last.is_misaddressed {
@@ -118,8 +119,8 @@ fn has_stopped(chain: &Chain<'_>, run: &Run) -> bool {
     stopped.is_some_and(|stopped| stopped.node == root.dest && stopped.since_ns == root.sent_ns)
 }
 
-/// Whether a message was lost or a node was hit before the chain had settled. A node can wait for anything that
-/// went missing earlier, also indirectly, so every loss counts.
+/// Whether a lost message, a fault or a crash occurred early enough to explain the chain. A node can wait
+/// indirectly for any message that was lost earlier, so every loss counts.
 fn may_be_disturbed(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     let formed_ns =
         chain.links.iter().map(|call| call.delivery.map_or(call.sent_ns, |arrival| arrival.time_ns));
@@ -152,7 +153,7 @@ fn is_always_ignored(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
         && !root.delivery.is_some_and(has_effect)
 }
 
-/// Whether a node may have written its reply in a wrong form. Another finding quotes that.
+/// Whether a node may have replied with malformed or unflushed output, which another finding reports.
 fn has_bad_output(chain: &Chain<'_>, run: &Run) -> bool {
     let is_bad = |offence: &Offence| match offence.kind {
         Kind::NotAMessage | Kind::UnknownSource | Kind::FalseSource | Kind::AnswersNothing => true,
@@ -160,7 +161,7 @@ fn has_bad_output(chain: &Chain<'_>, run: &Run) -> bool {
         Kind::Mute => offence.quote.is_some(),
         _ => false,
     };
-    // Only one node is tested for output that it holds back, so an offence of any node counts.
+    // Only one node is tested for unflushed output, so a protocol violation by any node counts.
     run.offences.iter().any(is_bad)
 }
 
@@ -168,7 +169,8 @@ fn is_deadlock(chain: &Chain<'_>) -> bool {
     chain.start_of_cycle().is_some() && chain.progress == Progress::Stopped && chain.is_caused_by_requests
 }
 
-/// Names the first handler too, unless the run shows that the senders wait for their calls.
+/// Suggests the client request's own handler as another cause, unless the run shows that the senders wait for
+/// their calls.
 fn alternative(chain: &Chain<'_>) -> Option<String> {
     let [root, call, ..] = chain.links[..] else { return None };
     let is_awaited = is_deadlock(chain) || chain.is_caused_by_requests && chain.expects_replies;
@@ -183,7 +185,7 @@ fn alternative(chain: &Chain<'_>) -> Option<String> {
     })
 }
 
-/// The lines about the end of the chain.
+/// Explains why the chain's last call got no reply.
 fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
     let (last, journal) = (chain.last(), &run.journal);
     let (node, request) = (excerpt(last.dest, MAX_TYPE), kind(last));

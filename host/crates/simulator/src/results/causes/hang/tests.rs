@@ -235,7 +235,7 @@ fn a_forgotten_reply_beside_one_way_gossip_names_the_first_handler() {
 
 #[test]
 fn a_leaked_lock_beside_polls_is_no_cycle() {
-    /// Every handler needs the lock, and the first `echo` after two seconds keeps it.
+    /// A handler that needs a lock for every request, and leaks it in the first `echo` after two seconds.
     fn leaks(node: &mut Node, message: &Message) {
         if matches!(message.kind(), "echo" | "ask") && node.open.is_empty() {
             node.reply(message);
