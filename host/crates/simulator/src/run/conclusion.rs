@@ -28,13 +28,13 @@ impl Loop<'_> {
             (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
             self.record_waiting();
             self.world.observed.stopped = self.find_stopped_node();
-            // This comes last, because its search for unflushed output ends a node.
+            // This must come last, because the check for unflushed output terminates a node.
             self.name_mute_nodes();
         }
     }
 
     pub(super) fn into_run(mut self, start: Start, recovery: Option<Recovery>) -> Run {
-        // A run that was cut short after its start may have had no time to serve a request.
+        // Do not diagnose servers that started if the run was cut short: they may have had no time to serve.
         let is_explained = self.world.has_clients && (start != Start::Complete || !self.is_ended());
         let ports = is_explained.then(|| self.on_machines(|machines| machines.ports())).flatten();
         let Loop { test, mut world, nodes, operations, mut incidents, inside, recorded_events, .. } = self;

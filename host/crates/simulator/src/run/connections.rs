@@ -38,7 +38,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Each node learns of it after the last message that was in flight to it.
+    /// Notifies both nodes of a disconnection, each after the last message that was in flight to it.
     fn announce_disconnection(&mut self, (one, other): (usize, usize)) {
         for (peer, node) in [(one, other), (other, one)] {
             let due_ns = self.world.network.connections.drained_ns((peer, node));
@@ -46,7 +46,7 @@ impl Loop<'_> {
         }
     }
 
-    /// The new connection opens when nothing is in flight on the old one.
+    /// Schedules a closed connection to reopen after its in-flight messages have drained.
     fn plan_reconnection(&mut self, (one, other): (usize, usize)) {
         let connections = &mut self.world.network.connections;
         if connections.state((one, other)) != State::Closed {

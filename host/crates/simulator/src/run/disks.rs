@@ -1,4 +1,4 @@
-//! Nodes' disks: how long a sync takes, and what is left after a crash.
+//! Simulates the nodes' disks: sync latency, and the data that survives a crash.
 
 use super::{Event, Life, Loop, NS_PER_MS, Sync};
 use crate::decisions::planner::Observation;
@@ -8,11 +8,11 @@ use crate::inspection::turns::Cause;
 use crate::nemesis::Fault;
 use crate::{DiskCrash, schedule};
 
-/// How many times as long as usual a slow disk takes to sync.
+/// The factor by which a slow disk multiplies the sync latency.
 const SLOWNESS: u64 = 50;
 
 impl Loop<'_> {
-    /// A node wants what it has written to last, because of this.
+    /// Schedules the completion of a sync that `node` requested while handling `cause`.
     pub(super) fn plan_sync(&mut self, node: usize, call: u64, cause: Cause) {
         let state = &self.nodes.all[node];
         let (life_ns, slowness) = (state.began_ns, if state.has_slow_disk { SLOWNESS } else { 1 });
@@ -44,7 +44,7 @@ impl Loop<'_> {
         self.world.plan_after(after_ns, Event::Synced { node, life_ns, sync });
     }
 
-    /// A node's disk is done with a sync. The node hears of it as soon as it runs.
+    /// Completes a sync, unless the node has died since it asked. The node is notified as soon as it runs.
     pub(super) fn sync(&mut self, node: usize, life_ns: u64, sync: Sync) {
         let state = &mut self.nodes.all[node];
         if state.began_ns != life_ns || matches!(state.life, Life::Absent | Life::Killed | Life::Dead) {
@@ -66,7 +66,7 @@ impl Loop<'_> {
         }
     }
 
-    /// A node is gone: its disk keeps what was synced, and some of the rest.
+    /// Crashes the disk of a killed node. Synced writes survive, and some unsynced ones may too.
     pub(super) fn crash_disk(&mut self, node: usize) {
         let Some(disk) = self.nodes.cluster.disk(node) else { return };
         disk.now_ns = self.world.now_ns;
@@ -75,7 +75,8 @@ impl Loop<'_> {
             unsynced => self.world.decisions.kept(node, unsynced),
         };
         let unsynced_ns = disk.unsynced_ns();
-        // Also if nothing can be lost: the next life counts its syncs from 1 again, and must not hear of these.
+        // Crash the disk even if no write can be lost, to cancel pending syncs: the next incarnation numbers
+        // its own from 1 again.
         let loss = disk.crash(&kept);
         if kept != Kept::default() {
             let (count, all) = (kept.writes.len(), unsynced_ns.len());
@@ -88,7 +89,7 @@ impl Loop<'_> {
         self.incidents.disks.insert((self.world.since_load_ns(), node), crash);
     }
 
-    /// A value on the disk of a node that is gone cannot be read any more.
+    /// Makes one value on a killed node's disk unreadable. `place` selects its key.
     pub(super) fn spoil_disk(&mut self, node: usize, place: u64) {
         let mut spoilt = None;
         self.on_disk(node, |disk| spoilt = disk.spoil(place));
@@ -110,7 +111,7 @@ impl Loop<'_> {
         self.on_disk(node, |disk| disk.restore(copied_ns));
     }
 
-    /// Does something to a node's disk, if the bench has it.
+    /// Calls `act` on a node's disk at the current time, if that disk is simulated.
     pub(super) fn on_disk(&mut self, node: usize, act: impl FnOnce(&mut SimulatedDisk)) {
         if let Some(disk) = self.nodes.cluster.disk(node) {
             disk.now_ns = self.world.now_ns;

@@ -9,7 +9,7 @@ use crate::nemesis::FaultAction;
 use crate::network::{DropReason, Links};
 
 impl Loop<'_> {
-    /// Carries out an action of the nemesis, between two records of it.
+    /// Applies a nemesis action, and adds a history record before and after it.
     pub(super) fn act(&mut self, action: FaultAction) {
         let (f, intent, effect) = (action.f(), action.intent(), action.effect(self.nodes.names));
         self.incidents.faults.note(self.world.since_load_ns(), &action);
@@ -18,7 +18,7 @@ impl Loop<'_> {
             FaultAction::End(fault) => fault.end().expect("it has lasted"),
             other => other,
         };
-        // Several of a kind may last. Whom one of them still hits stays as it is.
+        // Faults of one kind can overlap. A node recovers only when none of the active ones targets it.
         let alike = self.incidents.faults.alike(&action);
         let mut hit: Vec<usize> = alike.iter().flat_map(|fault| fault.targets(self.nodes.len())).collect();
         hit.sort_unstable();
@@ -123,7 +123,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Kills a node's process and spares its operating system.
+    /// Kills a node's process while its operating system keeps running.
     pub(super) fn kill_process(&mut self, node: usize) {
         if self.nodes.all[node].is_alive() {
             self.end_life(node, |this| {
@@ -147,7 +147,7 @@ impl Loop<'_> {
         self.nodes.all[node].enter(Life::Killed, self.world.now_ns);
     }
 
-    /// Cuts what these partitions cut together, and nothing else.
+    /// Sets the cut links to the union of these partitions, and heals all other links.
     fn cut_links(&mut self, partitions: &[FaultAction]) {
         let mut cut: Option<Links> = None;
         for partition in partitions {
@@ -183,8 +183,8 @@ impl Loop<'_> {
         self.run_node(node);
     }
 
-    /// Swaps a node's plugin. A stopped node can do nothing; it is swapped as soon as it goes on. One that is down has nothing to
-    /// hand over; it is swapped when it has been started and initialised again.
+    /// Swaps a node's plugin. A paused node is swapped when it resumes. A node that is down has no state to
+    /// transfer, so it is swapped once it has restarted and answered `init`.
     pub(super) fn swap(&mut self, node: usize, again: bool) {
         let state = &mut self.nodes.all[node];
         state.open_swap = Some(again);
@@ -195,7 +195,8 @@ impl Loop<'_> {
         }
     }
 
-    /// A node that is down or stopped, or whose last swap is still open, is left as it is.
+    /// Swaps a node back to its earlier plugin, unless the node is down, paused, not ready or already
+    /// swapping.
     fn swap_back(&mut self, node: usize) {
         let state = &self.nodes.all[node];
         if state.life == Life::Up && state.is_ready && state.open_swap.is_none() {

@@ -1,4 +1,4 @@
-//! What goes wrong in a run, and what the nemesis does to it, as it is told afterwards.
+//! Collects a run's crashes, protocol violations, swaps and injected faults for its results.
 
 use std::collections::BTreeMap;
 
@@ -20,9 +20,9 @@ pub(super) struct Incidents {
     pub faults: Spans,
     pub assertions: Assertions,
     pub declaration: Declaration,
-    /// Disks whose nodes were killed, by that moment, in nanoseconds since the load began, and by the node.
+    /// The effect of each kill on its node's disk, keyed by nanoseconds since the load began and node index.
     pub disks: BTreeMap<(u64, usize), DiskCrash>,
-    /// Why the run cannot begin.
+    /// Why the run was aborted, if it was.
     pub aborted: Option<Aborted>,
 }
 
@@ -31,7 +31,7 @@ impl Incidents {
         self.crashes.push(Crash { node: node.to_owned(), time_ns, death });
     }
 
-    /// Records the problems of swaps. A crash of a new version is a violation, whatever became of its node.
+    /// Records the problems of swaps. A crash of a new version is a violation, even if the node recovered.
     pub fn note_swap_incidents(
         &mut self,
         incidents: Vec<(usize, SwapIncident)>,
@@ -64,7 +64,7 @@ impl Incidents {
         }
     }
 
-    /// A fault as people read of it, with what it cost.
+    /// Describes a fault for reports, including the data that its targets' disks lost.
     pub fn span(&self, fault: &FaultEpisode, nodes: &[String]) -> Span {
         let (FaultAction::Kill(targets)
         | FaultAction::Corrupt(targets, _)
@@ -80,7 +80,7 @@ impl Incidents {
         Span { losses: targets.nodes.iter().filter_map(loss).collect(), ..fault.span(nodes) }
     }
 
-    /// A plugin was swapped, or was not.
+    /// Records a completed or refused plugin swap.
     pub fn swapped(&mut self, node: &str, time_ns: u64, outcome: Result<String, String>) {
         self.swaps.push(Swap { node: node.to_owned(), time_ns, outcome });
     }

@@ -1,4 +1,4 @@
-//! What the run loop sees of nodes' insides, if anybody wants to know.
+//! Inspects node states during a run, if the test records them, checks invariants or measures coverage.
 
 use serde_json::Value;
 
@@ -13,38 +13,39 @@ use crate::inspection::visits::Visits;
 use crate::inspection::{Breach, Inspection, Invariant, difference};
 use crate::journal::MessageId;
 
-/// Bytes of all states that are looked at to remember how they change: some seconds of work.
+/// The limit on the total bytes of states that are diffed for the recording. Reaching it takes some seconds.
 pub(super) const MAX_READ: usize = 4 << 30;
 
-/// Bytes of all changes that are remembered.
+/// The limit on the total bytes of recorded state changes.
 const MAX_REMEMBERED: usize = 512 << 20;
 
-/// Events between two samples. `inspect` costs about as much as an event, and a bad state usually lasts.
+/// The number of events between two samples of node states. `inspect` costs about as much as an event, and a
+/// bad state usually lasts.
 const SAMPLE_EVENTS: usize = 64;
 
-/// What a node shows from then on.
+/// The placeholder for a node's state once the recording has reached its size limit.
 const TOO_MUCH: &str = r#""omitted: the node states of this run exceed the size limit""#;
 
-/// What has been seen so far.
+/// The node states, invariant violations and coverage collected so far.
 pub(super) struct Inside<'t> {
     inspection: &'t Inspection,
     names: &'t [String],
-    /// What each node shows; none if it is down or shows nothing.
+    /// Each node's latest state as JSON. `None` if the node is down or exposes no state.
     texts: Vec<Option<String>>,
-    /// The same as values, if turns are remembered.
+    /// The parsed form of `texts`, kept only if state changes are recorded.
     values: Vec<Option<Value>>,
     invariants: Checker<'t>,
-    /// If states are sampled, the nodes of the events since the last sample.
+    /// The node of each event since the last sample. `None` unless states are sampled.
     unsampled: Option<Vec<usize>>,
-    /// Bytes of states and of changes, as far as turns are remembered.
+    /// The total bytes of the states diffed so far. `remembered` counts those of the recorded changes.
     pub read: usize,
     remembered: usize,
     pub turns: Vec<Turn>,
     pub breaches: Vec<Breach>,
     pub coverage: Coverage,
-    /// Present during the rounds of a run that measures coverage.
+    /// The coverage points reached. Present only during the rounds of a run that measures coverage.
     pub visits: Option<Visits>,
-    /// The node of the latest event.
+    /// The index of the node that handled the latest event.
     pub last_node: usize,
 }
 
@@ -75,7 +76,8 @@ impl<'t> Inside<'t> {
         self.read > MAX_READ || self.remembered > MAX_REMEMBERED
     }
 
-    /// How a node's state differs from the one that was remembered last.
+    /// Returns the diff between a node's current state and its last recorded one, and records the current
+    /// state.
     fn change(&mut self, node: usize) -> Option<Value> {
         let text = self.texts[node].as_deref().map(|text| if self.is_full() { TOO_MUCH } else { text });
         let Some(value) = text.map(parse) else {
@@ -92,7 +94,7 @@ impl<'t> Inside<'t> {
         change
     }
 
-    /// Takes a node's state. Returns whether it has changed.
+    /// Stores a node's latest state. Returns whether it has changed.
     fn update(&mut self, node: usize, text: Option<String>) -> bool {
         if text == self.texts[node] {
             return false;
@@ -111,7 +113,7 @@ impl<'t> Inside<'t> {
             let named = names.iter().zip(&self.texts);
             let states: Vec<_> =
                 named.filter_map(|(name, text)| Some((name.clone(), parse(text.as_ref()?)))).collect();
-            // A state that cannot be shown is words.
+            // A state that could not be captured is a string with the reason, which may explain the error.
             let in_words = states.iter().find_map(|(name, state)| Some((name, state.as_str()?)));
             let undecided = undecided.map(|reason| match in_words {
                 Some((name, words)) => format!("{name}: {words} ({reason})"),
@@ -141,7 +143,7 @@ fn size(value: &Value) -> usize {
 }
 
 impl Loop<'_> {
-    /// Lets a node do something, and takes what comes of it.
+    /// Runs one step of a node through `act`, then collects its output and inspects its state.
     pub(super) fn turn(&mut self, node: usize, cause: Cause, act: impl FnOnce(&mut dyn Cluster, &World)) {
         let first = self.world.journal.messages().end;
         let now_ns = self.world.now_ns;
@@ -183,7 +185,8 @@ impl Loop<'_> {
         Some(Breach { name, node: String::new(), time_ns: now_ns, cause: Cause::End, states, undecided })
     }
 
-    /// Checks the invariants now, if the run only samples states. The replay of a finding locates the event that broke one.
+    /// Inspects the nodes that ran since the last sample, and checks the invariants. Does nothing unless the
+    /// run samples states. Replaying a finding later locates the exact event that violated the invariant.
     pub(super) fn sample_states(&mut self) {
         let Some(mut nodes) = self.inside.unsampled.take() else { return };
         nodes.sort_unstable();
@@ -197,7 +200,8 @@ impl Loop<'_> {
         self.inside.check(self.inside.last_node, Cause::Timer, &self.world);
     }
 
-    /// Notes what a node has done since there was a message `first`, and what it holds now.
+    /// Inspects a node after a step: records its state change and the messages from ID `first` on, and checks
+    /// the invariants.
     pub(super) fn look(&mut self, node: usize, cause: Cause, first: MessageId) {
         if !self.test.inspection.looks() {
             return;
@@ -214,7 +218,7 @@ impl Loop<'_> {
             true => self.nodes.all[node].is_up().then(|| TOO_MUCH.to_owned()),
             false => self.nodes.state(node, self.world.now_ns),
         };
-        // A plugin may die of being looked at.
+        // The `inspect` call itself may have crashed the plugin.
         self.collect_outputs(cause);
         let sent = [first, self.world.journal.messages().end];
         let mut turn = Turn { time_ns: self.world.now_ns, node, cause, sent, change: None };
@@ -223,7 +227,7 @@ impl Loop<'_> {
             turn.change = remembers.then(|| self.inside.change(node)).flatten();
             self.inside.check(node, cause, &self.world);
         }
-        // Most timers find nothing to do.
+        // Most timer events have no effect, and are not worth recording.
         let is_idle = cause == Cause::Timer && turn.change.is_none() && turn.messages().is_empty();
         if remembers && !is_idle {
             self.inside.turns.push(turn);

@@ -1,4 +1,4 @@
-//! Notices the operations that a server answers only with `not-supported`, and sends others in place of the optional ones.
+//! Detects the operations that a server always answers with `not-supported`, and replaces the optional ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ pub(super) struct Support {
 
 #[derive(Default)]
 struct Answers {
-    /// Whether a node has returned a result, such as a failed comparison.
+    /// Whether any node has served this operation. A failed `cas` comparison counts as served.
     is_served: bool,
     asked: BTreeSet<usize>,
     /// The nodes that have answered `not-supported`.
@@ -27,8 +27,8 @@ struct Answers {
 }
 
 impl Support {
-    /// The operations that the server lacks. A node that serves writes, and only times out or crashes on an operation, does not
-    /// lack it, whatever the others say.
+    /// The operations that the server lacks. An operation is not listed if a node that serves writes only
+    /// timed out or crashed on it, even if other nodes replied `not-supported`.
     pub fn lacking(&self) -> Vec<String> {
         let is_lacking = |Answers { is_served, asked, declined }: &Answers| {
             !is_served && !declined.is_empty() && (asked & &self.writers).is_subset(declined)
@@ -42,7 +42,8 @@ impl Support {
 }
 
 impl Loop<'_> {
-    /// Records how a node answered an operation. Returns whether it lacks an optional one, which is replaced from now on.
+    /// Records how a node answered an operation. Returns whether it lacks an optional one, which is replaced
+    /// from now on.
     pub(super) fn note_support(&mut self, node: usize, op: &Op, is_served: bool) -> bool {
         if !self.world.has_clients || self.test.workload.descriptor().is_none() {
             return false;
@@ -60,7 +61,8 @@ impl Loop<'_> {
         is_declined && data.is_optional(&op.f) && self.support.is_lacking_at(node, &op.f)
     }
 
-    /// The operation to send to a node in place of this one. The operations of a schedule stay as they are.
+    /// Replaces an optional operation that `node` lacks with its substitute. Scheduled operations are
+    /// unchanged.
     pub(super) fn supported(&self, node: usize, invocation: Invocation) -> Invocation {
         let is_scheduled = self.test.script.is_some() && self.operations.probed.is_none();
         if is_scheduled || !self.support.is_lacking_at(node, &invocation.f) {

@@ -1,4 +1,4 @@
-//! The lives of nodes: started, woken, given their turn, dead, mute.
+//! The node lifecycle: startup, timers, scheduling delays and crashes. Also reports nodes that stop replying.
 
 use std::mem;
 
@@ -20,7 +20,7 @@ use crate::readiness::{self, Aborted, Asked, Failure};
 const NATIVE_DELAY_NS: u64 = 100 * NS_PER_MS;
 
 impl Loop<'_> {
-    /// Starts a node and sends it `init`, from a client made for that.
+    /// Starts a node and sends it `init` from a new client.
     pub(super) fn start_node(&mut self, node: usize) {
         // A client program outlives its server, and is initialised only once.
         let is_ready = self.world.has_clients && self.nodes.all[node].life != Life::Absent;
@@ -88,12 +88,13 @@ impl Loop<'_> {
         self.turn(node, Cause::Timer, |cluster, world| cluster.fire(node, world.now_ns));
     }
 
-    /// Whether nodes have to wait for their turn before they do anything.
+    /// Whether scheduling jitter is enabled, so that a node waits before it handles its events.
     pub(super) fn has_turns(&self) -> bool {
         self.test.scheduling_jitter_ns > 0
     }
 
-    /// Whether machines are fast now. A server need not work on a machine that is slower than its timeouts.
+    /// Whether the servers' scheduling and disk delays are currently capped. A server cannot be expected to
+    /// work on a machine that is slower than its timeouts.
     pub(super) fn are_machines_calm(&mut self) -> bool {
         self.world.network.is_calm
             && self.nodes.cluster.machines().is_some_and(|machines| machines.can_calm())
@@ -103,7 +104,8 @@ impl Loop<'_> {
         if self.nodes.all[node].turn_ns.is_some() {
             return;
         }
-        // Many Maelstrom programs link a network package and never use it. Their races must not depend on that.
+        // Test for actual use of sockets. Many Maelstrom programs link a network package without using it,
+        // and that must not change their scheduling.
         let uses_sockets = self.world.has_clients || self.world.has_segments;
         let is_calm = self.world.network.is_fast || uses_sockets && self.are_machines_calm();
         let limit_ns = if is_calm { CALM_MS * NS_PER_MS } else { u64::MAX };
@@ -118,7 +120,7 @@ impl Loop<'_> {
         self.world.plan(turn_ns, Event::Turn { node });
     }
 
-    /// Lets a node do all that it has to do by now.
+    /// Runs a node whose scheduling delay has elapsed, with all its queued messages, syncs and timers.
     pub(super) fn take_turn(&mut self, node: usize) {
         if self.nodes.all[node].turn_ns != Some(self.world.now_ns) || !self.nodes.all[node].is_up() {
             return;
@@ -157,7 +159,7 @@ impl Loop<'_> {
             return;
         }
         if state.damages > 0 {
-            // To stop is a correct response to a damaged file.
+            // Exiting is a correct response to a damaged file, so it is not recorded as a crash.
             self.on_machines(|machines| machines.end_process(node));
             return self.add_note(format!(
                 "{}, which has a damaged file, stops: {}",
@@ -177,8 +179,9 @@ impl Loop<'_> {
         self.on_machines(|machines| machines.end_process(node));
     }
 
-    /// At the end of its life, a node that was restarted and has not answered `init` is named, though its time for that was not over:
-    /// if it has answered others, or has had long enough.
+    /// Reports a restarted node that is killed, or whose run ends, while its `init` is still pending.
+    /// Although `init` has not timed out, the node must have answered other requests or run for several
+    /// seconds.
     pub(super) fn name_if_unready(&mut self, node: usize) {
         let (now_ns, latencies_ns) = (self.world.now_ns, 10 * self.test.options.latency_ms * NS_PER_MS);
         let state = &self.nodes.all[node];
@@ -186,7 +189,7 @@ impl Loop<'_> {
         if state.is_ready || !state.is_up() || !has_time || self.phase == Phase::Preparation {
             return;
         }
-        // An answer may be on its way for longer than others.
+        // Allow for an `init_ok` that later replies have overtaken on the network.
         let others_ns = state.began_ns + 500 * NS_PER_MS + latencies_ns;
         let has_answered = state.answers.last_ns.is_some_and(|last_ns| last_ns > others_ns);
         let is_slow = state.has_run_since(now_ns.saturating_sub(3_000 * NS_PER_MS + latencies_ns));
@@ -205,8 +208,8 @@ impl Loop<'_> {
         self.nodes.cluster.disk(node).is_some() || self.nodes.cluster.written(node).pipe.is_none()
     }
 
-    /// Records what the nodes wait for, which explains a hang. The journal does not show the calls between
-    /// servers, or what a broker did with a message.
+    /// Records each node's timers and blocked tasks, to explain a hang. Skipped for socket servers and
+    /// brokers, because the journal does not show their calls.
     pub(super) fn record_waiting(&mut self) {
         if !self.nodes.has_timeouts || self.world.has_clients || self.nodes.cluster.carrier().is_some() {
             return;
@@ -225,7 +228,7 @@ impl Loop<'_> {
         }
     }
 
-    /// A node that has left every request unanswered to the end is named, whatever else is wrong with it.
+    /// Reports each live node whose last requests all timed out, regardless of its other findings.
     pub(super) fn name_mute_nodes(&mut self) {
         let mut has_looked = false;
         for (index, (node, name)) in self.nodes.all.iter().zip(self.nodes.names).enumerate() {
@@ -247,10 +250,11 @@ impl Loop<'_> {
             let written = self.nodes.cluster.written(index);
             let partial = written.pipe.as_ref().and_then(|pipe| pipe.partial.clone());
             let text = format!("it sent no reply {since}: {requests} timed out");
-            // What a node that is not silent writes meanwhile has not been held back.
+            // Only a node that wrote nothing can be suspected of not flushing its output.
             let cause = self.why_unanswered(index, &written);
             let is_silent = matches!(cause, Some(readiness::Cause::Nothing(..)));
-            // Whoever waits for its input to end takes a while, and others are like the first.
+            // Test only the first silent node. Closing its input takes time, and the others run the same
+            // code.
             let is_looked_at = is_silent && !has_looked;
             has_looked |= is_silent;
             let mut held_back = || readiness::held_back(self.nodes.cluster, index, &written);
@@ -267,7 +271,8 @@ impl Loop<'_> {
         }
     }
 
-    /// Why a process has not answered the first client that gave up. A plugin cannot send its answer to anybody else.
+    /// Diagnoses why a process did not reply to the first client that timed out. Returns `None` for a plugin,
+    /// which cannot misaddress a reply.
     fn why_unanswered(&self, node: usize, written: &Written) -> Option<readiness::Cause> {
         let client = clients::id(self.nodes.all[node].answers.asked_by.filter(|_| written.pipe.is_some())?);
         let asked = Asked { node: &self.nodes.names[node], client: &client, nodes: self.nodes.names };
@@ -275,8 +280,8 @@ impl Loop<'_> {
     }
 }
 
-/// Whether the cause would suggest a missing handler, although the node has blocked tasks, or a node has
-/// answered or forwarded such a request.
+/// Whether the run contradicts a suspected missing handler: the node has blocked tasks, or some node has
+/// answered or forwarded a request of that type.
 fn is_refuted(cause: &readiness::Cause, node: &str, World { journal, observed, .. }: &World) -> bool {
     let readiness::Cause::Nothing(_, kind) = cause else { return false };
     let mut sent = journal.messages().filter(|message| !glomers_protocol::is_client(journal.src(*message)));
@@ -284,8 +289,8 @@ fn is_refuted(cause: &readiness::Cause, node: &str, World { journal, observed, .
         || sent.any(|message| journal.kind(message).trim_end_matches("_ok") == kind)
 }
 
-/// What may have kept a node from answering, as far as it shows: an answer to somebody else, or its last complaint. Else what to
-/// look at.
+/// A clause that suggests why a node did not reply: a misaddressed reply, its last line on standard error, or
+/// else advice.
 fn why_mute(cause: Option<readiness::Cause>, written: &Written, dropped: Option<DroppedReply>) -> String {
     if let Some(readiness::Cause::OtherDest(sent, dest, client)) = &cause {
         let kind = json::field(&sent.body, "type").unwrap_or("a reply");

@@ -1,8 +1,9 @@
-//! Stops a run whose nodes send messages without end, and names the cycle. The decision depends only on the run's events.
+//! Stops a run whose nodes send messages without end, and names the cycle. The decision depends only on the
+//! run's events.
 //!
-//! An ordinary run pays for a few comparisons per event. Only when its traffic outgrows the load does [`Watch`] rebuild the causal
-//! [`trace`] of the latest messages and apply the [`rules`]. Two fixed limits end the loops that no rule recognizes. A search
-//! also has a [`throttle`] for those.
+//! An ordinary run pays for a few comparisons per event. Only when its traffic outgrows the load does
+//! [`Watch`] rebuild the causal [`trace`] of the latest messages and apply the [`rules`]. Two fixed limits
+//! end the loops that no rule recognizes. A search also has a [`throttle`] for such loops.
 
 mod content;
 mod counters;
@@ -23,33 +24,35 @@ use super::{Loop, QUIET_NS};
 use crate::inspection::turns::Cause;
 use crate::journal::{Journal, MessageId};
 
-/// The limit on events at one instant, and its allowance for each link between nodes. An all-to-all broadcast takes four.
+/// The base limit on events at one instant of virtual time. The next constant adds to it for each link
+/// between nodes; an all-to-all broadcast takes four events per link.
 const INSTANT_EVENTS: u64 = 300_000;
 const INSTANT_EVENTS_PER_LINK: u64 = 100;
 
 /// The traffic between two checkpoints. A unit of traffic is a message, or a KiB of bodies.
 const STRETCH: u64 = 1024;
 
-/// The checkpoints whose messages are examined, and those over which the rate is measured.
+/// How many recent checkpoints are examined for a loop. The message rate is measured over `RATE_WINDOW`.
 const WINDOW: usize = 96;
 const RATE_WINDOW: usize = 8;
 
-/// Runs with fewer messages per operation, or per second, are not examined.
+/// Traffic below this many messages per operation, or below `BUSY_PER_SECOND`, does not count as busy.
 const BUSY_PER_OPERATION: u64 = 32;
 const BUSY_PER_SECOND: f64 = 1_000.0;
 
-/// A longer wait is a timer of the node's own. A shorter one may be a delay that the simulator imposed on a program.
+/// The longest delay that the simulator itself imposes on a program. A longer wait is the node's own timer.
 const MAX_DELAY_NS: u64 = 250_000;
 
-/// Decides when a run is examined.
+/// Tracks a run's traffic, and decides when to examine it for message loops.
 pub(super) struct Watch {
-    /// The present instant, and how many events had been planned when it began.
+    /// The current virtual time, and the number of events that had been scheduled when the clock reached it.
     instant: (u64, u64),
     max_instant_events: u64,
     max_messages: f64,
     checkpoints: VecDeque<Checkpoint>,
     next_checkpoint: u64,
-    /// The next examination waits for this much traffic and for this rate. Both rise, so that a wasteful run is examined rarely.
+    /// The traffic that must be reached, together with `next_rate`, before the next search for a loop. Both
+    /// rise, so that a run that is merely wasteful is rarely examined.
     next_examination: u64,
     next_rate: f64,
     pause: u64,
@@ -60,7 +63,7 @@ pub(super) struct Watch {
     has_stopped: bool,
 }
 
-/// The totals of the journal at some time.
+/// A snapshot of the journal's running totals.
 #[derive(Clone, Copy, Default)]
 struct Checkpoint {
     time_ns: u64,
@@ -95,7 +98,7 @@ impl Watch {
         }
     }
 
-    /// Notes when a node wants to be woken, and for how long it has itself asked to sleep.
+    /// Records a node's next alarm. `requested_ns` is the sleep duration that the node itself asked for.
     #[inline]
     pub fn note_alarm(&mut self, node: usize, now_ns: u64, alarm_ns: u64, requested_ns: Option<u64>) {
         self.short_timers.note_alarm(node, now_ns, alarm_ns, requested_ns);
@@ -110,7 +113,8 @@ impl Watch {
         self.nodes[node].timer_ns.is_some_and(|timer_ns| timer_ns <= now_ns)
     }
 
-    /// Notes that a node is about to run. If a timer is due, the journal alone would blame its messages on the last delivery.
+    /// Records that a node is about to run, and whether a timer is due. The journal alone would attribute the
+    /// timer's messages to the last delivery.
     #[inline]
     pub fn note_turn(&mut self, node: usize, now_ns: u64, cause: Cause, first: MessageId) {
         self.short_timers.note_turn(node, now_ns);
@@ -130,7 +134,7 @@ impl Watch {
         }
     }
 
-    /// Adds a checkpoint. Returns it with the one from which the rate is measured.
+    /// Adds a checkpoint, and returns the first and the last checkpoint of the window that measures the rate.
     fn add_checkpoint(&mut self, journal: &Journal, time_ns: u64) -> [Checkpoint; 2] {
         let (messages, operations) = (journal.messages().end, journal.client_messages() as u64 / 2);
         let latest = Checkpoint { time_ns, messages, bytes: journal.bytes(), operations };
@@ -164,7 +168,8 @@ impl Loop<'_> {
         self.loops.has_stopped
     }
 
-    /// Keeps the advice about timers without a unit for the run's findings, and adds it to a loop that ended the run.
+    /// Records the advice about timer durations that lack a unit, and adds it to the abort reason if a
+    /// message loop ended the run.
     pub(super) fn name_short_timers(&mut self) {
         let Some(node) = self.loops.short_timers.suspect() else { return };
         let advice = format!("{} {}", self.nodes.names[node], timers::ADVICE);
@@ -174,7 +179,8 @@ impl Loop<'_> {
         self.world.observed.timer_advice = Some(advice);
     }
 
-    /// Keeps the cycle of a run that has exhausted its events, or in which the throttle has delayed messages.
+    /// Records the message cycle of a run that has exhausted its events, or in which the throttle has delayed
+    /// messages.
     pub(super) fn name_cycle(&mut self) {
         let is_suspect = self.world.observed.delayed > 0 || self.world.planned() >= self.test.max_events;
         if is_suspect && self.world.observed.cycle.is_none() && !self.world.journal.is_empty() {
@@ -198,10 +204,12 @@ impl Loop<'_> {
         self.loops.has_stopped = true;
     }
 
-    /// Applies the rules, if the traffic between two checkpoints calls for it. They cannot tell what segments mean.
+    /// Applies the loop rules if the traffic between two checkpoints is heavy enough. Runs with sockets are
+    /// skipped, because the rules cannot interpret segments.
     fn examine(&mut self, [from, to]: [Checkpoint; 2]) -> Option<Finding> {
         let traffic = traffic(&self.world.journal);
-        // The replay of a throttled run has no rules.
+        // Skip the rules once the throttle has delayed a message, because the run's replay will not apply
+        // them.
         let has_rules = self.test.stops_loops() && self.world.observed.delayed == 0;
         if traffic < self.loops.next_examination || !has_rules || self.world.has_segments {
             return None;
@@ -210,7 +218,7 @@ impl Loop<'_> {
         let rate = messages as f64 * 1e9 / (to.time_ns - from.time_ns).max(1) as f64;
         let is_busy = messages > BUSY_PER_OPERATION * (to.operations - from.operations)
             && rate >= self.loops.next_rate.min(context.endless_rate);
-        // Every other message may be a short acknowledgement.
+        // The factor 2 allows for every second message being a short acknowledgement.
         let has_long_bodies = 2 * (to.bytes - from.bytes) > messages * context.explained_bytes();
         if !is_busy && !has_long_bodies {
             return None;
@@ -218,7 +226,8 @@ impl Loop<'_> {
         let mut trace = self.trace(WINDOW);
         let watch = &mut self.loops;
         watch.counters.mark(&mut trace);
-        // Long chains get a few more looks even at the same rate, because their evidence grows with time.
+        // Long chains are examined a few more times even at the same rate, because their evidence grows with
+        // time.
         watch.next_rate = match trace.has_long_chains() {
             true if watch.pause < 4 * STRETCH => watch.next_rate,
             true => watch.next_rate.max(1.1 * rate),

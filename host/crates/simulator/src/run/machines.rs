@@ -11,7 +11,8 @@ use crate::machines::Machines;
 use crate::nemesis::FileDamage;
 use crate::network::{DropReason, Receiver};
 
-/// A keepalive probe. It is not a message of the run, because idle connections would fill the journal with them.
+/// A keepalive probe. It is not a message of the run, because idle connections would fill the journal with
+/// them.
 #[derive(Debug)]
 pub(super) struct Probe {
     src: String,
@@ -24,7 +25,8 @@ impl Loop<'_> {
         self.nodes.cluster.machines().map(act)
     }
 
-    /// Reports lost segments to their senders, and posts new ones. Posting may lose them at once.
+    /// Reports lost segments to their senders, and sends new ones. This repeats, because sending can drop a
+    /// segment immediately.
     pub(super) fn exchange_segments(&mut self) {
         let (world, Some(machines)) = (&mut self.world, self.nodes.cluster.machines()) else { return };
         let mut alarms = Vec::new();
@@ -46,8 +48,8 @@ impl Loop<'_> {
             .for_each(|(node, at_ns)| world.plan(at_ns.max(world.now_ns), Event::Machine { node }));
     }
 
-    /// Hands a probe to its receiver at once, which resets the connection if it does not know it. If no answer could come back,
-    /// the sender learns that instead.
+    /// Delivers a keepalive probe immediately. The receiver resets a connection that it does not know. If no
+    /// reply could arrive, the sender is notified of a loss instead.
     pub(super) fn answer_probe(&mut self, Probe { src, dest, body }: &Probe) {
         let machines = self.world.machine_of(src).zip(self.world.machine_of(dest));
         let (sender, node) = machines.expect("a stack sends only to machines");
@@ -71,7 +73,8 @@ impl Loop<'_> {
         });
     }
 
-    /// Delivers a message that is for a node's machine or client program, and so does not depend on the node's process.
+    /// Delivers a message that is for a node's machine or client program, and so does not depend on the
+    /// node's process.
     pub(super) fn arrive_at_machine(&mut self, id: MessageId, receiver: Receiver) {
         let (src, dest) = self.world.journal.ends(id);
         let node = self.world.machine_of(dest).expect("the receiver is a machine");
@@ -105,7 +108,8 @@ impl Loop<'_> {
         self.collect_outputs(Cause::End);
     }
 
-    /// No system can survive the loss of most of its copies, so only a minority of the nodes is ever damaged.
+    /// Damages a file on a node's disk. No system can survive the loss of most of its copies, so only a
+    /// minority of the nodes is ever damaged.
     pub(super) fn damage_file(&mut self, node: usize, damage: FileDamage) {
         let others =
             self.nodes.all.iter().enumerate().filter(|(other, state)| *other != node && state.damages > 0);
@@ -121,7 +125,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Adds a line to the timeline of any run.
+    /// Adds a line to the run's timeline, even if the run does not follow a schedule.
     pub(super) fn add_note(&mut self, text: String) {
         self.world.measured.notes.push(Note { time_ns: self.world.since_load_ns(), text, message: None });
     }

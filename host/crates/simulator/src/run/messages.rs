@@ -1,4 +1,4 @@
-//! The way of a message through the run loop: out of a node, through the world, to its receiver.
+//! Routes messages: collects and validates the nodes' output, and delivers each message to its receiver.
 
 use glomers_checker::checker::verdict::seconds;
 use glomers_checker::history::Value;
@@ -18,7 +18,7 @@ use crate::network::{DropReason, Receiver};
 use crate::offence::Kind as Offending;
 
 impl Loop<'_> {
-    /// Takes what has come out of nodes, which is for this cause.
+    /// Processes the nodes' pending output, and attributes it to `cause`.
     #[inline]
     pub(super) fn collect_outputs(&mut self, cause: Cause) {
         if self.nodes.cluster.may_have_output() {
@@ -80,7 +80,8 @@ impl Loop<'_> {
                 return self.world.delivered(message);
             }
         }
-        // A reply is lost with its caller: the next life numbers its calls from 1 again.
+        // A reply must not reach a restarted caller, because the new incarnation numbers its calls from 1
+        // again.
         let is_reply =
             || Body::scan(&self.world.journal.body(message)).is_ok_and(|body| body.in_reply_to.is_some());
         let next_life =
@@ -128,21 +129,22 @@ impl Loop<'_> {
     }
 }
 
-/// A message on its way out of a node, and all that must be known to accept it.
+/// The state needed to validate and send one outgoing message of a node.
 struct Outgoing<'a> {
     world: &'a mut World,
     clients: &'a Clients,
     incidents: &'a mut Incidents,
     names: &'a [String],
     nodes: &'a mut [Node],
-    /// Who has written it.
+    /// The index of the node that wrote the message.
     node: usize,
-    /// Whether it is wrong to write to somebody who is not there yet or any more, as under Maelstrom.
+    /// Whether sending to an unstarted node or a closed client is a protocol violation, as under Maelstrom.
     is_strict: bool,
 }
 
 impl Outgoing<'_> {
-    /// Accepts the message, unless nobody is there to receive it.
+    /// Sends the message and records its protocol violations. It is dropped if its destination does not
+    /// exist.
     fn post(self, src: &str, dest: &str, body: &str) {
         let (name, message) = (&self.names[self.node], self.world.journal.messages().end);
         if is_declaration(dest, body) {
@@ -179,11 +181,11 @@ impl Outgoing<'_> {
         let is_answer =
             kind == Offending::TooLate && Body::scan(body).is_ok_and(|fields| fields.in_reply_to.is_some());
         if is_answer {
-            // It is slow, and not mute.
+            // A late reply shows that the node is slow, but still responsive.
             self.nodes[self.node].answers.answered(self.world.now_ns);
         }
         let is_offence = match kind {
-            // It could not know while it was stopped.
+            // A node is not to blame if the client closed before the node resumed from a pause.
             Offending::TooLate => self.is_strict && closed_ns > self.nodes[self.node].resumed_ns,
             Offending::TooEarly => self.is_strict,
             _ => true,
@@ -207,11 +209,12 @@ impl Outgoing<'_> {
         self.world.post_to_nobody(src, dest, body);
     }
 
-    /// Whether this is a message from `src` that the node has received itself and hands on unchanged, as Maelstrom's own Raft
-    /// does with requests that are for its leader.
+    /// Whether this is a message from `src` that the node has received itself and forwards unchanged, as
+    /// Maelstrom's own Raft does with requests that are for its leader.
     fn passes_on(&self, src: &str, body: &str) -> bool {
         let (name, journal) = (&self.names[self.node], &self.world.journal);
-        // What is handed on came just before. Only who lies has the whole journal searched, and that once.
+        // A forwarded message is recent, so the backward search is short. A forged sender costs a scan of the
+        // whole journal, so allow that only once per node.
         if self.incidents.offences.have(name, Offending::FalseSource) {
             return false;
         }
@@ -224,7 +227,7 @@ impl Outgoing<'_> {
         journal.messages().rev().any(is_same)
     }
 
-    /// Whether anybody has that name now, or what it is to write to them.
+    /// Checks that `dest` currently exists. The error is the protocol violation of sending to it.
     fn find(&self, dest: &str) -> Result<(), Offending> {
         if let Some(node) = self.world.network.node(dest) {
             return if self.nodes[node].life == Life::Absent { Err(Offending::TooEarly) } else { Ok(()) };

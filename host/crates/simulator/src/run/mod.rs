@@ -1,6 +1,6 @@
-//! The run loop and its phases (spec §11): init, set-up, load with faults, quiet, final operations. It brings together
-//! what each of its files knows: the [`world`] between clients and nodes, the [`lives`] of nodes, [`operations`] and
-//! their [`requests`], [`faults`], and the [`incidents`] that are told in the end.
+//! The event loop and its phases (spec §11): init, setup, load with faults, quiet period, final operations.
+//! Submodules handle the clock and the network ([`world`]), the node lifecycle ([`lives`]), [`operations`]
+//! and their [`requests`], [`faults`], and the [`incidents`] that the results report.
 
 mod conclusion;
 mod connections;
@@ -60,52 +60,54 @@ const NS_PER_MS: u64 = 1_000_000;
 const INIT_TIMEOUT_NS: u64 = 10_000 * NS_PER_MS;
 const SETUP_TIMEOUT_NS: u64 = 5_000 * NS_PER_MS;
 
-/// A client program answers `init` only when its server works, which may take several elections.
+/// The `init` timeout for servers. A client program replies only once its server works, which may take
+/// several elections.
 const SERVER_INIT_TIMEOUT_NS: u64 = 120_000 * NS_PER_MS;
 
 /// The least time that servers get between the end of the load and the final operations.
 const SERVER_QUIET_NS: u64 = 30_000 * NS_PER_MS;
 
-/// Between the end of the load and the final operations (spec §11.3).
+/// The pause between the end of the load and the final operations (spec §11.3).
 const QUIET_NS: u64 = 10_000 * NS_PER_MS;
 
-/// How often the progress is told, in events.
+/// The number of events between progress reports.
 const PROGRESS_EVENTS: u64 = 1 << 10;
 
-/// The same on the run's clock, for runs in which little happens.
+/// The interval between progress reports on the run's clock, for runs with few events.
 const PROGRESS_NS: u64 = 250_000_000;
 
-/// Something that happens at a planned time.
+/// An event in the scheduler's queue.
 #[derive(Debug)]
 enum Event {
     /// A node is started.
     Start { node: usize },
-    /// A server that exited at this time is started again.
+    /// Restarts the server that exited at `exited_ns`.
     Restart { node: usize, exited_ns: u64 },
-    /// A message is due.
+    /// A message reaches its destination.
     Arrive { message: MessageId, incarnation: u32 },
-    /// A node may want to be woken.
+    /// A timer of the node may be due.
     Alarm { node: usize },
-    /// A node's client program or network stack may want to be woken.
+    /// A timer of the node's client program or network stack may be due.
     Machine { node: usize },
-    /// A machine probes a connection.
+    /// A machine sends a keepalive probe on a connection.
     Probe(Box<machines::Probe>),
-    /// A node's disk is done with a sync that it asked for in the life that began then.
+    /// A disk sync completes. `life_ns` is the start time of the node incarnation that requested it.
     Synced { node: usize, life_ns: u64, sync: Sync },
-    /// It is a node's turn to run.
+    /// A node's scheduling delay ends.
     Turn { node: usize },
-    /// A client has waited long enough for this request, which it made at this time.
+    /// The request that a client sent at `since_ns` times out, unless it has been answered.
     Timeout { client: usize, msg_id: i64, since_ns: u64 },
-    /// The next operation of the load.
+    /// The next operation of the load is due.
     Load,
-    /// A planner's step, unless another seed has taken over since. It is boxed because hundreds of thousands of timeouts may
-    /// be waiting, and each event is as large as the largest.
+    /// A fault planner's step, which is ignored if the run has switched seeds since it was scheduled. It is
+    /// boxed because hundreds of thousands of timeouts may be waiting, and each event is as large as the
+    /// largest.
     Step { step: Box<Step>, forks: u32 },
     /// Two nodes try to open their connection again.
     Reconnect { one: usize, other: usize },
     /// The operator adds a node that it had removed.
     Readmit { node: usize },
-    /// A seed takes over from the schedule.
+    /// The run stops following its schedule, and draws further decisions from a seed.
     Fork,
     /// The run continues with the choices of another seed.
     Branch { seed: Seed },
@@ -115,27 +117,27 @@ enum Event {
     BeginFinal { worker: usize },
 }
 
-/// A sync that a node has asked for.
+/// A disk sync that a node has requested.
 #[derive(Clone, Copy, Debug)]
 struct Sync {
-    /// The node's own number for it.
+    /// The node's own ID for the sync.
     call: u64,
-    /// The message that it was asked for, if it was for one.
+    /// The message whose handling led to the sync, if any.
     message: Option<MessageId>,
 }
 
-/// How far a run has come.
+/// The current phase of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     /// Nodes are started, initialised and set up. One that does not get ready ends the run.
     Preparation,
-    /// Operations and faults begin.
+    /// Clients invoke operations, and the nemesis injects faults.
     Load,
-    /// Nothing new begins until everybody has finished and the network has been quiet for a while.
+    /// The load has ended. Pending operations complete, and the cluster gets time to recover.
     Quiet,
-    /// The final operations.
+    /// Workers run the workload's final operations.
     Final {
-        /// Since when, on the run's clock.
+        /// When the final phase began, on the run's clock.
         since_ns: u64,
     },
 }
@@ -143,13 +145,13 @@ enum Phase {
 /// A run in progress.
 pub(super) struct Loop<'t> {
     test: &'t Test,
-    /// Returns whether the run should continue.
+    /// The progress callback, which returns whether the run should continue.
     progress: &'t mut dyn FnMut(Progress) -> bool,
     is_abandoned: bool,
     phase: Phase,
     /// Whether `--slow-timers` still applies. It ends with the other faults.
     has_slow_timers: bool,
-    /// Whether a built-in client has measured a timeout that the others need too.
+    /// Whether a built-in client has measured a timeout that the other nodes' clients need too.
     shares_timeout: bool,
     world: World,
     nodes: Nodes<'t>,
@@ -158,15 +160,15 @@ pub(super) struct Loop<'t> {
     operations: Operations<'t>,
     /// The workload that generates liveness probes, until they begin.
     prober: Option<&'t mut dyn Workload>,
-    /// The operations that are checked, once probes have taken their place in `operations`.
+    /// The load's operations, which are set aside here while liveness probes use `operations`.
     checked: Option<Operations<'t>>,
     support: Support,
     incidents: Incidents,
     inside: Inside<'t>,
-    /// When it was last said how far the run has come.
+    /// The time of the last progress report.
     told_ns: u64,
     loops: Watch,
-    /// The number of the run's events, if the cluster has continued after the run.
+    /// The event count at the end of the recorded run, if follow-up requests have added events since.
     recorded_events: Option<u64>,
 }
 
@@ -205,7 +207,7 @@ impl<'t> Loop<'t> {
         }
     }
 
-    /// The same run, with a second instance of the workload for liveness probes.
+    /// Sets the second workload instance, which generates the liveness probes.
     pub fn probing_with(self, prober: Option<&'t mut dyn Workload>) -> Loop<'t> {
         Loop { prober, ..self }
     }
@@ -223,7 +225,8 @@ impl<'t> Loop<'t> {
             self.load();
             let lasting = self.incidents.faults.lasting();
             if self.operations.workload.has_final_phase() && self.world.observed.crash_loop.is_none() {
-                // Final operations are not repeated, so a delay could make them wrong.
+                // Disable throttling: final operations are not retried, so a delay could make their results
+                // wrong.
                 self.world.on_throttle(|throttle| throttle.begin_phase(None));
                 self.finish();
             }
@@ -249,7 +252,8 @@ impl<'t> Loop<'t> {
         }
     }
 
-    /// Whether servers have taken too many events to start. An earlier release may have run a schedule to a verdict.
+    /// Whether servers have taken too many events to start. A schedule has no such limit, so that it keeps
+    /// the verdict that an earlier release gave it.
     fn is_start_over_budget(&self) -> bool {
         self.phase == Phase::Preparation
             && self.world.has_clients
@@ -278,7 +282,7 @@ impl<'t> Loop<'t> {
         if self.incidents.aborted.is_some() {
             return;
         }
-        // One at a time: a topology is as long as the cluster is large.
+        // Build the setup requests one at a time, because the size of a topology grows with the cluster.
         for (node, name) in self.test.options.nodes.iter().enumerate() {
             let client = self.clients.open(Owner::Setup(node));
             let timeout_ms = self.operations.least_timeout_ms;
@@ -300,7 +304,8 @@ impl<'t> Loop<'t> {
         let Some(node) = late.next().filter(|_| self.incidents.aborted.is_none()) else { return };
         let others = late.map(|node| self.nodes.names[node].clone()).collect();
         let owner = if request == Request::Init { Owner::Init(node) } else { Owner::Setup(node) };
-        let Some(client) = self.clients.last_of(owner) else { return }; // The run was ended before the node was started.
+        // There is no client if the run ended before the node was started.
+        let Some(client) = self.clients.last_of(owner) else { return };
         let names = self.nodes.names;
         // A node that crashed after `init` could not reply, whatever its handlers do.
         let crash = self.incidents.crashes.iter().find(|crash| crash.node == names[node]);
@@ -315,7 +320,8 @@ impl<'t> Loop<'t> {
         self.fail_to_begin(node, Failure::Unanswered { request, within_s, cause, others }, details);
     }
 
-    /// A node that does not become ready keeps the run from beginning; one that was started again is an offence.
+    /// Handles a node that does not become ready. During preparation this aborts the run. After a restart it
+    /// is a protocol violation.
     fn fail_to_begin(&mut self, node: usize, failure: Failure, details: Vec<String>) {
         let (node, time_ns) = (&self.nodes.names[node], self.world.now_ns);
         if self.phase != Phase::Preparation {
@@ -326,7 +332,7 @@ impl<'t> Loop<'t> {
         }
     }
 
-    /// The main phase, and what is still in flight at its end.
+    /// Runs the main phase, then waits for the operations that are still in flight.
     fn load(&mut self) {
         self.phase = Phase::Load;
         self.world.begin_load(self.test);
@@ -361,7 +367,8 @@ impl<'t> Loop<'t> {
         for action in self.world.decisions.take_healing() {
             self.act(action);
         }
-        // Not even a schedule fails a call from now on, so shrinking cannot move a failure to a final read.
+        // Disable service failures, including scheduled ones, so that shrinking cannot move one to a final
+        // read.
         self.world.outages = None;
         self.end_delays();
         self.plan_readmissions();
@@ -382,7 +389,7 @@ impl<'t> Loop<'t> {
         self.advance(self.world.now_ns + least_ns.max(3 * self.test.variation.failover_ns), |_| false);
     }
 
-    /// Heals everything, waits a while, and does the final operations.
+    /// Heals all faults, lets the cluster recover, and runs the final operations.
     fn finish(&mut self) {
         self.heal();
         self.stay_quiet();
@@ -404,7 +411,7 @@ impl<'t> Loop<'t> {
 
     // The loop
 
-    /// Lets things happen until `is_done`, or until a time.
+    /// Processes events until `is_done` returns true, the clock reaches `until_ns`, or the run ends early.
     fn advance(&mut self, until_ns: u64, is_done: impl Fn(&Self) -> bool) {
         while !is_done(self) && !self.is_ended() && !self.has_lost_workload() && !self.is_looping() {
             let next_ns = self.world.next_ns().unwrap_or(u64::MAX).min(until_ns);
@@ -415,7 +422,8 @@ impl<'t> Loop<'t> {
                 None if self.world.now_ns >= until_ns => return,
                 None => {}
             }
-            // A sender learns of a loss at once. The time of the next event differs between a run and its replay.
+            // Report lost segments now. Waiting for the next event would break replays, in which its time can
+            // differ.
             if !self.world.lost_segments.is_empty() {
                 self.exchange_segments();
             }
@@ -427,7 +435,8 @@ impl<'t> Loop<'t> {
         }
     }
 
-    /// Whether the run ends before its time, because whoever wanted it has seen enough.
+    /// Whether the run must stop early, because of a limit, a crash, a cancellation or an unsupported
+    /// feature.
     fn is_ended(&self) -> bool {
         let (events, messages) = (self.world.planned(), self.world.journal.server_messages());
         events >= self.test.max_events

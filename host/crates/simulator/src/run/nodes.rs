@@ -1,4 +1,4 @@
-//! What the run loop knows of a node: whether it lives, what waits for it, and whether it answers.
+//! The event loop's state for each node: its lifecycle, its queued input, and its replies to clients.
 
 use std::collections::VecDeque;
 
@@ -6,16 +6,16 @@ use super::Sync;
 use crate::cluster::Cluster;
 use crate::journal::MessageId;
 
-/// The nodes of a run, by their places in the cluster's list.
+/// The nodes of a run, indexed by their position in the cluster.
 pub(super) struct Nodes<'t> {
     pub names: &'t [String],
-    /// The same as a list, which every node is told.
+    /// `names` as a JSON array, for the `node_ids` of `init`.
     pub names_as_json: String,
-    /// What the loop knows of each.
+    /// The event loop's state for each node.
     pub all: Vec<Node>,
-    /// What they are made of.
+    /// The backend that runs the nodes, as plugins or as processes.
     pub cluster: &'t mut dyn Cluster,
-    /// Whether a client has given up on a node that was running.
+    /// Whether a client's request to a running node has timed out.
     pub has_timeouts: bool,
 }
 
@@ -35,28 +35,28 @@ impl<'t> Nodes<'t> {
         self.names.len()
     }
 
-    /// A node's state as JSON: what `inspect` returns, or else what the node has last declared.
+    /// A node's state as JSON: the result of `inspect`, or else the state that the node last declared.
     pub fn state(&mut self, node: usize, now_ns: u64) -> Option<String> {
         self.cluster.inspect(node, now_ns).or_else(|| self.all[node].declared_state.clone())
     }
 }
 
-/// Where a node is in its life.
+/// A node's lifecycle state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Life {
-    /// It has not been started yet: nobody on the network has its name.
+    /// The node has not been started yet, so messages cannot be addressed to it.
     #[default]
     Absent,
-    /// It runs.
+    /// The node is running.
     Up,
-    /// A fault has stopped it from running; it will go on.
+    /// A fault has paused the node, which will resume.
     Paused {
-        /// A swap was asked for meanwhile.
+        /// Whether a swap was requested during the pause.
         is_swap_due: bool,
     },
-    /// A fault has killed it; it will be started again.
+    /// A fault has killed the node, which will be restarted.
     Killed,
-    /// It has died by itself.
+    /// The node has crashed by itself, and is not restarted.
     Dead,
 }
 
@@ -64,40 +64,41 @@ pub(super) enum Life {
 #[derive(Debug, Default)]
 pub(super) struct Node {
     pub life: Life,
-    /// It has answered `init`, and the workload's set-up.
+    /// Whether the node has replied to `init` and to the workload's setup request.
     pub is_ready: bool,
-    /// When this life of it began, on the run's clock.
+    /// When the node was last started or killed, on the run's clock.
     pub began_ns: u64,
-    /// When a fault that had stopped it ended last, in this life.
+    /// When this incarnation of the node last resumed from a pause.
     pub resumed_ns: Option<u64>,
-    /// What came while it did not run, or waits for its turn to run.
+    /// The messages that arrived during a pause or a scheduling delay.
     pub held: VecDeque<MessageId>,
-    /// Syncs that were done while it did not run, or that wait for its turn to run.
+    /// The syncs that completed during a pause or a scheduling delay.
     pub synced: Vec<Sync>,
-    /// A swap that was asked for and has neither been done nor refused; whether a successor is swapped too.
+    /// Set while a requested swap is pending. The flag says whether to swap even a node that already runs the
+    /// successor.
     pub open_swap: Option<bool>,
-    /// Its disk takes long to sync.
+    /// Whether a fault is slowing down the node's disk syncs.
     pub has_slow_disk: bool,
-    /// The earliest alarm that is planned.
+    /// The time of the node's earliest scheduled alarm.
     pub alarm_ns: Option<u64>,
-    /// When the node wanted that alarm. It differs if the node's timers are slow.
+    /// The time that the node requested for `alarm_ns`. The two differ if the node's timers are slowed down.
     pub wanted_alarm_ns: u64,
-    /// When the system lets it run again, if it waits for that (`--scheduling-jitter`).
+    /// When the node's current scheduling delay ends, if it has one (`--scheduling-jitter`).
     pub turn_ns: Option<u64>,
     pub answers: Answers,
-    /// Whether Maelstrom would have stopped reading its output, in this life.
+    /// Whether Maelstrom would have stopped reading the output of this incarnation.
     pub is_muted: bool,
     /// How often the workload's set-up has been repeated.
     pub repeated_setups: u32,
-    /// How often a fault has silently damaged one of its files.
+    /// How often a fault has silently damaged one of the node's files.
     pub damages: u64,
-    /// The state that it has last declared in this life.
+    /// The state in this incarnation's latest `declare` message.
     pub declared_state: Option<String>,
 }
 
 impl Node {
-    /// A life that begins now, or the time between two lives. How it has answered before is remembered, its disk stays as slow as
-    /// it is, and its swap is still to come.
+    /// Resets the node when it is started or killed. Only the time of its last reply, its disk's slowness and
+    /// damage, and its pending swap are kept.
     pub fn enter(&mut self, life: Life, now_ns: u64) {
         let answers = Answers { last_ns: self.answers.last_ns, ..Answers::default() };
         let Node { has_slow_disk, open_swap, damages, .. } = *self;
@@ -105,12 +106,12 @@ impl Node {
             Node { life, began_ns: now_ns, answers, has_slow_disk, open_swap, damages, ..Node::default() };
     }
 
-    /// Whether it has run without a break since then.
+    /// Whether the node has run without a pause or a restart since `time_ns`.
     pub fn has_run_since(&self, time_ns: u64) -> bool {
         self.is_up() && self.began_ns.max(self.resumed_ns.unwrap_or(0)) <= time_ns
     }
 
-    /// Whether its process exists, even if it is paused.
+    /// Whether the node's process exists, even if it is paused.
     pub fn is_alive(&self) -> bool {
         matches!(self.life, Life::Up | Life::Paused { .. })
     }
@@ -120,14 +121,14 @@ impl Node {
     }
 }
 
-/// How a node answers its clients.
+/// Tracks whether a node still replies to its clients.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Answers {
-    /// When its last answer came, in whichever life.
+    /// The time of the node's last reply, in any incarnation.
     pub last_ns: Option<u64>,
-    /// Requests since then, in this life, that clients have given up.
+    /// How many requests to this incarnation have timed out since the last reply.
     pub unanswered: usize,
-    /// The client that gave up the first of them.
+    /// The client of the first request that `unanswered` counts.
     pub asked_by: Option<usize>,
 }
 

@@ -7,7 +7,7 @@ use crate::Test;
 use crate::journal::{Journal, Link, Note};
 use crate::schedule::{Decision, Entry, Flaw, MessageFate, MessageName, server};
 
-/// A schedule with more entries is too long for a timeline.
+/// The largest schedule that gets notes. A longer one would not fit in a timeline.
 const MAX_ENTRIES: usize = 400;
 
 fn has_notes(test: &Test) -> bool {
@@ -17,7 +17,7 @@ fn has_notes(test: &Test) -> bool {
 }
 
 impl Loop<'_> {
-    /// Notes a decision about a node that takes effect now.
+    /// Adds a timeline note about `node` at the current time. `text` receives the node's name.
     pub(super) fn note(&mut self, node: usize, text: impl FnOnce(&str) -> String) {
         if has_notes(self.test) {
             let time_ns = if self.phase == Phase::Preparation { 0 } else { self.world.since_load_ns() };
@@ -68,7 +68,7 @@ pub(super) fn of_decisions(
     decisions.iter().filter_map(note).collect()
 }
 
-/// What happens to a message that is sent at `sent_ns`.
+/// Describes the fate of a message sent at `sent_ns`, as a predicate such as "is lost".
 fn describe(fate: &MessageFate, sent_ns: u64, usual_ms: u64) -> String {
     if fate.is_lost {
         return "is lost".to_owned();
@@ -89,7 +89,7 @@ fn describe(fate: &MessageFate, sent_ns: u64, usual_ms: u64) -> String {
     [version, replica, latency, copy, failure].into_iter().flatten().collect::<Vec<_>>().join(" and ")
 }
 
-/// A short time, to the microsecond.
+/// Formats a duration in milliseconds, with microsecond precision.
 pub(super) fn duration(time_ns: u64) -> String {
     format!("{} ms", (time_ns / 1_000) as f64 / 1e3)
 }

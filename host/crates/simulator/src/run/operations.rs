@@ -1,4 +1,5 @@
-//! The workload's operations: begun by workers, followed through requests and replies, completed, recorded.
+//! Runs the workload's operations: assigns them to workers, exchanges their messages, and records the
+//! history.
 
 use std::{fmt, mem};
 
@@ -12,34 +13,34 @@ use crate::decisions::planner::Observation;
 use crate::journal::MessageId;
 use crate::workload::{Draws, Final, Invocation, Step, Workload};
 
-/// The workload, and what has come of it so far.
+/// The workload, its workers, and the history recorded so far.
 pub(super) struct Operations<'t> {
     pub workload: &'t mut dyn Workload,
     pub workers: Vec<Worker>,
     /// The timeout that a server's client programs have asked for.
     pub least_timeout_ms: u64,
-    /// Workers that have no operation in hand, in their order.
+    /// The indices of the idle workers, in ascending order.
     pub free: Vec<usize>,
-    /// The history.
+    /// The history recorded so far.
     pub records: Records,
-    /// What the records share.
+    /// Deduplicates the values in `records`, to save memory.
     pub sharing: Sharing,
-    /// Which messages belong to which operations.
+    /// Each request and reply, with the invocation index of its operation.
     pub exchanges: Vec<(MessageId, u32)>,
     pub completed: usize,
-    /// An operation is due but no worker is free.
+    /// Whether an operation is due but no worker is free.
     is_behind: bool,
-    /// How often the load will look for an operation, as far as that is planned.
+    /// The number of pending `Event::Load` events.
     planned_loads: usize,
-    /// An operation that would never end, which is the workload's failure.
+    /// The workload failure to report if an operation has exceeded `MAX_REQUESTS`.
     pub endless: Option<Trap>,
-    /// How probes have ended since the liveness check last looked. `None` outside that check.
+    /// The completed probes that the liveness check has not processed yet. `None` outside that check.
     pub probed: Option<Vec<Probed>>,
     /// For each worker, whether its operation has a request that no node has served.
     is_unserved: Vec<bool>,
 }
 
-/// Requests of one operation after which nobody believes in its end.
+/// The most requests that one operation may send before it counts as an endless loop.
 const MAX_REQUESTS: u32 = 10_000;
 
 impl<'t> Operations<'t> {
@@ -62,12 +63,12 @@ impl<'t> Operations<'t> {
         }
     }
 
-    /// Notes that a message belongs to an operation, if it does.
+    /// Associates a message with `operation`, unless that is `None`.
     pub fn exchange(&mut self, message: MessageId, operation: Option<usize>) {
         self.exchanges.extend(operation.map(|operation| (message, operation as u32)));
     }
 
-    /// Whether no worker has an operation in hand.
+    /// Whether all workers are idle.
     pub fn are_done(&self) -> bool {
         self.free.len() == self.workers.len()
     }
@@ -86,12 +87,12 @@ impl<'t> Operations<'t> {
         self.workers[worker].busy.take()
     }
 
-    /// The operation that a worker has in hand, by the index of its invocation.
+    /// The invocation index of a worker's pending operation.
     pub fn of(&self, worker: usize) -> Option<usize> {
         self.workers[worker].busy.as_ref().map(|in_hand| in_hand.index)
     }
 
-    /// Counts a request of the operation that a worker has in hand. Says so if it is one too many.
+    /// Counts a request of a worker's pending operation. Returns a failure if it exceeds `MAX_REQUESTS`.
     fn count_request(&mut self, worker: usize) -> Option<Trap> {
         let in_hand = self.workers[worker].busy.as_mut()?;
         in_hand.requests += 1;
@@ -101,14 +102,14 @@ impl<'t> Operations<'t> {
         })
     }
 
-    /// Whether what a worker has in hand can be repeated without harm.
+    /// Whether a worker's pending operation is a read, and therefore safe to repeat.
     pub fn is_read(&self, worker: usize) -> bool {
         let in_hand = self.workers[worker].busy.as_ref();
         let kind = in_hand.and_then(|in_hand| self.workload.operation(&in_hand.invocation.f));
         kind.is_some_and(|kind| kind.is_read)
     }
 
-    /// What the workload makes of an error that a worker got, if it has an opinion of its own.
+    /// Lets the workload handle an error reply. Returns `None` if the default handling applies.
     fn refuse(&mut self, worker: usize, body: &Value) -> Option<Step> {
         let code = body.get("code")?.as_i64()?;
         let text = body.get("text").and_then(Value::as_str).unwrap_or_default();
@@ -123,7 +124,7 @@ impl<'t> Operations<'t> {
         op.index
     }
 
-    /// Records how the operation that a worker has in hand ended.
+    /// Records the completion of a worker's pending operation, and returns the record.
     fn complete(&mut self, worker: usize, time_ns: u64, in_hand: InHand, outcome: Outcome) -> Op {
         let invoked = self.record(worker, time_ns, in_hand.invocation, in_hand.is_final);
         let op = match outcome {
@@ -159,19 +160,19 @@ impl<'t> Operations<'t> {
 }
 
 impl Loop<'_> {
-    /// The node that a worker talks to.
+    /// The node to which a worker sends its requests.
     pub(super) fn node_of(&self, worker: usize) -> usize {
         self.test.options.node_of(worker)
     }
 
-    /// Gives an operation to a random free worker that has one to do.
+    /// Begins the next operation of the load on an idle worker, and schedules the one after it.
     pub(super) fn next_operation(&mut self) {
         if self.checked.is_some() {
-            return; // It was planned for the load, and probes have taken over.
+            return; // This event belongs to the load, which liveness probes have replaced.
         }
         self.operations.planned_loads -= 1;
         let since_load_ns = self.world.since_load_ns();
-        // After a fork, rounds may have replaced the steady load.
+        // After a switch to another seed, a hunt's rounds may have replaced the steady load.
         if self.phase != Phase::Load || since_load_ns >= self.test.time_limit_ns || self.world.has_rounds() {
             return;
         }
@@ -194,7 +195,7 @@ impl Loop<'_> {
         self.world.plan_first(1, after_ns, Event::Load);
     }
 
-    /// A seed takes over from the schedule.
+    /// Switches from following the schedule to drawing decisions from the fork's seed.
     pub(super) fn fork(&mut self) {
         let (now_ns, lasting) = (self.world.since_load_ns(), self.incidents.faults.lasting());
         if self.world.decisions.fork(now_ns, &lasting) {
@@ -274,7 +275,7 @@ impl Loop<'_> {
         }
     }
 
-    /// A reply that is not as it must be, and why (spec §3.3).
+    /// The outcome of an operation whose reply does not match its schema (spec §3.3).
     fn malformed(&self, node: usize, why: &impl fmt::Display) -> Outcome {
         let node = &self.nodes.names[node];
         Outcome::Exception(format!("Malformed RPC response from {node}: {why}"))
@@ -286,7 +287,8 @@ impl Loop<'_> {
         let (is_final, is_planned) = (in_hand.is_final, matches!(outcome, Outcome::Crash));
         let invocation = in_hand.index;
         let op = self.operations.complete(worker, self.world.since_load_ns(), in_hand, outcome);
-        // A probe that the server lacks says nothing about its progress.
+        // An unsupported operation does not count as served, because it shows nothing about the server's
+        // progress.
         let is_served = !self.note_support(self.node_of(worker), &op, is_served) && is_served;
         if self.test.inspection.covers {
             self.inside.coverage.add_outcome(&op);
@@ -302,14 +304,14 @@ impl Loop<'_> {
         } else if is_final {
             self.world.plan_after(0, Event::Final { worker });
         } else if mem::take(&mut self.operations.is_behind) {
-            // After all that happens now, so that others may get free too.
+            // Queue this behind the other events of this instant, which may free more workers.
             self.operations.planned_loads += 1;
             self.world.plan_after(0, Event::Load);
         }
     }
 
-    /// After an operation whose outcome nobody knows its process does nothing any more (spec §6.3). A client that has crashed
-    /// as planned is gone, whatever others do.
+    /// Gives a worker a new process number after an operation with an unknown outcome (spec §6.3). Its client
+    /// is closed too, unless clients are reusable and the crash was not planned.
     fn crash_process(&mut self, worker: usize, is_planned: bool) {
         let Operations { workload, workers, .. } = &mut self.operations;
         let count = workers.len() as u64;

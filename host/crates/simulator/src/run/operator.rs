@@ -8,7 +8,7 @@ use crate::operator::{self, ADD_NODE, OPERATOR, REMOVE_NODE};
 const READMISSION_GAP_NS: u64 = 500 * NS_PER_MS;
 
 impl Loop<'_> {
-    /// Sends an action to every running node.
+    /// Announces an operator action about `node` to every live node.
     pub(super) fn announce_action(&mut self, action: &str, node: usize) {
         let body = operator::body(action, &self.nodes.names[node]);
         for (state, name) in self.nodes.all.iter().zip(self.nodes.names) {
@@ -18,7 +18,8 @@ impl Loop<'_> {
         }
     }
 
-    /// Restarts a node on the same disk with another plugin. A node that is down uses that plugin when it next starts.
+    /// Restarts a node on the same disk with another plugin. A node that is down uses that plugin when it
+    /// next starts.
     pub(super) fn change_version(&mut self, node: usize, is_upgraded: bool) {
         let was_running = self.nodes.all[node].is_alive();
         self.kill(node);
@@ -41,7 +42,8 @@ impl Loop<'_> {
         nodes
     }
 
-    /// Adds the removed nodes again. An action can fail unnoticed, so it is repeated during the quiet time.
+    /// Schedules `add-node` for each removed node. An action can fail unnoticed, so it is repeated throughout
+    /// the quiet period.
     pub(super) fn plan_readmissions(&mut self) {
         let times_ns = (0..QUIET_NS).step_by(READMISSION_GAP_NS as usize);
         for (node, after_ns) in self.removed_nodes().into_iter().cycle().zip(times_ns) {
@@ -49,7 +51,8 @@ impl Loop<'_> {
         }
     }
 
-    /// Adds a node that does not serve requests, if the reason can be that it is not a member.
+    /// Sends `add-node` for a node that does not serve requests, if it may have been removed from the
+    /// cluster.
     pub(super) fn readmit_if_possible(&mut self, node: usize) {
         let is_declared = self.incidents.declaration.actions.iter().any(|action| action == ADD_NODE);
         if is_declared || self.removed_nodes().contains(&node) {

@@ -1,8 +1,8 @@
-//! The liveness check at the end of a run: end the faults, then repeat requests at every node until they complete and the
-//! replicas agree, or until the recovery time is over.
+//! The liveness check at the end of a run: end the faults, then repeat requests at every node until they
+//! complete and the replicas agree, or until the recovery time is over.
 //!
-//! Only the first reads are part of the history. Later probes write, which would invalidate a workload's final reads, so they
-//! come from a second instance of the workload and no checker sees them.
+//! Only the first reads are part of the history. Later probes write, which would invalidate a workload's
+//! final reads, so they come from a second instance of the workload and no checker sees them.
 
 mod failover;
 mod final_reads;
@@ -28,15 +28,16 @@ use crate::server_profile::Refusals;
 use crate::workload::probes::{Data, latest, touch};
 use crate::workload::{Definition, Invocation};
 
-/// The pause before the first retry. It doubles up to the longest.
+/// The pause before the first retry. It doubles up to `LONGEST_PAUSE_NS`.
 const FIRST_PAUSE_NS: u64 = 100 * NS_PER_MS;
 const LONGEST_PAUSE_NS: u64 = 10_000 * NS_PER_MS;
 
-/// A stage that has taken this many events gives up once a tenth of the recovery time has passed. Nodes in a livelock would
-/// otherwise exceed a search's limit on events, and the whole run would have no verdict. Events that the throttle has saved count too.
+/// After this many events, a stage of the liveness check gives up as soon as a tenth of the recovery time has
+/// passed. Nodes in a livelock would otherwise exceed a search's event limit, and the run would have no
+/// verdict. Events that throttling has avoided count too.
 const MAX_STAGE_EVENTS: u64 = 500_000;
 
-/// Operations drawn for each node to find a read and a write.
+/// How many operations are generated for each node in search of a read and a write.
 const DRAWS: usize = 8;
 
 /// Errors which say that a request was not served. Any other error is a result, such as a failed `cas`.
@@ -49,10 +50,10 @@ const REFUSALS: [ErrorCode; 6] = [
     ErrorCode::TXN_CONFLICT,
 ];
 
-/// How an attempt ended.
+/// The outcome of one attempt of a liveness probe.
 pub(super) struct Probed {
     pub worker: usize,
-    /// The index of its invocation.
+    /// The index of the attempt's invocation.
     pub invocation: usize,
     pub op: Op,
     /// Whether the node served the last request: it replied in time, and not with a refusal.
@@ -69,9 +70,10 @@ pub(super) fn is_refusal(reply: &Value) -> bool {
 /// The requests that one node has to complete, one after the other.
 struct Probe {
     node: usize,
-    /// Each with its worker; the last one is next. `None` stands for whatever a workload component generates.
+    /// The remaining requests with their workers, in reverse order. `None` stands for any operation that a
+    /// workload component generates.
     requests: Vec<(usize, Option<Invocation>)>,
-    /// When to send the next. `None` while one is in flight.
+    /// When to send the next request. `None` while one is in flight, and once the probe has ended.
     due_ns: Option<u64>,
     attempts: u32,
     last_failure: Option<Op>,
@@ -89,21 +91,21 @@ impl Probe {
     }
 }
 
-/// The state of one check.
+/// The state of one liveness check.
 struct Check {
     data: Data,
     rng: Stream,
     /// When the faults ended, in nanoseconds since the load began.
     healed_ns: u64,
-    /// The keys that were written, the latest last.
+    /// The keys that were written, with the most recent last.
     keys: Vec<Value>,
-    /// The first and the last attempt of each write.
+    /// Timeline notes for the first attempt and the served attempt of each probe write.
     writes: Vec<Note>,
     /// Whether every node must serve reads. Otherwise one is enough.
     needs_all_readers: bool,
-    /// The same for writes.
+    /// Whether every node must serve writes. Otherwise one is enough.
     needs_all_writers: bool,
-    /// Whether requests go on after a damaged node has refused to run.
+    /// Whether probing continues after a node has exited because of a damaged file.
     tolerates_dead_nodes: bool,
 }
 
@@ -124,11 +126,11 @@ impl Check {
     }
 }
 
-/// When a stage gives up.
+/// The limits on time and events for one stage of the liveness check.
 #[derive(Clone, Copy)]
 struct Deadline {
     at_ns: u64,
-    /// The earliest time at which `events` counts.
+    /// The earliest time at which the limit on `events` applies.
     least_ns: u64,
     events: u64,
 }
@@ -138,9 +140,9 @@ fn pause_ns(attempts: u32) -> u64 {
 }
 
 impl Loop<'_> {
-    /// Makes the final reads that need retries, and checks liveness if the test asks for it. `lasting` are the faults that were
-    /// active when the load ended. Returns `None` if the run was cut short, or if a node has died or broken an assertion, which is
-    /// a finding of its own.
+    /// Makes the final reads that need retries, and checks liveness if the test asks for it. `lasting` are
+    /// the faults that were active when the load ended. Returns `None` if the run was cut short, or if a node
+    /// has died or broken an assertion, which is a finding of its own.
     pub(super) fn check_recovery(&mut self, lasting: &[FaultAction]) -> Option<Recovery> {
         let (data, load_ended_ns) = (Data::of(self.test), self.world.since_load_ns());
         let stuck = (data.has_final_reads() && !self.is_interrupted()).then(|| self.read_finally().err());
@@ -215,7 +217,7 @@ impl Loop<'_> {
             && !check.data.has_final_reads()
         {
             if self.test.availability.is_some() {
-                // These reads count towards availability.
+                // The reads below count towards availability, so let the cluster recover first.
                 self.stay_quiet();
             }
             let reads = check.data.reads(latest(&check.keys));
@@ -223,7 +225,8 @@ impl Loop<'_> {
         }
         if scope.is_some() {
             self.leave_history();
-            // Before the probes too, because a new write often carries the missing ones along.
+            // Check convergence before the probes too, because a new write often replicates the missing ones
+            // with it.
             self.await_convergence(check)?;
             if !probes_majority {
                 self.await_late_values(check);
@@ -234,12 +237,12 @@ impl Loop<'_> {
         self.await_invariants()
     }
 
-    /// The nodes that a worker talks to.
+    /// The nodes that have at least one worker.
     fn served_nodes(&self) -> std::ops::Range<usize> {
         0..self.nodes.len().min(self.test.options.concurrency)
     }
 
-    /// Ends the faults that last for the whole load.
+    /// Ends the delays and the network faults that are configured for the whole load.
     fn calm_network(&mut self) {
         self.end_delays();
         self.world.network.clear_permanent_faults();
@@ -253,7 +256,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Ends one fault, if it lasts, and leaves others of its kind.
+    /// Ends one fault if it is active, and leaves other faults of its kind in place.
     pub(super) fn end_fault(&mut self, fault: FaultAction) {
         let alike = self.incidents.faults.alike(&fault);
         match fault.end() {
@@ -263,7 +266,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Replaces the workload with the prober. Later operations are not in the history.
+    /// Switches to the workload instance that generates probes. Later operations are not in the history.
     fn leave_history(&mut self) {
         if let Some(prober) = self.prober.take() {
             let mut probes = Operations::new(prober, self.test.options.concurrency);
@@ -272,8 +275,8 @@ impl Loop<'_> {
         }
     }
 
-    /// Confines the faults to a random minority. One node of the majority then has to complete its probes: a quorum system
-    /// need not serve a node that cannot reach the leader.
+    /// Confines the faults to a random minority. One node of the majority then has to complete its probes: a
+    /// quorum system need not serve a node that cannot reach the leader.
     fn probe_majority(&mut self, check: &mut Check, lasting: &[FaultAction]) -> Result<(), Failure> {
         let mut core: Vec<usize> = (0..self.nodes.len()).collect();
         core.shuffle(&mut check.rng);
@@ -292,10 +295,10 @@ impl Loop<'_> {
         self.complete_any(check, &mut probes).map_err(|_| Failure::StuckMajority(self.stuck(&probes)))
     }
 
-    /// A read and a write for a node, as far as the workload has both.
+    /// Generates a probe with one read and one write for a node, if the workload has both.
     fn draw_probe(&mut self, check: &mut Check, node: usize) -> Probe {
         if self.test.workload.descriptor().is_none() {
-            // One operation may block by design, so any that completes will do.
+            // A component's operation may block by design, so any operation that completes is accepted.
             return Probe::new(node, vec![(node, None)]);
         }
         let workers = (node..self.test.options.concurrency).step_by(self.nodes.len());
@@ -320,8 +323,8 @@ impl Loop<'_> {
         workload.next(worker, 0, &mut check.rng).filter(|invocation| check.data.can_complete(invocation))
     }
 
-    /// Completes these reads at every node. If one reader is enough, each read goes to all nodes until one serves it, and the
-    /// result has the probes of the last read.
+    /// Completes these reads at every node. If one reader is enough, each read goes to all nodes until one
+    /// serves it, and the result holds the probes of the last read.
     fn read_everywhere(&mut self, check: &mut Check, reads: &[Invocation]) -> Result<Vec<Probe>, Failure> {
         let nodes = self.served_nodes();
         let probes_of = |reads: &[Invocation]| -> Vec<Probe> {
@@ -350,7 +353,8 @@ impl Loop<'_> {
         if are_done(probes) { Ok(()) } else { Err(Failure::Stuck(self.stuck(probes))) }
     }
 
-    /// Sends the probes' requests, each until it is served, and stops when `is_enough` or after the recovery time.
+    /// Sends the probes' requests, each until it is served, and stops when `is_enough` or after the recovery
+    /// time.
     fn retry(&mut self, check: &mut Check, probes: &mut [Probe], is_enough: impl Fn(&[Probe]) -> bool) {
         let deadline = self.deadline();
         self.operations.probed = Some(Vec::new());
@@ -391,7 +395,7 @@ impl Loop<'_> {
                 probe.attempts += 1;
                 self.begin(worker, invocation, true);
             }
-            // The workload has nothing for this node, which is not the node's fault.
+            // The workload generates no operation for this node, so the probe passes.
             None => probe.requests.clear(),
         }
     }
@@ -409,7 +413,7 @@ impl Loop<'_> {
             return;
         }
         self.readmit_if_possible(probe.node);
-        // Retries in lockstep could conflict with each other forever.
+        // Add jitter, because retries in lockstep could conflict with each other forever.
         let pause_ns = check.rng.random_range(pause_ns(probe.attempts) / 2..=pause_ns(probe.attempts));
         probe.due_ns = (!self.has_passed(deadline)).then(|| deadline.at_ns.min(now_ns + pause_ns));
         probe.last_failure = Some(probed.op);
@@ -493,7 +497,7 @@ fn outside(fault: &FaultAction, core: &[usize], nodes: usize) -> Option<FaultAct
     }
     let nodes = fault.hit()?.nodes.iter().copied().filter(|node| !core.contains(node)).collect();
     let targets = Some(Targets { share: None, nodes }).filter(|targets| !targets.nodes.is_empty())?;
-    // The damage has been done already, so only the crash is repeated.
+    // The storage is already damaged, so only the kill is repeated.
     Some(match fault.fault().and_then(|fault| describe(fault).damages) {
         Some(Storage::Disk) => FaultAction::Kill(targets),
         Some(Storage::File) => FaultAction::KillProcess(targets),

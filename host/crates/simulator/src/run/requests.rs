@@ -1,4 +1,4 @@
-//! Clients' requests and what comes of them: the answer they wait for, something else, or nothing in time.
+//! Sends the clients' requests, and handles replies, stray messages and timeouts.
 
 use glomers_checker::checker::verdict::seconds;
 use glomers_checker::history::Value;
@@ -14,7 +14,7 @@ use crate::readiness::{self, Asked, Failure, Request};
 
 const MAX_REPEATED_SETUPS: u32 = 4;
 
-/// The longest time for which a client program can make the workload wait.
+/// The longest request timeout that a client program can ask for.
 const MAX_TIMEOUT_MS: i64 = 120_000;
 
 impl Loop<'_> {
@@ -34,7 +34,8 @@ impl Loop<'_> {
         self.world.plan_after(timeout_ns, Event::Timeout { client, msg_id, since_ns });
     }
 
-    /// A message for a client: the reply it waits for, or nothing to it (spec §3.3).
+    /// Delivers a message to a client. Only the reply to its pending request completes that request (spec
+    /// §3.3).
     pub(super) fn hand_to_client(&mut self, message: MessageId) {
         let Some(client) = self.clients.named(self.world.journal.dest(message)) else {
             let (dest, body) = (self.world.journal.dest(message), self.world.journal.body(message));
@@ -83,7 +84,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Records what a client would lack, if Maelstrom would not have read this reply to it.
+    /// Records the affected operation or setup step if Maelstrom would not have read this reply.
     fn note_if_unread(&mut self, reply: MessageId, owner: Owner) {
         let rejections = &mut self.world.observed.rejections;
         if rejections.unread.binary_search(&reply).is_err() {
@@ -97,24 +98,25 @@ impl Loop<'_> {
         }
     }
 
-    /// An answer nobody waits for any longer: the node is slow, and not mute.
+    /// Records a reply that arrived after its request timed out. The node is slow, but still responsive.
     fn answers_late(&mut self, message: MessageId, since_ns: u64) {
         let (src, dest) = (self.world.journal.src(message), self.world.journal.dest(message));
         if let Some(node) = self.world.network.node(src) {
             self.nodes.all[node].answers.answered(self.world.now_ns);
             if self.nodes.all[node].resumed_ns >= Some(since_ns) {
-                return; // It could not know.
+                return; // A pause delayed the reply, so the node is not to blame.
             }
         }
         if self.nodes.cluster.carrier().is_some() {
-            return; // Partitions hold its answers back, and nobody minds.
+            return; // With a broker, partitions can delay replies to clients.
         }
         let late = seconds(self.world.now_ns.saturating_sub(since_ns));
         let text = || format!("it replied to {dest} {late} after the request had timed out");
         self.incidents.offences.note(src, self.world.now_ns, Offending::Late, text).shown_by(message);
     }
 
-    /// Notes a message that no client waits for. Returns the first message of the same offence.
+    /// Records a protocol violation for a message that matches no request. Returns the message of that
+    /// violation's first occurrence.
     fn answers_nothing(&mut self, message: MessageId, reason: &str) -> Option<MessageId> {
         let (src, dest) = (self.world.journal.src(message), self.world.journal.dest(message));
         let body = self.world.journal.body(message);
@@ -148,7 +150,8 @@ impl Loop<'_> {
     }
 
     fn set_up(&mut self, client: usize, node: usize, body: &Value) {
-        // Maelstrom repeats no set-up, so only a workload component does. A cluster that is still forming may refuse it.
+        // A cluster that is still forming may refuse the setup request. Only workload components retry it,
+        // because Maelstrom's workloads do not.
         let may_repeat = self.test.workload.descriptor().is_none()
             && self.nodes.all[node].repeated_setups < MAX_REPEATED_SETUPS;
         if may_repeat
@@ -179,7 +182,7 @@ impl Loop<'_> {
             Owner::Worker(worker) => {
                 let node = self.node_of(worker);
                 self.world.observed.rejections.unmatched.extend(self.clients.get(client).unmatched);
-                // A node that was down or stopped meanwhile cannot be blamed.
+                // A node that was down or paused during the request cannot be blamed.
                 if self.nodes.all[node].has_run_since(since_ns) {
                     self.nodes.all[node].answers.missed(client);
                     self.nodes.has_timeouts = true;
@@ -192,7 +195,7 @@ impl Loop<'_> {
         }
     }
 
-    /// A node that was started again has not answered `init` of this client. One that is down or stopped has an excuse.
+    /// Reports a restarted node whose `init` from `client` has timed out, unless the node is down or paused.
     fn give_up_restarted(&mut self, node: usize, client: usize) {
         let is_awaited = self.clients.last_of(Owner::Init(node)) == Some(client);
         if !is_awaited || !self.nodes.all[node].is_up() {

@@ -12,8 +12,8 @@ use crate::nemesis::{CallFailure, Fault, FaultAction, Outage};
 use crate::network::{Chance, DropReason};
 use crate::offence::Kind as Offending;
 
-/// Each consecutive failure of a node's calls takes a millisecond longer, up to this limit. Without latency, a node that
-/// retries at once would otherwise stop virtual time, and the outage would never end.
+/// Each consecutive failure of a node's calls takes a millisecond longer, up to this limit. Without latency,
+/// a node that retries at once would otherwise stop virtual time, and the outage would never end.
 const MAX_ERROR_DELAY_MS: u64 = 100;
 
 /// The state of the `service` fault.
@@ -35,7 +35,7 @@ struct FailingCall {
 }
 
 impl Outages {
-    /// `None` if no call can fail in this test.
+    /// Creates the fault's state, or returns `None` if no service call can fail in this test.
     pub fn of(test: &Test) -> Option<Outages> {
         let nodes = test.options.nodes.len();
         (test.script.is_some() || test.all_faults().has(Fault::Service)).then(|| Outages {
@@ -45,7 +45,7 @@ impl Outages {
         })
     }
 
-    /// Gives each node the outage of the latest of these faults that hits it.
+    /// Sets each node's outage to that of the latest fault in `lasting` that targets the node.
     pub fn update(&mut self, lasting: &[FaultAction]) {
         for (node, outage) in self.current.iter_mut().enumerate() {
             *outage = lasting.iter().rev().find_map(|fault| fault.outage_of(node));
@@ -69,7 +69,8 @@ impl World {
             .insert(message, FailingCall { failure, caller: self.network.receiver(src), delay_ms });
     }
 
-    /// Hands a message to the service it is for, and sends the reply. Returns what is wrong with the message, if anything.
+    /// Delivers a request to its service, and sends the reply. Returns the request's protocol violation, if
+    /// any.
     pub(super) fn serve(&mut self, message: MessageId) -> Option<(Offending, String)> {
         let failing = self.outages.as_mut().and_then(|outages| outages.failing.remove(&message));
         self.observed.failed_calls += usize::from(failing.is_some());
@@ -106,14 +107,15 @@ impl World {
     fn send_reply(&mut self, service: &str, node: &str, reply: &str, failing: Option<FailingCall>) {
         let reason = match failing {
             Some(call) if call.failure == CallFailure::LostReply => DropReason::Loss,
-            // The next incarnation numbers its calls from 1 again, and would apply the error to one of its own.
+            // The next incarnation numbers its calls from 1 again, and would apply the error to one of its
+            // own.
             Some(call) if call.caller != self.network.receiver(node) => DropReason::Down,
             _ => {
                 self.post_after(failing.map_or(0, |call| call.delay_ms * NS_PER_MS), service, node, reply);
                 return;
             }
         };
-        // A schedule numbers lost messages too.
+        // Count the dropped reply, because schedules number lost messages too.
         if let Some(ends) = self.network.ends(service, node) {
             self.decisions.sent(ends);
         }
@@ -128,8 +130,8 @@ fn error_reply(failure: CallFailure, request: &str) -> Option<String> {
     Some(in_reply_to(Body::scan(request).ok()?.msg_id.as_ref(), kv::error(code, text)))
 }
 
-/// What is wrong with a request that a service has answered all the same, if anything: it was refused as malformed, it left out
-/// what the service needs, or the answer cannot say which request it belongs to, though somebody waits for it.
+/// The protocol violation in a request that a service did reply to: the request was malformed, omitted a
+/// required field, or lacked the `msg_id` that its sender needs to match the reply.
 fn complaint(service: &str, request: &str, reply: &str) -> Option<(Offending, String)> {
     if reply.starts_with(r#"{"type":"error","code":12,"#) {
         let text = json::field(reply, "text").unwrap_or_default();

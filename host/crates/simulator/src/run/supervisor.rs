@@ -1,4 +1,5 @@
-//! Starts servers as an operator would: one after another if they join a cluster, and again if they give up while they start.
+//! Starts servers as an operator would: one after another if they join a cluster, and again if they exit
+//! during startup.
 
 use super::{Event, Life, Loop, NS_PER_MS, Phase};
 use crate::cluster::Death;
@@ -7,19 +8,22 @@ use crate::machines::Startup;
 
 const SECOND_NS: u64 = 1_000 * NS_PER_MS;
 
-/// How long the later nodes wait for one to serve. A first node that needs a quorum never does, so they start regardless.
+/// How long to wait for a node to serve before starting all remaining nodes. A first node that needs a quorum
+/// never serves alone.
 const TURN_NS: u64 = 60 * SECOND_NS;
 
-/// A server that has run this long without a fault in the cluster has joined.
+/// A server counts as joined once it has run this long without any fault in the cluster.
 const JOIN_NS: u64 = 5 * SECOND_NS;
 
-/// Faults can delay a join until this age of the process. Go's HTTP client gives up a dial after 30 s.
+/// The longest time after a process starts for which faults can excuse a failed join. Go's HTTP client
+/// abandons a dial after 30 s.
 const LONGEST_JOIN_NS: u64 = 35 * SECOND_NS;
 
-/// Restarts in a row that no fault explains. The pause before each is half a second longer than the last.
+/// The limit on consecutive restarts that no fault explains. The pause before each is half a second longer
+/// than the last.
 const MAX_RESTARTS: u64 = 10;
 
-/// What the supervisor knows of a run.
+/// The startup policy and the restart counts of a run's servers.
 pub(super) struct Supervisor {
     startup: Startup,
     /// For each node that has ever exited, its restarts since the last fault.
@@ -37,7 +41,8 @@ impl Supervisor {
 }
 
 impl Loop<'_> {
-    /// Starts each node once the one before it serves, if the servers need that. Returns how many it has started.
+    /// Starts each node once the one before it serves, if the servers need that. Returns how many it has
+    /// started.
     pub(super) fn start_in_turn(&mut self) -> usize {
         if self.supervisor.startup != Startup::InTurn {
             return 0;
@@ -50,7 +55,8 @@ impl Loop<'_> {
             if !self.nodes.all[node].is_ready {
                 return node + 1;
             }
-            // A joiner's client may have been served by another node, and many clusters admit one member at a time.
+            // Wait another second. The joining node's client may have been served by another node, and many
+            // clusters admit one member at a time.
             if self.supervisor.is_joiner(node) {
                 self.advance(self.world.now_ns + SECOND_NS, Self::has_failed);
             }
@@ -58,7 +64,7 @@ impl Loop<'_> {
         self.nodes.len()
     }
 
-    /// Waits until all joiners, and all servers that were restarted, have stayed up.
+    /// Waits until all joining and restarted servers have stayed up long enough to count as members.
     pub(super) fn await_joins(&mut self) {
         let is_watched = |this: &Self, node: usize| {
             this.supervisor.restarts[node].is_some()
@@ -72,7 +78,7 @@ impl Loop<'_> {
             this.has_failed()
                 || !(0..this.nodes.len()).any(|node| is_watched(this, node) && is_joining(this, node))
         };
-        // Idle servers cause no events, so the clock moves in steps.
+        // Advance one second at a time, because idle servers cause no events at which to check.
         for _ in 0..2 * TURN_NS / SECOND_NS {
             if is_over(self) {
                 return;
@@ -85,7 +91,7 @@ impl Loop<'_> {
         }
     }
 
-    /// Plans the restart of a server that has given up while it started. Any other death is a crash.
+    /// Schedules the restart of a server that gave up during startup. Any other exit is recorded as a crash.
     pub(super) fn restart_or_bury(&mut self, node: usize, mut death: Death) {
         if !self.may_restart(node) {
             return self.bury(node, death);
@@ -110,13 +116,13 @@ impl Loop<'_> {
         self.world.plan_after(pause_ns, Event::Restart { node, exited_ns: self.world.now_ns });
     }
 
-    /// Restarts a server that exited at this time, unless a fault has taken over.
+    /// Restarts the server that exited at `exited_ns`, unless a fault has killed or restarted it since.
     pub(super) fn restart_server(&mut self, node: usize, exited_ns: u64) {
         let state = &mut self.nodes.all[node];
         if state.life != Life::Killed || state.began_ns != exited_ns {
             return;
         }
-        // Its client may not have answered `init` yet.
+        // Preserve readiness, because the node's client program may not have answered `init` yet.
         let is_ready = state.is_ready;
         state.enter(Life::Up, self.world.now_ns);
         state.is_ready = is_ready;

@@ -1,4 +1,4 @@
-//! The loop with nodes that are functions: what each of its files makes of a cluster, in virtual time.
+//! Tests the event loop in virtual time, with nodes that are plain functions.
 
 mod late_polls;
 
@@ -21,10 +21,10 @@ use crate::workload;
 
 const MS: u64 = NS_PER_MS;
 
-/// A node's answers to a message: to whom, and what.
+/// A fake node's handler, which returns its outgoing messages as `(destination, body)`.
 type Answer = fn(node: usize, kind: &str, message: Delivery<'_>) -> Vec<(String, String)>;
 
-/// Nodes that answer at once, as a function says, and what was done to them.
+/// A cluster whose nodes reply immediately through `answer`, and which logs the calls that it receives.
 struct Fake {
     answer: Answer,
     names: Vec<String>,
@@ -107,14 +107,14 @@ pub fn test(workload: &str, nodes: usize) -> Test {
     Test::plain(workload::Definition::named(workload).unwrap(), options)
 }
 
-/// `text` with the number of the request in the place of `#`.
+/// A reply to `message` with the JSON fields in `text`. Empty if the message has no integer `msg_id`.
 fn reply(message: Delivery<'_>, text: &str) -> Vec<(String, String)> {
     let msg_id = Body::scan(message.body).unwrap().msg_id;
     let Some(glomers_protocol::MsgId::Int(msg_id)) = msg_id else { return Vec::new() };
     vec![(message.src.to_owned(), format!(r#"{{{text},"in_reply_to":{msg_id}}}"#))]
 }
 
-/// Answers as a node of unique-ids should.
+/// The handler of a correct unique-ids node.
 fn answer(node: usize, kind: &str, message: Delivery<'_>) -> Vec<(String, String)> {
     match kind {
         "init" => reply(message, r#""type":"init_ok""#),
@@ -123,14 +123,14 @@ fn answer(node: usize, kind: &str, message: Delivery<'_>) -> Vec<(String, String
     }
 }
 
-/// Runs a whole test of unique-ids.
+/// Runs a whole test on fake nodes with the handler `answer`.
 fn run(test: &Test, answer: Answer) -> Run {
     let mut workload = test.workload.begin(&test.options).unwrap();
     let mut fake = Fake::new(test, answer);
     Loop::new(test, &mut *workload, &mut fake, &mut |_| true).run()
 }
 
-/// Prepares a cluster, has `act` do something to it, and returns what its nodes were told from then on.
+/// Initialises a fake cluster, calls `act`, and returns the calls that the cluster received during `act`.
 fn told(test: &Test, act: impl FnOnce(&mut Loop<'_>)) -> Vec<String> {
     let mut workload = test.workload.begin(&test.options).unwrap();
     let mut fake = Fake::new(test, answer);
@@ -147,7 +147,7 @@ fn one(node: usize) -> Targets {
     Targets { share: Some(Share::One), nodes: vec![node] }
 }
 
-/// Lets everything happen that is due within so many milliseconds.
+/// Advances the run by `ms` milliseconds.
 fn pass(run: &mut Loop<'_>, ms: u64) {
     run.advance(run.world.now_ns + ms * MS, |_| false);
 }
@@ -191,14 +191,15 @@ fn silence_leaves_every_outcome_open() {
 #[test]
 fn a_node_that_does_not_answer_init_after_a_restart_is_named_though_the_run_is_short() {
     let forgetful: Answer = |node, kind, message| match kind {
-        // The first of each node comes before anything else.
+        // Ignore only the `init` after a restart. The original ones are the first messages of the run.
         "init" if message.id > 6 => Vec::new(),
         _ => answer(node, kind, message),
     };
     let action = FaultAction::Kill(one(0));
     let kill =
         Entry::Fault(FaultEpisode { from_ns: 100 * MS, until_ns: Some(700 * MS), action }.to_released());
-    // Its client waits for five seconds before it asks again.
+    // The load must outlast the five seconds for which the killed node's client waits before its next
+    // request.
     let short = Test { time_limit_ns: 8_000 * MS, rate: 50.0, ..test("unique-ids", 3) };
     let killed = scripted(&short, Schedule { entries: vec![kill] }, Some((300 * MS, Seed(2))));
     let told: Vec<_> = run(&killed, forgetful).offences.into_iter().map(|offence| offence.text).collect();
@@ -207,7 +208,7 @@ fn a_node_that_does_not_answer_init_after_a_restart_is_named_though_the_run_is_s
         ["it was restarted at 0.700 s, and has replied to other requests since, but not to `init`"]
     );
     assert!(run(&killed, answer).offences.is_empty());
-    // Nobody asks it anything else before the load is over.
+    // With a shorter load, the restarted node receives no request other than `init`.
     let told: Vec<_> = run(&Test { time_limit_ns: 2_000 * MS, ..killed }, forgetful).offences;
     assert_eq!(told[0].text, "it was restarted at 0.700 s, and has not replied to `init` since");
 }
@@ -282,7 +283,7 @@ fn a_node_that_waits_for_its_turn_gets_all_at_once() {
     assert_eq!(a.split_once(' ').unwrap().1, b.split_once(' ').unwrap().1);
 }
 
-/// Answers, and has every other node told of it.
+/// Like `answer`, but also sends a message to every other node for each `generate`.
 fn answer_and_tell(node: usize, kind: &str, message: Delivery<'_>) -> Vec<(String, String)> {
     let mut out = answer(node, kind, message);
     if kind == "generate" {
@@ -295,7 +296,7 @@ fn answer_and_tell(node: usize, kind: &str, message: Delivery<'_>) -> Vec<(Strin
     out
 }
 
-/// A test in which everything is drawn that a message can meet.
+/// A test with random latency, loss, duplication, partitions, kills and pauses.
 fn rough() -> Test {
     let network = network::Options {
         latency: Latency { mean_ms: 20, distribution: network::Distribution::Exponential },
@@ -355,7 +356,7 @@ fn what_a_schedule_has_begun_still_ends_after_another_seed_has_taken_over_and_th
         run.faults.into_iter().map(|fault| (fault.family, fault.from_ns / MS, fault.to_ns)).collect()
     };
     assert_eq!(spans(&plain), [("pause".to_owned(), 100, Some(700 * MS))]);
-    // A nemesis that pauses nodes itself ends it when it likes, and goes on.
+    // A nemesis with its own pause fault ends the scheduled pause early, and then injects more.
     let rough = Test { faults: "pause".parse().unwrap(), nemesis_interval_ns: 50 * MS, ..plain };
     let spans = spans(&rough);
     assert!(spans.len() > 2 && spans.iter().all(|(family, ..)| family == "pause"), "{spans:?}");
@@ -407,7 +408,7 @@ fn a_node_may_start_as_late_as_a_schedule_likes() {
     let schedule = Schedule { entries: vec![Entry::Start { node: 1, after_ns: 60_000 * MS }] };
     let patient = scripted(&test("unique-ids", 3), schedule, None);
     assert!(run(&patient, answer_and_tell).aborted.is_none());
-    // A search ends what takes too long, and the node may not have started by then.
+    // A run that reaches its event limit before a node has started must not panic.
     run(&Test { max_events: 3, ..patient }, answer_and_tell);
 }
 

@@ -1,5 +1,5 @@
-//! What lies between clients and nodes: the clock, what is planned, the network, the services, the journal of every
-//! message. It knows no node and no client but by name.
+//! The environment of clients and nodes: the clock, the event queue, the network, the services and the
+//! journal. It refers to nodes and clients only by name.
 
 use glomers_protocol::segment::{Segment, node_of_client};
 use glomers_protocol::services::Services;
@@ -22,7 +22,7 @@ use crate::scheduler::Scheduler;
 
 pub(super) struct World {
     pub now_ns: u64,
-    /// When the load began; 0 before.
+    /// When the load began, on the run's clock. This is 0 during preparation.
     pub load_began_ns: u64,
     pub decisions: Decisions,
     pub network: Network,
@@ -30,31 +30,31 @@ pub(super) struct World {
     pub observed: Observations,
     pub measured: Measurements,
     pub scheduler: Scheduler<Event>,
-    /// The load and the deferred messages of rounds, if they are in progress.
+    /// Controls the load and the deferred messages while a hunt's rounds are in progress.
     pub director: Option<Director>,
-    /// Present if long chains of messages are slowed down.
+    /// Slows down long chains of messages, if the test enables that.
     pub throttle: Option<Throttle>,
     /// Whether nodes can open sockets, and whether they have client programs.
     pub has_sockets: bool,
     pub has_clients: bool,
-    /// Whether a segment has been sent.
+    /// Whether any segment of a simulated socket has been sent.
     pub has_segments: bool,
     /// The segments whose senders have not yet been told that they were lost.
     pub lost_segments: Vec<MessageId>,
     pub services: Services,
-    /// Present while service calls can fail.
+    /// The state of the `service` fault. Present only while service calls can fail.
     pub outages: Option<Outages>,
     has_adversary: bool,
-    /// Whether the adversary sees messages yet.
+    /// Whether the adversary has started to watch messages for targeted faults.
     is_ambushing: bool,
     /// Whether the load has begun in a run that varies its swaps.
     varies_swaps: bool,
     has_shapes: bool,
-    /// The shape of every message, if somebody wants to know.
+    /// A structural hash of each message, by ID. Empty unless the adversary, coverage or rounds need it.
     pub shapes: Vec<u64>,
-    /// How often another seed has taken over.
+    /// How many times the run has switched to another seed.
     pub forks: u32,
-    /// Messages in the queues of their receivers, if they are delivered as Maelstrom does it.
+    /// Each receiver's message queue, if the test models Maelstrom's head-of-line blocking.
     queues: Option<HeadOfLine<(MessageId, u32)>>,
 }
 
@@ -62,7 +62,7 @@ impl World {
     pub fn new(test: &Test) -> World {
         let mut decisions = Decisions::new(test);
         let flawed = decisions.flawed_links(test.network.one_way_cuts, test.network.slow_links);
-        // A schedule to the end has all faults already.
+        // A schedule that covers the whole run already contains every fault, so it needs no adversary.
         let has_adversary =
             test.adversary.ambushes != Probability::NEVER && decisions.scripted_until_ns() < u64::MAX;
         World {
@@ -96,7 +96,7 @@ impl World {
 
     // Time
 
-    /// Nanoseconds since the load began; 0 before.
+    /// Nanoseconds since the load began. During preparation, this is the time since the run began.
     pub fn since_load_ns(&self) -> u64 {
         self.now_ns.saturating_sub(self.load_began_ns)
     }
@@ -105,7 +105,7 @@ impl World {
         (self.since_load_ns(), self.planned())
     }
 
-    /// Plans an event after so many nanoseconds.
+    /// Schedules an event `after_ns` nanoseconds from now.
     pub fn plan_after(&mut self, after_ns: u64, event: Event) {
         self.plan(self.now_ns.saturating_add(after_ns), event);
     }
@@ -114,7 +114,7 @@ impl World {
         self.scheduler.plan(at_ns, event);
     }
 
-    /// Plans an event after so many nanoseconds that happens before all others at its time.
+    /// Like `plan_after`, but the event precedes all ordinary events with the same time.
     pub fn plan_first(&mut self, rank: u8, after_ns: u64, event: Event) {
         self.scheduler.plan_first(rank, self.now_ns.saturating_add(after_ns), event);
     }
@@ -134,19 +134,19 @@ impl World {
         self.scheduler.planned()
     }
 
-    /// The same with those that the throttle has saved.
+    /// The number of events scheduled so far, plus an estimate of those that throttling has avoided.
     pub fn unthrottled_events(&self) -> u64 {
         self.planned() + self.throttle.as_ref().map_or(0, |throttle| throttle.saved_events)
     }
 
     // Messages
 
-    /// Accepts a message and plans its arrival.
+    /// Records a message in the journal and schedules its delivery.
     pub fn post(&mut self, src: &str, dest: &str, body: &str) -> MessageId {
         self.post_after(0, src, dest, body)
     }
 
-    /// The same for a message that starts to travel after so many nanoseconds.
+    /// Like `post`, but the message enters the network `after_ns` nanoseconds from now.
     pub fn post_after(&mut self, after_ns: u64, src: &str, dest: &str, body: &str) -> MessageId {
         let message = self.accept(src, dest, body);
         self.notice_message(src, dest, message);
@@ -186,7 +186,7 @@ impl World {
         }
     }
 
-    /// The part of a node that a message is for.
+    /// Whether a message is for a node's process, its network stack or its client program.
     #[inline]
     pub fn receiver(&self, dest: &str, body: &str) -> Receiver {
         match self.has_sockets.then(|| self.machine_of(dest)).flatten() {
@@ -199,7 +199,8 @@ impl World {
         }
     }
 
-    /// Sends a message of the simulator's own to a node, unless that is down. It is due at `due_ns` or now, whichever is later.
+    /// Sends a message from the simulator itself to a node, unless the node is down. The message arrives at
+    /// `due_ns` or now, whichever is later.
     pub fn announce(&mut self, src: &str, dest: &str, body: &str, due_ns: u64) {
         if let Ok(incarnation) = self.network.receiver(dest) {
             let message = self.accept(src, dest, body);
@@ -207,14 +208,15 @@ impl World {
         }
     }
 
-    /// Starts the clock of the load, and the ambushes. Released seeds have no ambushes if their load begins at time 0.
+    /// Starts the load's clock and the adversary's targeted faults. Outside a search, a load that begins at
+    /// time 0 gets no targeted faults, so that seeds from earlier releases keep their runs.
     pub fn begin_load(&mut self, test: &Test) {
         (self.load_began_ns, self.network.is_calm) = (self.now_ns, false);
         self.varies_swaps = test.varies_swaps();
         self.is_ambushing = self.has_adversary && (self.now_ns > 0 || test.is_search());
     }
 
-    /// Records a message, and plans no arrival.
+    /// Records a message in the journal without scheduling its delivery.
     pub fn accept(&mut self, src: &str, dest: &str, body: &str) -> MessageId {
         self.shapes.extend(self.has_shapes.then(|| shape(body)));
         if self.varies_swaps
@@ -237,13 +239,13 @@ impl World {
         }
     }
 
-    /// Accepts a message that nobody is there to receive.
+    /// Records a message to a destination that does not exist, and drops it.
     pub fn post_to_nobody(&mut self, src: &str, dest: &str, body: &str) {
         let message = self.accept(src, dest, body);
         self.lose(message, DropReason::Unknown);
     }
 
-    /// A message will not arrive.
+    /// Records that a message was dropped. A lost segment is also queued so that its sender is notified.
     pub fn lose(&mut self, message: MessageId, reason: DropReason) {
         self.journal.drop(self.now_ns, message, reason.as_str());
         if self.has_segments && Segment::is_one(&self.journal.body(message)) {
@@ -251,7 +253,7 @@ impl World {
         }
     }
 
-    /// Sends an accepted message on its way.
+    /// Schedules the arrival of a recorded message, or adds it to its receiver's head-of-line queue.
     fn dispatch(&mut self, dest: &str, due_ns: u64, message: MessageId, incarnation: u32) {
         match &mut self.queues {
             None => self.scheduler.plan(due_ns, Event::Arrive { message, incarnation }),
@@ -262,7 +264,7 @@ impl World {
         }
     }
 
-    /// Takes out of a receiver's queue what is to be delivered next; what is cut off at that moment is lost.
+    /// Schedules the next message in a receiver's queue. Messages whose link is currently cut are dropped.
     fn take_from_queue(&mut self, dest: &str) {
         while let Some((due_ns, (message, incarnation))) =
             self.queues.as_mut().and_then(|queues| queues.take(dest))
@@ -276,7 +278,7 @@ impl World {
         }
     }
 
-    /// A message that was due has been dealt with: the next in its receiver's queue may come.
+    /// Unblocks the receiver's head-of-line queue after `message` has been delivered or dropped.
     pub fn delivered(&mut self, message: MessageId) {
         let Some(queues) = &mut self.queues else { return };
         let dest = SmolStr::new(self.journal.dest(message));

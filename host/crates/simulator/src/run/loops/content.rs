@@ -1,7 +1,7 @@
-//! Hashes of a body, which tell whether two messages say the same.
+//! Hashes of a message body, used to detect messages with the same content.
 //!
-//! They ignore message IDs and the text of an error, which change in every lap of a loop. They also ignore the order of members and
-//! elements, because many programs serialize sets from hash maps.
+//! They ignore message IDs and the text of an error, which change in every iteration of a loop. They also
+//! ignore the order of members and elements, because many programs serialize sets from hash maps.
 
 use std::hash::BuildHasher;
 
@@ -9,35 +9,36 @@ use glomers_protocol::json;
 use rustc_hash::FxBuildHasher;
 use smallvec::SmallVec;
 
-/// A longer string is a payload, and not a counter or a name.
+/// The length above which a string counts as a payload instead of a counter or a name.
 const MAX_NAME_BYTES: usize = 64;
 
-/// What the rules know of a body.
+/// The hashes of a message body that the loop rules compare.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Content {
     /// The hash of all values.
     pub whole: u64,
-    /// The hash without long strings and without the plain elements of top-level lists. A counter changes it, and a growing set does not.
+    /// A hash that omits long strings and the scalars in top-level lists, so that it changes with a counter
+    /// but not with a growing set.
     pub outline: u64,
     /// Like `outline`, for the top level only.
     pub head: u64,
-    /// The hash of the type, and that of the numbers in the outline.
+    /// The hash of the message's type. `numbers` hashes the numbers that `outline` covers.
     pub kind: u64,
     pub numbers: u64,
-    /// The hashes of the IDs.
+    /// The hash of `msg_id`. The next field hashes `in_reply_to`.
     pub msg_id: Option<u64>,
     pub in_reply_to: Option<u64>,
 }
 
 /// An object or an array that is being read.
 struct Container {
-    /// The hash of the keys that lead to it.
+    /// The hash of the key path to this container.
     path: u64,
     is_array: bool,
 }
 
 impl Content {
-    /// `body` is valid JSON.
+    /// Hashes `body`, which must be valid JSON.
     pub fn of(body: &str) -> Content {
         let (bytes, mut at) = (body.as_bytes(), 0);
         let (mut content, mut open) = (Content::default(), SmallVec::<[Container; 8]>::new());
@@ -98,7 +99,7 @@ fn end_of_token(bytes: &[u8], start: usize) -> usize {
     }
 }
 
-/// Hashes are added up, so they must not be linear in their input.
+/// Hashes a token with its path. The results are summed, so they must not be linear in their input.
 fn mix(path: u64, token: &[u8]) -> u64 {
     let hash = FxBuildHasher.hash_one((path, token));
     let hash = (hash ^ hash >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15);

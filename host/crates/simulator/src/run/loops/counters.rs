@@ -1,13 +1,15 @@
-//! Recognizes messages with a counter, such as a TTL. They may end at any time, however many copies of them there are.
+//! Recognizes messages with a counter, such as a TTL. Such traffic may end at any time, however many copies
+//! are in flight, so it is not reported as a loop.
 //!
-//! The evidence does not depend on which message caused which: a node has received a message, and without a timer or a client it
-//! sends the same type with numbers that no message had before.
+//! A counter is inferred when a node receives a message and, without a timer or a client request, sends the
+//! same type with numbers that no earlier message had. This does not depend on exact causal links.
 
 use rustc_hash::FxHashSet;
 
 use super::trace::Trace;
 
-/// The types and numbers that were recognized. They outlast a trace, because a later one may begin after their first copy.
+/// The `(kind, numbers)` hashes of the messages known to carry a counter. They are kept between traces,
+/// because a later trace may begin after a message's first copy.
 #[derive(Default)]
 pub(super) struct Counters(FxHashSet<(u64, u64)>);
 

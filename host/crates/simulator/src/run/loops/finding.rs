@@ -1,4 +1,4 @@
-//! A message loop that was found, and the words that describe it.
+//! A detected message loop, and its description for the user.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -12,14 +12,14 @@ use crate::outcome::Observations;
 use crate::readiness::Failure;
 use crate::results::causes::service_errors;
 
-/// How many causes of a message are searched for its cycle.
+/// How many causal ancestors of a message are searched for a cycle.
 const MAX_CHAIN: usize = 256;
 
 /// The most messages of a cycle that are named, and the most characters of each type.
 const MAX_NAMED: usize = 8;
 const MAX_TYPE: usize = 60;
 
-/// Why the run is stopped.
+/// The evidence of a message loop, for which the run is stopped.
 #[derive(Clone, Copy)]
 pub(super) enum Evidence {
     Flood {
@@ -44,7 +44,7 @@ pub(super) enum Evidence {
 pub(super) struct Finding {
     /// One message of the loop.
     example: MessageId,
-    /// The messages of a lap, each the cause of the next. It is empty if there is no cycle.
+    /// The messages of one iteration, each the cause of the next. It is empty if there is no cycle.
     cycle: Vec<MessageId>,
     evidence: Evidence,
 }
@@ -54,7 +54,7 @@ impl Finding {
         Finding { example, cycle: Vec::new(), evidence }
     }
 
-    /// The loop that led to a hop.
+    /// Creates a finding from the cycle among the causes of the hop at index `at`.
     pub fn of_chain(trace: &Trace, at: usize, evidence: Evidence) -> Finding {
         let chain: Vec<_> = trace.ancestry(at).take(MAX_CHAIN).map(|at| &trace.hops[at]).collect();
         let mut cycle: Vec<_> = lap(&chain).iter().rev().collect();
@@ -64,7 +64,7 @@ impl Finding {
         Finding { example: cycle.first().copied().unwrap_or(chain[0].id), cycle, evidence }
     }
 
-    /// The longest chain of a run that reached a limit.
+    /// Creates a finding from the longest causal chain of a run that reached a fixed limit.
     pub fn at_limit(trace: &Trace) -> Finding {
         match trace.pending().max_by_key(|at| trace.hops[*at].depth) {
             Some(at) => Finding::of_chain(trace, at, Evidence::Limit),
@@ -77,7 +77,8 @@ impl Finding {
         !matches!(self.evidence, Evidence::Retries { .. } | Evidence::Limit)
     }
 
-    /// The end of the run.
+    /// Describes the loop as the reason for aborting the run. `is_timeless` says that virtual time stood
+    /// still.
     pub fn aborted(
         &self,
         journal: &Journal,
@@ -87,7 +88,7 @@ impl Finding {
     ) -> Aborted {
         let (mut node, mut dest) = (journal.src(self.example), journal.dest(self.example));
         if services::NAMES.contains(&node) {
-            // A service only replies.
+            // Blame the calling node, because a service only replies.
             (node, dest) = (dest, node);
         }
         let failure = Failure::Storm { kind: journal.kind(self.example), dest: dest.to_owned(), is_timeless };
@@ -101,7 +102,7 @@ impl Finding {
         Aborted { node: node.to_owned(), time_ns, failure, details }
     }
 
-    /// The line that names its cycle, if it has one.
+    /// A line that lists the messages of the loop's cycle, if it has one.
     pub fn cycle(&self, journal: &Journal) -> Option<String> {
         (!self.cycle.is_empty()).then(|| format!("the cycle: {}", self.describe_cycle(journal)))
     }
@@ -140,7 +141,8 @@ impl Finding {
     }
 }
 
-/// The lap that a chain repeats; its latest hop comes first. A flood repeats none, and gives its shortest way back to a node.
+/// The cycle that a causal chain repeats, latest hop first. A flood repeats no fixed cycle, so its result is
+/// the shortest path that returns to a node.
 fn lap<'c, 'h>(chain: &'c [&'h Hop]) -> &'c [&'h Hop] {
     let step = |hop: &Hop| (hop.src, hop.dest, hop.content.head);
     let mut laps: BTreeMap<Vec<_>, (usize, &[&Hop])> = BTreeMap::new();

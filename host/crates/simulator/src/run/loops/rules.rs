@@ -1,25 +1,28 @@
-//! The evidence that separates a loop from traffic that is only wasteful. No rule can prove that a loop never ends, so each needs
-//! repetition that the load cannot explain. No rule applies to messages with a [counter](super::counters).
+//! The evidence that separates a loop from traffic that is only wasteful. No rule can prove that a loop never
+//! ends, so each needs repetition that the load cannot explain. No rule applies to messages with a
+//! [counter](super::counters).
 //!
-//! Each threshold is a product of the volume and the strength of the evidence. A cheap run must therefore be very repetitive before
-//! it is stopped, and an expensive one less so.
+//! Each threshold is a product of the volume and the strength of the evidence. A cheap run must therefore be
+//! very repetitive before it is stopped, and an expensive one less so.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::finding::{Evidence, Finding};
 use super::trace::{Hop, Key, Trace};
 
-/// The least number of messages in a loop. The slowest guests handle them in about two seconds.
+/// The minimum number of messages before a loop is reported. The slowest guests handle that many in about two
+/// seconds.
 pub(super) const MIN_MESSAGES: usize = 12_000;
 
-/// How many hops a lap may have.
+/// The most hops in one iteration of a loop.
 const MAX_LAP: usize = 32;
 
-/// What the rules know of the run.
+/// The facts about a run that the loop rules need besides its trace.
 pub(super) struct Context {
-    /// The requests of clients so far.
+    /// The number of client requests so far.
     pub operations: u64,
-    /// The number of nodes or of clients, whichever is larger. Each of them may poll for as long as it likes.
+    /// The number of nodes or of clients, whichever is larger. This many endless chains may be legitimate
+    /// pollers.
     pub actors: usize,
     /// The messages per second at which the run would reach its limit on messages.
     pub endless_rate: f64,
@@ -28,13 +31,13 @@ pub(super) struct Context {
 }
 
 impl Context {
-    /// The size of a body that holds everything that clients have said.
+    /// A generous size for a body that contains the data of all client requests so far.
     pub fn explained_bytes(&self) -> u64 {
         4096 + 256 * self.operations
     }
 }
 
-/// The first rule that applies.
+/// Returns the finding of the first rule that detects a loop.
 pub(super) fn find(trace: &Trace, context: &Context) -> Option<Finding> {
     flood(trace, context)
         .or_else(|| repetition(trace, context))
@@ -42,14 +45,15 @@ pub(super) fn find(trace: &Trace, context: &Context) -> Option<Finding> {
         .or_else(|| multiplying_retries(trace))
 }
 
-/// One cause has led to many copies of a message in the same generation, and that message has gone around a cycle.
+/// Detects a flood: one root cause has led to many copies of a message at the same causal depth, and that
+/// message has gone around a cycle.
 fn flood(trace: &Trace, context: &Context) -> Option<Finding> {
     const MIN_COPIES: usize = 24;
     const MIN_IN_FLIGHT: usize = 1024;
     const THRESHOLD: usize = 1 << 19;
 
     let (hops, in_flight) = (&trace.hops, trace.pending().count());
-    // A backlog has about one message in flight for each operation.
+    // Rule out a mere backlog, which has about one message in flight for each operation.
     if in_flight < MIN_IN_FLIGHT.max(2 * context.operations as usize) {
         return None;
     }
@@ -78,7 +82,8 @@ fn flood(trace: &Trace, context: &Context) -> Option<Finding> {
         .then(|| Finding::of_chain(trace, at, Evidence::Flood { copies, in_flight }))
 }
 
-/// Whether most of these hops have several copies among them. The identical acknowledgements of distinct messages are only half.
+/// Whether at least three quarters of these hops have several copies among them. Identical acknowledgements
+/// of distinct messages make up only half, so they do not suffice.
 fn are_mostly_copies<'h>(hops: impl Iterator<Item = &'h Hop>) -> bool {
     const MIN_COPIES: usize = 4;
 
@@ -88,30 +93,31 @@ fn are_mostly_copies<'h>(hops: impl Iterator<Item = &'h Hop>) -> bool {
     4 * repeated >= 3 * copies.values().sum::<usize>()
 }
 
-/// The nearest causes of a hop.
+/// The causal ancestors of a hop, nearest first, up to the longest cycle that is detected.
 fn causes(trace: &Trace, at: usize) -> impl Iterator<Item = &Hop> {
     trace.ancestry(at).skip(1).take(MAX_LAP).map(|at| &trace.hops[at])
 }
 
-/// The end of a causal chain in which nothing was new.
+/// The suffix of a causal chain in which every message repeats an earlier one.
 #[derive(Clone, Copy, Default)]
 struct Streak {
-    /// The index of the last hop that was new.
+    /// The index of the chain's last hop with new content.
     since: usize,
     length: usize,
-    /// The length, in which a reply to a reply counts several times, because it is never a retry.
+    /// The weighted length. A reply to a reply counts several times, because it is never a retry.
     strength: usize,
 }
 
-/// The copies of a message so far.
+/// The first and the last hop, so far, with one link and content.
 struct Copies {
     first: usize,
     last: usize,
-    /// Whether two were ever in flight together. Otherwise they belong to one chain.
+    /// Whether two copies were ever in flight together. If not, all copies belong to one chain.
     have_overlapped: bool,
 }
 
-/// Finds servers whose answer to a retry has changed, as it does when a lock is granted. All who wait for them may still succeed.
+/// Finds servers whose answer to a retry has changed, as it does when a lock is granted. Callers that poll
+/// such a server may still succeed.
 #[derive(Default)]
 struct Progress {
     answers: FxHashMap<Key, u64>,
@@ -131,7 +137,7 @@ impl Progress {
     }
 }
 
-/// The streak of each hop.
+/// For each hop, the streak of repeated messages that ends at it.
 fn streaks(hops: &[Hop]) -> Vec<Streak> {
     const REPLY_TO_REPLY: usize = 16;
     const LONG: usize = 8;
@@ -149,7 +155,8 @@ fn streaks(hops: &[Hop]) -> Vec<Streak> {
             {
                 return None;
             }
-            // The trace may have confused two long chains. The previous copy then shows which one this hop belongs to.
+            // The trace may have confused two long chains. The previous copy then shows which one this hop
+            // belongs to.
             let own =
                 previous.filter(|_| streak.length >= LONG && !copies.have_overlapped).map(|at| streaks[at]);
             let candidates = [streak].into_iter().chain(own).filter(|streak| copies.first <= streak.since);
@@ -163,7 +170,8 @@ fn streaks(hops: &[Hop]) -> Vec<Streak> {
     streaks
 }
 
-/// Chains repeat the same messages without a pause. Either they would reach the run's limit, or there are more and more of them.
+/// Detects chains that repeat the same messages without a pause, if they would reach the run's message limit
+/// or keep multiplying.
 fn repetition(trace: &Trace, context: &Context) -> Option<Finding> {
     const MIN_STRENGTH: usize = 16;
     const THRESHOLD: usize = 1 << 20;
@@ -171,7 +179,8 @@ fn repetition(trace: &Trace, context: &Context) -> Option<Finding> {
 
     let (hops, streaks) = (&trace.hops, streaks(&trace.hops));
     let mut chains: Vec<_> = trace.pending().filter(|at| streaks[*at].strength >= MIN_STRENGTH).collect();
-    // Only the traffic during the life of an old chain counts. The very oldest may be a poller among chains that do end.
+    // Count only the traffic since an old chain began. Use the first quartile, because the very oldest chain
+    // may be a poller among chains that do end.
     chains.sort_by_key(|at| streaks[*at].since);
     let at = *chains.get(chains.len() / 4)?;
     let Streak { since, length, strength } = streaks[at];
@@ -189,13 +198,14 @@ fn repetition(trace: &Trace, context: &Context) -> Option<Finding> {
     let quarter = volume / 4;
     let is_growing = chains.len() > context.actors
         && seconds(0, quarter) >= MIN_GROWTH * seconds(volume - quarter, quarter);
-    // Retries may end with a fault. Partitions do not cut a node off from the services.
+    // Retries may stop when a fault ends. For service calls only node faults matter, because partitions never
+    // cut off a service.
     let is_retry = causes(trace, at).any(Hop::is_reply) && !causes(trace, at).all(Hop::is_reply);
     let may_recover = if hops[at].is_with_service { !context.are_nodes_up } else { context.has_faults };
     (is_growing && !(is_retry && may_recover)).then_some(finding)
 }
 
-/// A message comes back larger in every lap, and has outgrown all that clients have said.
+/// Detects a message that grows on every trip around a cycle, and is larger than the clients' data explains.
 fn growing_bodies(trace: &Trace, context: &Context) -> Option<Finding> {
     const MIN_BODY_BYTES: usize = 1024;
     const MIN_LAPS: usize = 4;
@@ -221,7 +231,8 @@ fn growing_bodies(trace: &Trace, context: &Context) -> Option<Finding> {
         .then(|| Finding::of_chain(trace, at, Evidence::Growth { bytes: hops[at].bytes }))
 }
 
-/// Timers send copies of several messages at an exponential rate. Retries at a fixed period, or for a backlog, grow more slowly.
+/// Detects timers that send copies of several messages at an exponential rate. Retries at a fixed period, or
+/// for a backlog, grow more slowly.
 fn multiplying_retries(trace: &Trace) -> Option<Finding> {
     const MIN_COPIES: usize = 256;
     const MIN_KEYS: usize = 3;

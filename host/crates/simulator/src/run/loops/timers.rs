@@ -1,21 +1,23 @@
 //! Notices timers whose duration probably lacks a unit. In Go, `time.Sleep(200)` sleeps for 200 ns.
 //!
-//! The simulator sees only a node's next alarm. If one timer has just expired, a short alarm may be the remainder of
-//! a long timer that was set a moment after it. Such alarms count only if very many follow each other.
+//! The simulator sees only a node's next alarm. If one timer has just expired, a short alarm may be the
+//! remainder of a long timer that was set a moment after it. Such alarms count only if very many follow each
+//! other.
 
 use std::ops::RangeInclusive;
 
-/// The numbers that people mean as milliseconds or seconds.
+/// The timer durations, in nanoseconds, that were probably meant as milliseconds or seconds.
 const SHORT_NS: RangeInclusive<u64> = 1..=5_000;
 
-/// Short timers must be this many, and one in this many of a node's new timers.
+/// A node is suspected if it sets at least this many short timers, and they are at least `1 / MIN_SHARE` of
+/// its new timers.
 const MIN_COUNT: u64 = 20;
 const MIN_SHARE: u64 = 4;
 
 /// The number of short alarms in a row that shows a loop around a short timer.
 const MIN_STREAK: u64 = 64;
 
-/// A clause that follows the node's name.
+/// The advice about short timers, as a clause that follows the node's name.
 pub(super) const ADVICE: &str = "keeps setting timers of 5 µs or less. In Go, a duration without a unit is in nanoseconds, so write \
                                  `time.Sleep(200 * time.Millisecond)`, not `time.Sleep(200)`";
 
@@ -24,7 +26,7 @@ struct Counts {
     alarm_ns: Option<u64>,
     /// When the node last ran with an alarm that was due.
     expired_ns: Option<u64>,
-    /// The timers that the node certainly set in the turn in which they were seen.
+    /// The number of alarms that were certainly new timers, and not the remainders of earlier ones.
     new: u64,
     new_and_short: u64,
     streak: u64,
@@ -46,7 +48,8 @@ impl ShortTimers {
         }
     }
 
-    /// `requested_ns` is how long the node asked to sleep. It is `None` if the alarm may be the simulator's own.
+    /// Records a node's next alarm. `requested_ns` is how long the node asked to sleep. It is `None` if the
+    /// alarm may be the simulator's own.
     #[inline]
     pub fn note_alarm(&mut self, node: usize, now_ns: u64, alarm_ns: u64, requested_ns: Option<u64>) {
         let counts = &mut self.0[node];
@@ -62,7 +65,7 @@ impl ShortTimers {
         }
     }
 
-    /// The first node with such timers.
+    /// The first node whose timer durations probably lack a unit.
     pub fn suspect(&self) -> Option<usize> {
         self.0.iter().position(|counts| {
             counts.longest_streak >= MIN_STREAK
@@ -75,7 +78,7 @@ impl ShortTimers {
 mod tests {
     use super::*;
 
-    /// Whether a node is suspected that sleeps for these times, one after the other, after each of 30 messages.
+    /// Whether a node is suspected if it sleeps for these durations in sequence after each of 30 messages.
     fn is_suspected(sleeps_ns: &[u64], is_own: bool) -> bool {
         let mut timers = ShortTimers::new(1);
         for second in 0..30 {

@@ -1,8 +1,9 @@
 //! Rebuilds from the journal which message caused which.
 //!
-//! A message is caused by one that its sender received just before, unless a timer was due. A program can read several messages at
-//! once, so its output is spread evenly over them. That keeps the number of chains right, even where it confuses two of them.
-//! A program with a backlog makes chains look longer than they are, so no rule relies on their length alone.
+//! A message is caused by one that its sender received just before, unless a timer was due. A program can
+//! read several messages at once, so its output is spread evenly over them. That keeps the number of chains
+//! right, even where it confuses two of them. A program with a backlog makes chains look longer than they
+//! are, so no rule relies on their length alone.
 
 use std::collections::VecDeque;
 use std::iter;
@@ -13,18 +14,19 @@ use rustc_hash::FxHashMap;
 use super::content::Content;
 use crate::journal::{Happening, Journal, MessageId};
 
-/// How long after a delivery a message still counts as its effect. Programs read late, and their threads are delayed.
+/// A message counts as caused by a delivery if it is sent within this time. The slack is needed because
+/// programs read their input late, and their threads are delayed.
 pub(super) const SLACK_NS: u64 = 1_000_000;
 
 /// A request, its reply and a few forwards make a chain of at most this length.
 const SHORT_CHAIN: u32 = 3;
 
-/// A turn in which a timer was due, shortly after a delivery.
+/// A node's step that came shortly after a delivery, but in which a timer was also due.
 #[derive(Clone, Copy)]
 pub(super) struct TimedTurn {
     pub node: usize,
     pub time_ns: u64,
-    /// The next message of the journal when the turn began.
+    /// The ID that the next message would get when the node's step began.
     pub first: MessageId,
 }
 
@@ -40,19 +42,20 @@ pub(super) struct Hop {
     pub dest: u32,
     pub content: Content,
     pub bytes: usize,
-    /// The index of its cause. It is `None` for the effect of a timer or of a client's request.
+    /// The index of the hop that caused this one. It is `None` for the effect of a timer or of a client's
+    /// request.
     pub cause: Option<usize>,
-    /// The index of its first cause, and its distance from that.
+    /// The index of the first hop in this causal chain. `depth` is the distance from that hop.
     pub root: usize,
     pub depth: u32,
-    /// Whether it is in flight, or may still be unread.
+    /// Whether the message is in flight, or may still be unread.
     pub is_pending: bool,
     pub is_with_service: bool,
-    /// How many hops had been sent when it arrived or was lost.
+    /// How many hops had been sent when this one arrived or was lost.
     pub ended_at: usize,
-    /// Whether a client's request reached its sender just before.
+    /// Whether the sender received a client's request just before it sent this message.
     pub follows_request: bool,
-    /// Whether it seems to carry a [counter](super::counters).
+    /// Whether the message seems to carry a [counter](super::counters).
     pub has_counter: bool,
 }
 
@@ -66,7 +69,7 @@ impl Hop {
     }
 }
 
-/// The latest messages, in the order in which they were sent.
+/// The run's latest messages in send order, with their inferred causes.
 pub(super) struct Trace {
     pub hops: Vec<Hop>,
     /// The last message of the journal, which may be a client's.
@@ -76,9 +79,9 @@ pub(super) struct Trace {
 /// The messages that a node or service received without sending anything in between.
 #[derive(Default)]
 struct Batch {
-    /// `None` stands for a message outside the trace, such as a client's.
+    /// The hop indices, latest first. `None` stands for a message outside the trace, such as a client's.
     hops: VecDeque<Option<usize>>,
-    /// The same by their hashes, once it matters.
+    /// The hop indices grouped by content hash. Built on demand if the batch has several messages.
     alike: FxHashMap<u64, VecDeque<usize>>,
     time_ns: u64,
     is_read: bool,
@@ -94,7 +97,8 @@ impl Batch {
         self.time_ns = time_ns;
     }
 
-    /// The cause of a message. The most similar messages take turns, beginning with the latest.
+    /// Chooses the cause of `hop` round-robin among the batch's most similar messages, starting with the
+    /// latest.
     fn next_cause(&mut self, hop: &Hop, hops: &[Hop]) -> Option<usize> {
         let content = &hop.content;
         if self.hops.len() > 1 && self.alike.is_empty() {
@@ -125,13 +129,13 @@ fn rotate<T: Copy>(queue: &mut VecDeque<T>) -> Option<T> {
 /// A trace under construction.
 struct Builder {
     hops: Vec<Hop>,
-    /// The index of each message since the first. It is `None` for those of clients.
+    /// The hop index of each message since the start of the trace. `None` for messages from or to clients.
     indices: Vec<Option<usize>>,
-    /// By the journal's names.
+    /// Each receiver's current batch, indexed like `Journal::names`.
     batches: Vec<Batch>,
-    /// When each name last received a message from outside the trace.
+    /// When each receiver last received a message from outside the trace.
     asked_ns: Vec<Option<u64>>,
-    /// The requests that were delivered, by their link and ID, with the time.
+    /// The hop index and the delivery time of each delivered request, keyed by its link and `msg_id`.
     requests: FxHashMap<Key, (usize, u64)>,
 }
 
@@ -168,7 +172,7 @@ impl Builder {
         (self.hops[at].is_pending, self.hops[at].ended_at) = (false, self.hops.len());
     }
 
-    /// Marks the messages that were delivered a moment ago and have had no effect yet.
+    /// Returns the hops, after marking as pending those that were just delivered and have had no effect yet.
     fn finish(mut self, now_ns: u64) -> Vec<Hop> {
         let unread = self.batches.iter().filter(|batch| !batch.is_read && now_ns - batch.time_ns <= SLACK_NS);
         for &at in unread.flat_map(|batch| batch.hops.iter().flatten()) {

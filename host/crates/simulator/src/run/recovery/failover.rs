@@ -1,4 +1,5 @@
-//! Measures how long a cluster needs to serve requests again after it has lost a node. A search scales its faults to that time.
+//! Measures how long a cluster needs to serve requests again after it has lost a node. A search scales its
+//! faults to that time.
 
 use super::{Check, Loop, Probe};
 use crate::nemesis::{Fault, FaultAction, Targets};
@@ -9,10 +10,11 @@ use crate::run::{NS_PER_MS, Phase};
 const RECONNECT_NS: u64 = 5_000 * NS_PER_MS;
 
 impl Loop<'_> {
-    /// Cuts off one node after another, and returns the longest time until another node has completed a read and a write. One of
-    /// them is the leader, if there is any. Attempts that never end do not count.
+    /// Cuts off one node after another, and returns the longest time until another node has completed a read
+    /// and a write. This covers the leader, if there is one. Attempts that never end do not count.
     ///
-    /// If the test has the fault `kill-process`, it kills the nodes instead. The result is then 0 unless every attempt ends.
+    /// If the test has the fault `kill-process`, it kills the nodes instead. The result is then 0 unless
+    /// every attempt ends.
     pub(in crate::run) fn measure_failover(&mut self) -> u64 {
         self.phase = Phase::Quiet;
         self.world.begin_load(self.test);

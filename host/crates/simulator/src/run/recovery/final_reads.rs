@@ -1,5 +1,5 @@
-//! The final reads of a workload whose reads may be stale. A wrong result may only be late, so it is read again until it is
-//! right or the recovery time is over. The checker takes each node's last read.
+//! The final reads of a workload whose reads may be stale. A wrong result may only be late, so it is read
+//! again until it is right or the recovery time is over. The checker takes each node's last read.
 
 use std::slice;
 
@@ -9,7 +9,8 @@ use super::{Check, Deadline, LONGEST_PAUSE_NS, Loop, Probe};
 use crate::liveness::Failure;
 use crate::run::NS_PER_MS;
 
-/// The pause before the first repetition, and the factor by which it grows. Each repetition lengthens the timeline.
+/// The pause before the first repetition, and the factor by which it grows. Each repetition lengthens the
+/// timeline.
 const FIRST_PAUSE_NS: u64 = 5_000 * NS_PER_MS;
 const PAUSE_FACTOR: u64 = 4;
 
@@ -38,7 +39,8 @@ impl Loop<'_> {
             if self.has_passed(deadline) {
                 return self.read_keys(check, &keys, first_failure);
             }
-            // While one key stays wrong, the run has to go on whatever the others show.
+            // Read one key first. While it stays wrong, another round is needed whatever the other keys
+            // return.
             self.read_keys(check, &keys[..1], first_failure)?;
             if !self.unsettled_keys(check).contains(&keys[0]) {
                 self.read_keys(check, &keys[1..], first_failure)?;
@@ -48,8 +50,8 @@ impl Loop<'_> {
         Ok(())
     }
 
-    /// Sends each node a write, whose outcome does not matter. A new Raft leader may leave the entries of earlier terms
-    /// uncommitted until it gets one, and acknowledged writes would then seem lost.
+    /// Sends each node a write, whose outcome does not matter. A new Raft leader may leave the entries of
+    /// earlier terms uncommitted until it gets one, and acknowledged writes would then seem lost.
     fn write_spare_key(&mut self, check: &mut Check) {
         let first = self.operations.records.len();
         let probe =
@@ -59,7 +61,8 @@ impl Loop<'_> {
         self.retry(check, &mut probes, |probes| probes.iter().all(is_tried));
     }
 
-    /// Reads each key at every node. If only some nodes are stuck, the others still show whether writes were lost.
+    /// Reads each key at every node. If only some nodes are stuck, the others still show whether writes were
+    /// lost.
     fn read_keys(
         &mut self,
         check: &mut Check,

@@ -25,11 +25,11 @@ use crate::schedule::{Schedule, Scripted};
 use crate::workload::probes::Data;
 use crate::workload::{Invocation, RPC_TIMEOUT_NS, Step};
 
-/// The least time that a node gets to reply. After faults it also gets the length of the load, because a
-/// back-off that doubles can wait once more for as long as it has failed.
+/// The minimum time that a node gets to reply. If messages were dropped, the duration of the load is added,
+/// because exponential back-off can wait as long again as it has already been failing.
 const LEAST_WAIT_NS: u64 = 3 * RPC_TIMEOUT_NS;
 
-/// A simulated node gets the whole recovery time, unless waiting takes more events than this.
+/// The event budget for waiting. Within it, a simulated node gets the whole recovery time to reply.
 const MAX_EVENTS: u64 = 100_000;
 
 /// The requests of one type that a node has received since its last reply to that type.
@@ -37,7 +37,7 @@ struct Unanswered {
     node: usize,
     kind: SmolStr,
     first: MessageId,
-    /// When the first was sent, on the run's clock.
+    /// When the first request was sent, on the run's clock.
     since_ns: u64,
     last: MessageId,
     /// The operation of the last request, if it is a write.
@@ -47,7 +47,7 @@ struct Unanswered {
 impl Loop<'_> {
     /// Returns the first node that stopped answering a type of request, and ignores further ones too.
     pub(in crate::run) fn find_stopped_node(&mut self) -> Option<StoppedNode> {
-        // The liveness check has its own requests.
+        // Skip runs with a liveness check, which already probes every node.
         let applies = self.test.workload.descriptor()?.is_served_by_every_node
             && self.test.variation.model.uses_all_evidence()
             && self.test.liveness.scope.is_none()
@@ -60,7 +60,8 @@ impl Loop<'_> {
         self.unrecorded(|this| this.ask_again(unanswered))
     }
 
-    /// Whether the run fails whatever the nodes reply now. Shrinking repeats such runs many times.
+    /// Whether the history already has a violation that no further reply could change. Such runs skip the
+    /// follow-up requests, because shrinking repeats them many times.
     fn has_wrong_result(&self) -> bool {
         let checked = self.operations.workload.check(&self.history_with_final_reads_from(0));
         checked.violations.iter().any(|it| !it.kind.is_mere_unavailability() && it.kind != Anomaly::Unseen)
@@ -95,7 +96,8 @@ impl Loop<'_> {
         all
     }
 
-    /// Lets the cluster continue without any random choice, and then restores everything that a run records.
+    /// Runs `action` with an empty schedule in place of random decisions, then restores the run's recorded
+    /// data.
     fn unrecorded<T>(&mut self, action: impl FnOnce(&mut Self) -> T) -> T {
         let script = Some(Arc::new(Scripted { schedule: Schedule::default(), fork: None }));
         let world = &mut self.world;
@@ -122,17 +124,17 @@ impl Loop<'_> {
     fn ask_again(&mut self, mut open: Vec<Unanswered>) -> Option<StoppedNode> {
         let began_ns = self.world.now_ns;
         self.calm_network();
-        // The log lines that follow are removed by their time.
+        // Advance the clock first, so that the follow-up's log lines can be removed by their timestamps.
         self.advance(began_ns + NS_PER_MS, |_| false);
         let has_faults = !self.world.journal.reasons().is_empty();
         let least_ns = began_ns + LEAST_WAIT_NS + if has_faults { self.test.time_limit_ns } else { 0 };
         let at_ns = if self.is_simulated(0) { self.deadline().at_ns.max(least_ns) } else { least_ns };
         let events = self.world.unthrottled_events() + MAX_EVENTS;
         self.ask(&mut open, Deadline { at_ns, least_ns, events });
-        // A node may have ignored that request, and recovered since.
+        // Ask a second time, because a node may have ignored the first request and recovered since.
         let at_ns = self.world.now_ns + RPC_TIMEOUT_NS;
         self.ask(&mut open, Deadline { at_ns, least_ns: at_ns, events });
-        // The host drops a plugin's reply if it comes after the request's timeout.
+        // A plugin whose reply the host dropped for being late is slow, but has not stopped.
         open.retain(|it| {
             self.nodes.cluster.dropped_reply(it.node).is_none_or(|it| it.cause != DropCause::TooLate)
         });
@@ -168,7 +170,8 @@ impl Loop<'_> {
         }
     }
 
-    /// The last request again. A write gets a new value, because a node may acknowledge a known one at once.
+    /// Builds a repeat of the last unanswered request. A write gets a new value, because a node may
+    /// acknowledge a known one at once.
     fn next_request(&mut self, requests: &mut Unanswered) -> String {
         if let Some(write) = &mut requests.write {
             Data::of(self.test).freshen(write);

@@ -20,13 +20,15 @@ use crate::workload::Invocation;
 const FIRST_PAUSE_NS: u64 = 1_000 * NS_PER_MS;
 
 impl Loop<'_> {
-    /// Repeats the final reads while a late value could explain their results. No probe may have written yet.
+    /// Repeats the final reads while a late value could explain their results. Must be called before any
+    /// probe writes.
     pub(super) fn await_late_values(&mut self, check: &mut Check) {
         let applies = awaits_late_values(&self.test.liveness) && self.operations.workload.has_final_phase();
         if !applies || self.is_cut_short() {
             return;
         }
-        // Only the workload that ran the load knows its offsets and its awkward values.
+        // Switch back to the load's workload instance, because only it knows the kafka offsets and the
+        // `--awkward-values` mapping.
         self.swap_with_prober();
         self.world.observed.repetition = self.repeat_until_right(check);
         if self.world.observed.repetition.is_some_and(|repetition| repetition.accepted.is_none()) {
@@ -42,7 +44,8 @@ impl Loop<'_> {
         }
     }
 
-    /// Returns `None` if the final reads need no repetition, or cannot be repeated.
+    /// Repeats the final reads until they are correct or the deadline passes. Returns `None` if they need no
+    /// repetition, or cannot be repeated.
     fn repeat_until_right(&mut self, check: &mut Check) -> Option<Repetition> {
         let first_final = self.operations.records.outlines().find(|op| op.is_final)?.index;
         let history = self.history_with_final_reads_from(first_final);
@@ -67,8 +70,8 @@ impl Loop<'_> {
                 return Some(repetition);
             }
             let checked = self.check_reads(&self.history_with_final_reads_from(start));
-            // Strict warnings count here, because a set would otherwise pass whenever the last node to answer
-            // happens to have the element.
+            // Strict warnings count here. Otherwise a set would pass whenever the last node to reply happens
+            // to have the element.
             if is_answered && checked.valid != Valid::Unknown && !has_late_finding(&checked, true) {
                 repetition.accepted = Some(start);
             }
@@ -111,7 +114,8 @@ impl Loop<'_> {
         Some(reads)
     }
 
-    /// Returns whether all reads succeeded. Checkers skip a failed read, so it could hide a loss.
+    /// Sends `reads` again, and returns whether all succeeded. Checkers skip a failed read, so it could hide
+    /// a loss.
     fn repeat_reads(&mut self, check: &mut Check, reads: &[(usize, Invocation)]) -> bool {
         let probe = |node| {
             let own = reads.iter().rev().filter(|(worker, _)| self.node_of(*worker) == node);

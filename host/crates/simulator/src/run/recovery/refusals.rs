@@ -1,4 +1,5 @@
-//! Clusters in which only some nodes serve requests: measures that without faults, and requires no more after them.
+//! Supports clusters in which only some nodes serve requests. A fault-free run measures which do, and the
+//! liveness check then requires no more than that.
 
 use super::{Check, Loop, Probe};
 use crate::liveness::Failure;
@@ -23,7 +24,8 @@ impl Loop<'_> {
         Refusals { reads, writes }
     }
 
-    /// Completes a write and a read at every node. One node is enough for a kind that some refuse without faults.
+    /// Completes a write and a read at every node. If some nodes refuse one of the two even without faults, a
+    /// single node is enough for it.
     pub(super) fn probe_nodes(&mut self, check: &mut Check) -> Result<(), Failure> {
         if check.needs_all_readers && check.needs_all_writers {
             let mut probes: Vec<Probe> =

@@ -11,7 +11,7 @@ use crate::liveness::Scope;
 use crate::results::Results;
 
 thread_local! {
-    /// The `send` requests. The index of one is its offset.
+    /// The `send` requests so far. A request's index is its message's offset.
     static SENDS: RefCell<Vec<Value>> = RefCell::default();
 }
 
