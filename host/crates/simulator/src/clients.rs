@@ -1,4 +1,5 @@
-//! Clients on the network: who they are, what they wait for, and what becomes of an operation (spec §6, §7).
+//! Simulated clients: their identities, their pending requests, and the outcomes of their operations (spec
+//! §6, §7).
 
 use glomers_checker::history::Value;
 use glomers_protocol::{ErrorCode, quote};
@@ -6,14 +7,14 @@ use glomers_protocol::{ErrorCode, quote};
 use crate::journal::MessageId;
 use crate::workload::{Clients as ClientPolicy, Invocation, said};
 
-/// Whom a client serves. Ids are given out once and never again.
+/// The purpose for which a client was opened. Client IDs are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Owner {
-    /// It initialises this node.
+    /// The client sends `init` to this node.
     Init(usize),
-    /// It sets this node up.
+    /// The client sends the workload's setup request to this node.
     Setup(usize),
-    /// It works for this worker.
+    /// The client sends the requests of this worker.
     Worker(usize),
 }
 
@@ -21,46 +22,48 @@ pub(super) enum Owner {
 #[derive(Debug)]
 pub(super) struct Client {
     pub owner: Owner,
-    /// Its requests are numbered from 1.
+    /// The `msg_id` of the latest request. Requests are numbered from 1.
     pub last_msg_id: i64,
-    /// The request it waits for.
+    /// The `msg_id` of the pending request, if any.
     pub waiting_for: Option<i64>,
-    /// The operation that its last request belongs to, if it belongs to one.
+    /// The invocation index of the operation that made the latest request, if an operation did.
     operation: Option<usize>,
-    /// Requests that it has given up and that have not been answered since.
+    /// The abandoned requests that still have no reply, by `msg_id`.
     given_up: Vec<(i64, GivenUp)>,
-    /// The offence of a reply that came during its last request and did not match it, by that offence's first message.
+    /// Set if a reply arrived during the latest request without matching it. Identifies that protocol
+    /// violation by its first message.
     pub unmatched: Option<MessageId>,
-    /// When it was closed, on the run's clock: a closed client receives nothing further.
+    /// When the client was closed, on the run's clock: a closed client receives nothing further.
     pub closed_ns: Option<u64>,
 }
 
-/// A request that its client waits for no longer.
+/// A request that timed out, or whose client was closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct GivenUp {
-    /// Since when, on the run's clock.
+    /// When the client stopped waiting, on the run's clock.
     pub since_ns: u64,
-    /// The operation that it belonged to.
+    /// The invocation index of the operation that made the request.
     pub operation: Option<usize>,
 }
 
-/// What a message is to a client that does not answer the request it waits for (spec §3.3). Maelstrom takes no notice of it.
+/// Why a message to a client is not the reply to its pending request. Maelstrom ignores such messages (spec
+/// §3.3).
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Stray {
-    /// An answer to a request that the client had given up.
+    /// A reply to a request that the client has abandoned.
     Late(GivenUp),
-    /// Another answer to a request that has had one.
+    /// A second reply to the request with this `msg_id`.
     Again(i64),
-    /// An answer to a request that the client has not made.
+    /// A reply to a `msg_id` that the client has not used.
     Unasked(i64),
     /// `in_reply_to` is missing.
     NoReply,
-    /// `in_reply_to` is no integer, but this.
+    /// `in_reply_to` has this value, which is not an integer.
     NotAnInteger(Value),
 }
 
 impl Client {
-    /// Sends a request, which may belong to an operation: its number.
+    /// Registers a new pending request, optionally as part of an operation, and returns its `msg_id`.
     pub fn ask(&mut self, operation: Option<usize>) -> i64 {
         (self.operation, self.unmatched) = (operation, None);
         self.last_msg_id += 1;
@@ -68,7 +71,7 @@ impl Client {
         self.last_msg_id
     }
 
-    /// Stops waiting for this request; `false` if it did not wait for it.
+    /// Stops waiting for a reply to `msg_id`. Returns false if that request was not pending.
     pub fn give_up(&mut self, msg_id: i64, now_ns: u64) -> bool {
         let waits = self.waiting_for == Some(msg_id);
         if waits {
@@ -78,7 +81,7 @@ impl Client {
         waits
     }
 
-    /// Takes a message: the answer the client waits for, or something else.
+    /// Completes the pending request if `body` is its reply. Otherwise classifies the stray message.
     pub fn take(&mut self, body: &Value) -> Result<(), Stray> {
         let msg_id = match body.get("in_reply_to") {
             None | Some(Value::Null) => return Err(Stray::NoReply),
@@ -102,7 +105,7 @@ impl Client {
 }
 
 impl Stray {
-    /// Why it answers nothing.
+    /// Explains why the message does not match the pending request, `waiting_for`.
     pub fn reason(&self, waiting_for: Option<i64>) -> String {
         let wanted = match waiting_for {
             Some(msg_id) => format!("must be {msg_id}"),
@@ -120,7 +123,7 @@ impl Stray {
     }
 }
 
-/// All clients there have ever been.
+/// All clients of a run, including closed ones, indexed by their numbers.
 #[derive(Debug, Default)]
 pub(super) struct Clients(Vec<Client>);
 
@@ -147,7 +150,7 @@ impl Clients {
         }
     }
 
-    /// If `body` is another reply to a request that has had one, describes that request: "`init` from c0".
+    /// If `body` replies to a request that was already answered, describes that request: "`init` from c0".
     pub fn second_reply(&self, name: &str, body: &str) -> Option<String> {
         let client = &self.0[self.ever_named(name)?];
         let msg_id = Value::from_json(body).ok()?.get("in_reply_to")?.as_i64()?;
@@ -164,22 +167,22 @@ impl Clients {
         &mut self.0[client]
     }
 
-    /// The latest client that served so.
+    /// The client that was opened most recently for `owner`.
     pub fn last_of(&self, owner: Owner) -> Option<usize> {
         self.0.iter().rposition(|client| client.owner == owner)
     }
 
-    /// The open client of that name.
+    /// The number of the client called `name`, if that client is open.
     pub fn named(&self, name: &str) -> Option<usize> {
         self.ever_named(name).filter(|client| self.0[*client].closed_ns.is_none())
     }
 
-    /// When a client was closed, if it is.
+    /// When a client was closed, or `None` if it is open.
     pub fn closed_ns(&self, client: usize) -> Option<u64> {
         self.0[client].closed_ns
     }
 
-    /// The client of that name, open or closed.
+    /// The number of the client called `name`, whether it is open or closed.
     pub fn ever_named(&self, name: &str) -> Option<usize> {
         let digits = name.strip_prefix('c')?;
         let number: usize = digits.parse().ok()?;
@@ -194,49 +197,49 @@ pub(super) fn id(client: usize) -> String {
     ["c", itoa::Buffer::new().format(client)].concat()
 }
 
-/// What one of the bench's workers does.
+/// The state of a worker, which runs the workload's operations one at a time.
 #[derive(Debug, Default)]
 pub(super) struct Worker {
-    /// Its logical process.
+    /// The worker's current process number in the history.
     pub process: u64,
-    /// Its client; opened with its first operation.
+    /// The worker's client, which is opened when an operation first needs it.
     pub client: Option<usize>,
-    /// The operation in hand.
+    /// The operation in flight, if any.
     pub busy: Option<InHand>,
-    /// The final operation it is going to do.
+    /// The final operation that is scheduled to begin next.
     pub next_final: Option<Invocation>,
-    /// It has nothing more to do in the final phase.
+    /// Whether the worker has finished its final operations.
     pub is_done: bool,
 }
 
-/// An operation in hand.
+/// An operation that has been invoked and has not completed.
 #[derive(Clone, Debug)]
 pub(super) struct InHand {
-    /// The index of its invocation in the history.
+    /// The index of the operation's invocation in the history.
     pub index: usize,
     pub invocation: Invocation,
     pub is_final: bool,
-    /// How many requests it has taken so far.
+    /// How many requests the operation has sent so far.
     pub requests: u32,
 }
 
 /// How an operation ended.
 #[derive(Clone, Debug)]
 pub(super) enum Outcome {
-    /// It happened.
+    /// The operation took effect, with this result.
     Ok(Value),
-    /// It did not happen.
+    /// The operation definitely failed, with this error.
     Fail(Value),
-    /// Nobody knows.
+    /// The operation may or may not have taken effect.
     Info(Value),
-    /// Nobody knows, because the client itself failed.
+    /// The outcome is unknown, because the client could not process the reply.
     Exception(String),
-    /// The client crashed as it was told.
+    /// The workload crashed the client on purpose.
     Crash,
 }
 
 impl Outcome {
-    /// No reply in time (spec §7.2).
+    /// The outcome of an operation whose request timed out (spec §7.2).
     pub fn timeout(policy: ClientPolicy, is_idempotent: bool) -> Outcome {
         match (policy.maps_errors, is_idempotent) {
             (false, _) => Outcome::Info(Value::from("indeterminate: net-timeout")),
@@ -245,13 +248,13 @@ impl Outcome {
         }
     }
 
-    /// An error body (spec §7.1, §7.2).
+    /// The outcome of an operation that got the error reply `body` (spec §7.1, §7.2).
     pub fn error(body: &Value, policy: ClientPolicy, is_idempotent: bool) -> Outcome {
         let given = body.get("code").filter(|code| !code.is_null());
         let number = given.and_then(Value::as_i64).and_then(|code| u32::try_from(code).ok());
         let code = ErrorCode(number.unwrap_or(u32::MAX));
         let text = said(body).map(|said| said.as_str().map_or_else(|| said.to_string(), str::to_owned));
-        // A code that has no name of its own would be lost.
+        // The history records an error by name, so an unnamed code is preserved in the text.
         let text = if code.name() == ErrorCode(u32::MAX).name() {
             let code =
                 given.map_or("no code".to_owned(), |code| format!("code {}", quote(&code.to_string())));

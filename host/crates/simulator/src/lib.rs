@@ -1,8 +1,9 @@
-//! The deterministic simulator: a cluster under a workload, with Maelstrom's network, services, clients and faults (spec §4–§12).
-//! The same event loop runs plugins in virtual time, where one seed decides everything, and processes in real time.
+//! The deterministic simulator: a cluster under a workload, with Maelstrom's network, services, clients and
+//! faults (spec §4–§12). The same event loop runs plugins in virtual time, where one seed decides everything,
+//! and processes in real time.
 //!
-//! A client, node or service posts a message. The journal records it, the network decides when it is due, and the scheduler
-//! delivers it at that time.
+//! A client, node or service posts a message. The journal records it, the network decides when it is due, and
+//! the scheduler delivers it at that time.
 
 mod clients;
 pub mod cluster;
@@ -72,73 +73,73 @@ use crate::workload::Invocation;
 
 pub use self::readiness::Aborted;
 
-/// What makes a run invalid that Maelstrom's checkers let pass.
+/// The additional checks that can fail a run which Maelstrom's checkers accept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Strict {
-    /// Answers that no correct system gives.
+    /// Rejects replies that no correct system gives.
     Answers,
-    /// Those, and what Maelstrom would stop listening to a node for.
+    /// Like `Answers`, and also rejects output after which Maelstrom would stop reading a node.
     All,
 }
 
-/// What is to be tested, and how (spec §2).
+/// The configuration of a run: its workload, network, faults and checks (spec §2).
 #[derive(Clone, Debug)]
 pub struct Test {
-    /// What clients do.
+    /// The workload, which generates and checks the clients' operations.
     pub workload: workload::Definition,
-    /// What the workload wants to know; the nodes and the number of clients among it.
+    /// The workload's options, including the node names and the number of clients.
     pub options: workload::Options,
-    /// What is wrong with the network all the time.
+    /// The network's latency, and its faults that last for the whole run.
     pub network: network::Options,
-    /// What goes wrong now and then.
+    /// The kinds of fault that the nemesis injects.
     pub faults: Faults,
     /// Mean time between nemesis operations.
     pub nemesis_interval_ns: u64,
-    /// What goes wrong by intent.
+    /// The targeted faults that the adversary injects.
     pub adversary: adversary::Options,
     /// Mean operations per second of all clients together.
     pub rate: f64,
     /// Length of the main phase.
     pub time_limit_ns: u64,
-    /// What fraction of operations must succeed.
+    /// The fraction of operations that must succeed.
     pub availability: Option<Availability>,
     /// How long a node's disk takes to sync.
     pub sync_latency: Latency,
-    /// Replicas behind `lww-kv`.
+    /// The number of replicas of the `lww-kv` service.
     pub lww_replicas: NonZeroUsize,
-    /// Nodes are started one by one, each at a time drawn uniformly from this long. Maelstrom starts them side by side, so
-    /// that one may be initialised before another is there (spec §4.1, §19.1).
+    /// Each node starts after a delay drawn uniformly from below this bound. Maelstrom starts nodes
+    /// concurrently, so one may be initialised before another exists (spec §4.1, §19.1).
     pub start_spread_ns: u64,
-    /// A node that has something to do gets its turn after a time drawn uniformly from below this, as on a machine with
-    /// more to do than processors to do it.
+    /// A runnable node waits for a time drawn uniformly from below this bound, as on an overloaded machine.
     pub scheduling_jitter_ns: u64,
-    /// What is invalid besides what Maelstrom calls so.
+    /// The checks that apply in addition to Maelstrom's.
     pub strict: Option<Strict>,
-    /// What is looked at inside nodes.
+    /// Whether node states are recorded, and which invariants they must satisfy.
     pub inspection: Inspection,
-    /// Whether they learn from each other. In Maelstrom they do not (spec §19.9).
+    /// Whether the replicas of `lww-kv` merge their states. In Maelstrom they do not (spec §19.9).
     pub lww_merge: bool,
-    /// After so many events the run is ended, wherever it is. A plugin that talks without end would fill the memory.
+    /// The number of events after which the run is stopped. Without a limit, a plugin that never stops
+    /// sending would exhaust the memory.
     pub max_events: u64,
-    /// Whether it is ended when a node dies by itself: for those who want to hear of that soon.
+    /// Whether the run stops as soon as a node crashes by itself, so that the crash is reported early.
     pub ends_at_crash: bool,
-    /// Set as soon as nobody waits for the run any more. Then it is ended, and worth nothing.
+    /// Setting this flag cancels the run. Its result must then be discarded.
     pub given_up: Arc<AtomicBool>,
-    /// What everything is drawn from.
+    /// The seed of all random decisions.
     pub seed: Seed,
-    /// What is decided by a schedule and not drawn, if anything is.
+    /// The schedule whose decisions replace random draws, if any.
     pub script: Option<Arc<Scripted>>,
-    /// What the cluster must do once faults have ended.
+    /// The checks that the cluster must pass once faults have ended.
     pub liveness: Liveness,
     /// The search strategies that the run may use.
     pub strategies: Strategies,
-    /// How the run's nodes and faults differ from the usual ones.
+    /// Further options that vary the run's nodes and faults.
     pub variation: Variation,
 }
 
 impl Test {
-    /// A second with ten operations in which nothing goes wrong: what other tests differ from.
+    /// A baseline test to customize: one second at ten operations per second, without faults.
     pub fn plain(workload: workload::Definition, options: workload::Options) -> Test {
         Test {
             workload,
@@ -168,34 +169,36 @@ impl Test {
         }
     }
 
-    /// Messages after which nobody believes that nodes will ever fall silent. Their number grows with what is asked of them, and with
-    /// what each may tell each other by itself.
+    /// The message count at which the run is assumed to be in a loop. It grows with the number of operations,
+    /// and with the background traffic that each link may carry.
     fn endless_messages(&self) -> f64 {
         let seconds = self.time_limit_ns as f64 / 1e9;
         let (operations, links) = (self.rate * seconds, (self.options.nodes.len() as f64).powi(2));
         2e6 + 500.0 * operations + links * (10.0 * operations + 500.0 * seconds)
     }
 
-    /// Whether the run stops at the first evidence of a message loop. A schedule must ask for that, because an earlier release may
-    /// have run it to a verdict.
+    /// Whether the run stops at the first evidence of a message loop. This is off by default for a schedule,
+    /// which must keep the verdict that an earlier release gave it.
     #[doc(hidden)]
     pub fn stops_loops(&self) -> bool {
         self.variation.message_loops.map_or(self.script.is_none(), |loops| loops == MessageLoops::Stop)
     }
 
-    /// Whether long chains of messages are slowed down. By default only a search does that, unless it demands availability.
+    /// Whether long chains of messages are slowed down. By default only a search does that, unless it demands
+    /// availability.
     pub(crate) fn slows_loops(&self) -> bool {
         let is_default = self.is_search() && self.script.is_none() && self.availability.is_none();
         self.variation.message_loops.map_or(is_default, |loops| loops == MessageLoops::Slow)
     }
 
-    /// Whether the run uses search strategies, as a hunt does. Only such runs may differ from those of earlier releases.
+    /// Whether the run uses search strategies, as a hunt does. Only such runs may differ from those of
+    /// earlier releases.
     #[doc(hidden)]
     pub fn is_search(&self) -> bool {
         self.strategies != Strategies::default()
     }
 
-    /// Whether the run has the further swaps of swap model 3.
+    /// Whether the run adds the extra plugin swaps that swap model 3 introduced.
     pub(crate) fn varies_swaps(&self) -> bool {
         self.variation.varies_swaps && self.faults.successor().is_some()
     }
@@ -205,58 +208,57 @@ impl Test {
         self.strict.is_some() && self.variation.model.uses_all_evidence()
     }
 
-    /// Every kind of fault that there may be.
+    /// All kinds of fault that the nemesis or the adversary may inject.
     pub fn all_faults(&self) -> Faults {
         self.faults.and(&self.adversary.faults)
     }
 }
 
-/// What happened in a run.
+/// The record of a finished run.
 pub struct Run {
-    /// What the clients saw.
+    /// The history of the clients' operations.
     pub history: History,
-    /// Every message.
+    /// Every message, with its delivery or loss.
     pub journal: Journal,
-    /// Which messages belong to which operations, in the order in which they were sent: requests of its client and the
-    /// answers to them. An operation goes by the index of its invocation.
+    /// The clients' requests and their replies in send order, each with its operation's invocation index.
     pub exchanges: Arc<Vec<(MessageId, u32)>>,
-    /// What the nemesis did, in the order in which it began.
+    /// The injected faults, ordered by start time.
     pub faults: Vec<nemesis::Span>,
-    /// Disks whose nodes were killed, by that moment, in nanoseconds since the load began, and by the node.
+    /// The effect of each kill on its node's disk, keyed by nanoseconds since the load began and node index.
     pub disks: BTreeMap<(u64, usize), DiskCrash>,
     /// Whether a node wrote something to its disk.
     pub has_written: bool,
-    /// Nodes that died by themselves.
+    /// The node crashes that no fault injected.
     pub crashes: Vec<Crash>,
-    /// What nodes and services did that they should not.
+    /// The protocol violations of nodes and services.
     pub offences: Vec<Offence>,
-    /// What was decided and is not plain, but for the load's operations, which are in the history.
+    /// The decisions that differ from the defaults, except the load's operations, which are in the history.
     pub decided: Vec<Entry>,
-    /// The entries of the schedule that decided nothing, by their places.
+    /// The indices of the schedule entries that had no effect.
     pub idle: Vec<usize>,
-    /// Swaps of plugins, done and refused.
+    /// The plugin swaps, both completed and refused.
     pub swaps: Vec<Swap>,
-    /// What plugins asserted.
+    /// The outcomes of the plugins' assertions.
     pub assertions: Assertions,
     /// Invariants that did not hold.
     pub breaches: Vec<Breach>,
-    /// What nodes did and held, event by event; none if nobody wanted to know.
+    /// Each node event with its messages and its state change. Empty unless the test records them.
     pub turns: Vec<Turn>,
-    /// What the run has been through; nothing if nobody wanted to know.
+    /// The behaviours that the run covered. Empty unless the test measures coverage.
     pub coverage: Coverage,
-    /// What each node logged.
+    /// The log of each node.
     pub logs: Vec<Log>,
     /// When the load began, on the run's clock; the history counts from here.
     pub load_began_ns: u64,
-    /// When nothing new began any more, in nanoseconds since the load began.
+    /// When the load stopped starting operations and faults, in nanoseconds since it began.
     pub load_ended_ns: u64,
     /// When the run ended, on its own clock.
     pub ended_ns: u64,
     /// How many events the run took.
     pub events: u64,
-    /// Why the run could not begin, if it could not: then there is no load, and nothing to be judged.
+    /// Why the run was aborted, if it was. An aborted run has no verdict.
     pub aborted: Option<Aborted>,
-    /// What the liveness check observed, if there was one.
+    /// The result of the liveness check, if there was one.
     pub recovery: Option<Recovery>,
     /// The operator actions and settings that the nodes declared.
     pub declaration: Declaration,
@@ -268,16 +270,17 @@ impl Run {
         self.crashes.get(self.observed().crash_causes.iter().position(|other| *other == Some(cause))?)
     }
 
-    /// Takes away the verdict of a run that has failed, if a limitation of the simulator may be the cause.
-    /// Returns whether it changed the run.
+    /// Marks a failed run as aborted if a limitation of the simulator may be the cause. Returns whether it
+    /// changed the run.
     #[doc(hidden)]
     pub fn excuse_failure(&mut self) -> bool {
-        // A cluster that has served does not depend on an absent local service.
+        // If any operation succeeded, the cluster does not depend on the missing localhost service.
         let has_served =
             self.history.completed().any(|(_, end)| end.kind == glomers_checker::history::Kind::Ok);
         let mut refusal = self.observed_mut().local_refusal.take_if(|_| !has_served);
         let is_misconfigured = self.observed().is_misconfigured;
-        // A refused connection is only a guess. It must not replace a cause that the run has established.
+        // A refused connection is only a possible cause, so it must not replace one that the run has
+        // established.
         let has_refusal = refusal.is_some();
         if let Some(aborted) = &mut self.aborted
             && (is_misconfigured
@@ -309,8 +312,8 @@ impl Run {
         true
     }
 
-    /// Everything that was decided in the run: first what holds from the beginning, then operations and faults in order of
-    /// time, then what became of messages and turns.
+    /// All decisions of the run as schedule entries: first node starts and permanent link faults, then
+    /// operations and faults in time order, then messages, scheduling delays, syncs and crashes.
     pub fn decisions<'r>(
         &'r self,
         options: &'r workload::Options,
@@ -324,7 +327,7 @@ impl Run {
             use Entry::{Crash, Message, Sync, Turn};
             matches!(entry, Message(_) | Turn { .. } | Sync { .. } | Crash { .. })
         });
-        // What makes everything work again after the load belongs to every run, and is not decided.
+        // Every run heals its faults after the load, so those actions are not part of the schedule.
         let load_ended_ns = self.load_ended_ns;
         let mut faults = self.decided.iter().filter_map(move |entry| match entry {
             Entry::Fault(fault) if fault.from_ns < load_ended_ns => {
@@ -334,7 +337,7 @@ impl Run {
             _ => None,
         });
         let mut next_fault = faults.next();
-        // Final reads that were repeated have lost their mark, but do not belong to the load.
+        // Final reads that a repetition replaced no longer have `is_final`, but are not part of the load.
         let end = self.observed().repetition.map_or(usize::MAX, |repetition| repetition.first_final);
         let mut operations =
             self.history.requests().filter(move |op| !op.is_final && op.index < end).peekable();
@@ -359,49 +362,50 @@ impl Run {
     }
 }
 
-/// A node that died by itself.
+/// A node crash that no fault injected.
 #[derive(Clone, Debug)]
 pub struct Crash {
-    /// Its name.
+    /// The node's name.
     pub node: String,
-    /// When, on the run's clock.
+    /// The time of the crash, on the run's clock.
     pub time_ns: u64,
-    /// How.
+    /// The reason for the crash, with its details.
     pub death: Death,
 }
 
-/// What became of a disk when its node was killed.
+/// The effect of a kill on a node's disk.
 #[derive(Clone, Debug, Default)]
 pub struct DiskCrash {
-    /// When each write was made that had not been synced, on the run's clock.
+    /// The time of each unsynced write, on the run's clock.
     pub unsynced_ns: Vec<u64>,
-    /// What is gone.
+    /// The data that the disk lost.
     pub loss: Loss,
 }
 
-/// A node's plugin that was to be swapped for its successor.
+/// An attempt to swap a node's plugin for its successor.
 #[derive(Clone, Debug)]
 pub struct Swap {
     /// The node's name.
     pub node: String,
-    /// When it was done or refused, on the run's clock.
+    /// When the swap completed or was refused, on the run's clock.
     pub time_ns: u64,
     /// A description of the swap, or the reason why it was refused.
     pub outcome: Result<String, String>,
 }
 
-/// How far a run has come.
+/// A progress report from a running test.
 #[derive(Clone, Copy, Debug)]
 pub struct Progress {
     /// Nanoseconds since the load began.
     pub time_ns: u64,
-    /// Operations completed.
+    /// The number of completed operations.
     pub ops: usize,
-    /// Faults that last.
+    /// The number of active faults.
     pub faults: usize,
 }
 
-/// Runs a test on a cluster. If a node does not answer `init` or the workload's set-up in time, the run ends there.
+/// Runs a test on a cluster. If a node does not answer `init` or the workload's set-up in time, the run ends
+/// there.
 pub fn run(
     test: &Test,
     workload: &mut dyn workload::Workload,
@@ -421,7 +425,8 @@ pub fn run_while(
     cluster: &mut dyn Cluster,
     progress: &mut dyn FnMut(Progress) -> bool,
 ) -> Run {
-    // Probes have a workload of their own, so that they are the same in a drawn run and in its replay.
+    // Liveness probes use a separate workload instance, so that they are identical in a seeded run and in its
+    // replay.
     let mut prober = test.liveness.scope.and_then(|_| workload::of_test(test).ok());
     let prober = prober.as_mut().map(|prober| &mut **prober as &mut dyn workload::Workload);
     run::Loop::new(test, workload, cluster, progress).probing_with(prober).run()

@@ -1,4 +1,4 @@
-//! What a finished run shows about chains of messages that did not end. `run/loops` makes the observations.
+//! Reports the endless message chains of a finished run. `run/loops` detects them.
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::Finding;
@@ -7,12 +7,12 @@ use crate::readiness::Failure;
 use crate::strategies::MessageLoops;
 use crate::{Run, Test};
 
-/// Whether long chains were slowed down, so that the run's schedule needs `--message-loops slow`.
+/// Whether long message chains were slowed down, so that the run's schedule needs `--message-loops slow`.
 pub fn was_slowed(run: &Run) -> bool {
     run.observed().delayed > 0
 }
 
-/// The test with the rule for loops that a replay of `run` needs.
+/// A copy of `test` with the `--message-loops` setting that a replay of `run` needs.
 pub fn for_replay(test: &Test, run: &Run) -> Test {
     let mut test = test.clone();
     if was_slowed(run) {
@@ -36,7 +36,7 @@ pub fn why_unfinished(test: &Test, run: &Run) -> Option<String> {
     Some(detail.iter().fold(reason, |reason, detail| format!("{reason}; {detail}")))
 }
 
-/// The warning about chains that were slowed down.
+/// A warning that the simulator slowed down long message chains, if it did.
 pub(crate) fn warning(run: &Run) -> Option<Finding> {
     was_slowed(run).then(|| {
         let cycle = run.observed().cycle.as_ref().map(|cycle| format!("; {cycle}")).unwrap_or_default();

@@ -1,4 +1,5 @@
-//! Liveness: what a cluster must do once its faults have ended, and the verdict on it. `run/recovery` makes the observations.
+//! The options and the verdict of the liveness check, which requires a cluster to recover once its faults
+//! have ended. `run/recovery` performs the check.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,30 +20,30 @@ use super::workload::RPC_TIMEOUT_NS;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Scope {
-    /// All of them.
+    /// All faults end at once.
     All,
-    /// First only those within a majority of the nodes, then all.
+    /// The faults within a majority of the nodes end first, and the remaining faults end later.
     Majority,
 }
 
-/// What is checked at the end of a run. By default, nothing.
+/// The liveness checks at the end of a run. All are off by default.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Liveness {
-    /// Whether nodes are probed, and under which faults.
+    /// Which faults end before the nodes are probed. `None` disables the probes.
     pub scope: Option<Scope>,
     /// How long each stage of the check waits for the cluster.
     pub recovery_time_ns: u64,
     /// Conditions over the states of all nodes that must become true.
     pub invariants: Arc<[Invariant]>,
-    /// Which nodes of a server serve requests without faults.
+    /// The measurements of which server nodes refuse requests even without faults.
     pub(crate) baselines: Baselines,
-    /// Whether wrong final reads are never repeated.
+    /// Whether the first final reads always decide the verdict, instead of being retried when they are wrong.
     pub(crate) keeps_first_final_reads: bool,
 }
 
 impl Liveness {
-    /// Whether the run ends with a check.
+    /// Whether the run ends with a liveness check or with final invariants.
     pub fn is_checked(&self) -> bool {
         self.scope.is_some() || !self.invariants.is_empty()
     }
@@ -58,7 +59,7 @@ pub fn awaits_late_values(liveness: &Liveness) -> bool {
     liveness.scope.is_some() && !liveness.keeps_first_final_reads
 }
 
-/// What the check observed. Times are in nanoseconds since the load began.
+/// The result of the liveness check. Times are in nanoseconds since the load began.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Recovery {
@@ -75,7 +76,8 @@ pub fn may_be_late(kind: Anomaly) -> bool {
     matches!(kind, Anomaly::LostElement | Anomaly::ImpossibleSum | Anomaly::Unseen | Anomaly::BrokenRule)
 }
 
-/// Says that the final operations of one kind all timed out, if they did. They then show nothing of the data.
+/// Returns an explanation if all final operations of one kind timed out. Such operations are no evidence that
+/// data was lost.
 pub(crate) fn timed_out_final_reads(history: &History) -> Option<String> {
     let finals = || history.completed().filter(|(begin, _)| begin.is_final);
     let f = finals().find(|(begin, end)| has_timed_out(begin, end))?.0.f;
@@ -124,7 +126,7 @@ pub enum Failure {
     StuckMajority(Vec<StuckProbe>),
     /// The nodes returned different results for a read.
     Diverged {
-        /// The read.
+        /// The read operation and its argument.
         read: String,
         /// Each node with its last result.
         results: Vec<(String, String)>,
@@ -137,11 +139,11 @@ pub enum Failure {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct StuckProbe {
-    /// The node.
+    /// The node's name.
     pub node: String,
     /// The operation and its argument.
     pub operation: String,
-    /// How often it was sent.
+    /// How many times the request was sent.
     pub attempts: u32,
     /// The error of the last attempt.
     pub error: String,
@@ -149,7 +151,7 @@ pub struct StuckProbe {
     pub message: Option<MessageId>,
 }
 
-/// `liveness` in `results.json`.
+/// The `liveness` section of `results.json`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -159,7 +161,7 @@ pub struct LivenessResult {
     /// When the cluster had passed every check, if it did.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub recovered: Option<u64>,
-    /// The verdict.
+    /// Whether the cluster passed the liveness check.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     #[serde(skip)]
@@ -252,7 +254,7 @@ impl StuckProbe {
     }
 }
 
-/// Each node's result from shortly before the first place where any two differ.
+/// Formats each node's result, starting shortly before the first byte at which any two results differ.
 fn differences(results: &[(String, String)]) -> Vec<String> {
     const CONTEXT_BYTES: usize = 30;
     let Some((_, first)) = results.first() else { return Vec::new() };

@@ -1,5 +1,5 @@
-//! What nodes log. A plugin's log is a list of lines, a process's log is its text as it came. Only this file knows how a
-//! line is written to `node-logs/`.
+//! Node logs. A plugin's log is a list of structured lines, and a process's log is its raw text. Only this
+//! file knows the line format of `node-logs/`.
 
 pub(super) mod exceptions;
 pub(crate) mod warnings;
@@ -16,28 +16,29 @@ pub use glomers_protocol::interface::{Level, Origin};
 
 const NS_PER_MS: i64 = 1_000_000;
 
-/// Characters of a complaint that are told.
+/// The most characters that are quoted from a logged error or warning.
 const MAX_TOLD: usize = 200;
 
-/// What one node logged.
+/// The log of one node.
 #[derive(Clone, Debug)]
 pub enum Log {
-    /// Of a plugin in virtual time.
+    /// The structured lines of a plugin that ran in virtual time.
     Lines(Vec<Line>),
     /// Standard error of a process, or the log of a stored run.
     Text(String),
 }
 
-/// A line that a plugin logged, or the host about it.
+/// A line logged by a plugin, or by the host about that plugin.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
-    /// When, in nanoseconds: on the run's clock while the node lives, and [since the load began](Log::since) when the run is over.
+    /// The line's time in nanoseconds: on the run's clock during the run, and [since the load
+    /// began](Log::since) when the run is over.
     pub time_ns: i64,
     /// The node's name; empty before `init`.
     pub node: SmolStr,
-    /// Its severity.
+    /// The line's severity.
     pub level: Level,
-    /// Who wrote it.
+    /// The line's source: the host, the plugin, or one of its standard streams.
     pub origin: Origin,
     /// The message, without a line break.
     pub text: String,
@@ -46,14 +47,15 @@ pub struct Line {
 /// A line of a log, which may be any text if a process wrote it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Entry<'a> {
-    /// One of ours.
+    /// A line in the host's log format.
     Line(Cow<'a, Line>),
-    /// Any other.
+    /// A line in any other format.
     Text(&'a str),
 }
 
 impl Log {
-    /// The same with the times that all else is told by: in whole milliseconds since the load began, as they are written.
+    /// Makes the timestamps relative to the start of the load, as in the history, and rounds them down to the
+    /// whole milliseconds that log files show.
     pub fn since(mut self, load_began_ns: u64) -> Log {
         if let Log::Lines(lines) = &mut self {
             for line in lines {
@@ -71,7 +73,7 @@ impl Log {
         self
     }
 
-    /// What a plugin logged.
+    /// The structured lines of a plugin's log. Empty for a text log.
     fn lines(&self) -> &[Line] {
         match self {
             Log::Lines(lines) => lines,
@@ -99,8 +101,9 @@ pub fn has_exception(logs: &[Log]) -> bool {
     logs.iter().any(|log| exceptions::find(log, "").next().is_some())
 }
 
-/// What plugins complained of, in a line: the first error that one logged, or else the first warning, and how often the same node
-/// logged any. None if there was neither, or if a node logged an exception or a warning of its runtime, which the findings of the run quote.
+/// A one-line summary of the first error that a plugin logged, or else of the first warning, with that node's
+/// count of them. Returns `None` if there is neither, or if a node logged an exception or a runtime warning,
+/// which the run's findings already quote.
 pub fn complaint(logs: &[Log]) -> Option<String> {
     if has_exception(logs) || logs.iter().any(|log| warnings::first(log, "").is_some()) {
         return None;
@@ -109,12 +112,12 @@ pub fn complaint(logs: &[Log]) -> Option<String> {
     [(Level::Error, "errors"), (Level::Warn, "warnings")].into_iter().find_map(|(level, what)| {
         let first = logs.iter().flat_map(Log::lines).filter(of(level)).min_by_key(|line| line.time_ns)?;
         let of_node = logs.iter().flat_map(Log::lines).filter(|line| line.node == first.node);
-        // What is logged at one moment is mostly one complaint over several lines.
+        // Lines with the same timestamp are usually one multi-line message.
         let lines: Vec<&Line> = of_node.filter(of(level)).collect();
         let moments: Vec<_> = lines.chunk_by(|line, next| line.time_ns == next.time_ns).collect();
         let mut words = LastWords::default();
         moments.first()?.iter().for_each(|line| words.add(&line.text));
-        // An error is named behind its stack, a warning before its place.
+        // An error's message may follow its stack trace, whereas a warning's message is its first line.
         let reason = words.tell().reason.filter(|_| level == Level::Error);
         let text = reason.unwrap_or_else(|| first.text.clone());
         let (node, time, text) = (&first.node, plain_seconds(first.time_ns), excerpt(&text, MAX_TOLD));
@@ -125,7 +128,7 @@ pub fn complaint(logs: &[Log]) -> Option<String> {
     })
 }
 
-/// As in `node-logs/`.
+/// Formats the log as it is stored in `node-logs/`.
 impl fmt::Display for Log {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -135,7 +138,7 @@ impl fmt::Display for Log {
     }
 }
 
-/// `1.204 s n1 INFO plugin: text`.
+/// Formats the line as `1.204 s n1 INFO plugin: text`.
 impl fmt::Display for Line {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = plain_seconds(self.time_ns);
@@ -144,7 +147,7 @@ impl fmt::Display for Line {
 }
 
 impl Line {
-    /// Reads what `Display` writes of a line of this node; `None` if it is another text.
+    /// Parses a line of `node` in the format of `Display`. Returns `None` for any other text.
     fn read(node: &str, line: &str) -> Option<Line> {
         let (time, rest) = line.split_once(" s ")?;
         let (sign, time) = time.strip_prefix('-').map_or((1, time), |time| (-1, time));

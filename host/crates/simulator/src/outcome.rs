@@ -1,5 +1,5 @@
-//! What the event loop learns about a run besides its history and its messages. These types are internal, so
-//! they can gain fields. `compat::run` stores them in the released [`Run`](crate::Run).
+//! The data that the event loop collects about a run besides its history and its messages. These types are
+//! internal, so they can gain fields. `compat::run` stores them in the released [`Run`](crate::Run).
 
 use std::collections::BTreeMap;
 
@@ -77,11 +77,11 @@ pub(crate) struct SwapWarning {
     pub text: String,
 }
 
-/// The simulator refused a node something that may work natively, so a failure of the run is no verdict.
+/// An operation that the simulator refused but that may work natively. A run that then fails has no verdict.
 #[derive(Debug)]
 pub(crate) struct Limitation {
     pub node: String,
-    /// A clause whose subject is the node.
+    /// The explanation, as a clause that follows the node's name.
     pub reason: String,
 }
 
@@ -89,7 +89,7 @@ pub(crate) struct Limitation {
 #[derive(Debug)]
 pub(crate) struct LocalRefusal {
     pub node: String,
-    /// A clause whose subject is the node.
+    /// The explanation, as a clause that follows the node's name.
     pub reason: String,
     pub advice: String,
 }
@@ -110,7 +110,7 @@ pub(crate) struct Waiting {
 pub(crate) struct StoppedNode {
     pub node: String,
     pub kind: SmolStr,
-    /// When the first of those requests was sent, on the run's clock.
+    /// When the first unanswered request was sent, on the run's clock.
     pub since_ns: u64,
     /// How long the simulator waited for a reply after the run.
     pub waited_ns: u64,

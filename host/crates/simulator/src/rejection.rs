@@ -1,5 +1,5 @@
-//! Output that Maelstrom does not accept (spec §3.3, §3.4). The simulator continues after such output, and records here what Maelstrom
-//! would have missed. `results/protocol` derives the verdict from that record.
+//! Output that Maelstrom does not accept (spec §3.3, §3.4). The simulator continues after such output, and
+//! records here what Maelstrom would have missed. `results/protocol` derives the verdict from that record.
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::Finding;
@@ -28,11 +28,12 @@ pub enum ProtocolViolations {
 pub(crate) struct Rejections {
     /// The messages to clients that Maelstrom would not have read, in order.
     pub unread: Vec<MessageId>,
-    /// Whether one of them was the reply to `init` or to the setup request, before the load.
+    /// Whether an unread message was the reply to `init` or to the setup request, before the load.
     pub has_unread_setup: bool,
-    /// The operations that had one of them as a reply, by the index of their invocation.
+    /// The invocation indices of the operations whose reply is in `unread`.
     pub unread_operations: Vec<usize>,
-    /// The offences whose unmatched reply left a request to time out, each by its first message.
+    /// The protocol violations in which an unmatched reply let a request time out, each identified by its
+    /// first message.
     pub unmatched: Vec<MessageId>,
 }
 

@@ -1,11 +1,11 @@
 //! The version of the rules that apply to every run. A stored schedule names its version, so that it keeps
 //! its messages and its verdict in later releases.
 
-/// A version of the rules.
+/// A version of the rules by which runs are simulated and checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum RunModel {
-    /// The model of a recorded schedule that names none.
+    /// The original model, which applies to stored schedules that specify no model.
     First,
     /// The model of new runs.
     #[default]

@@ -6,61 +6,62 @@ use crate::nemesis::{Fault, FaultAction, FaultEpisode, Skew, Span, Targets};
 use crate::network::{Links, Partition};
 use crate::random::Probability;
 
-/// A fault that begins or ends. Nodes are indices in the cluster's list.
+/// An action that starts or stops a fault. Nodes are indices in the cluster's list.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Action {
-    /// These links refuse all messages.
+    /// Cuts these links, so that they drop all messages.
     StartPartition(Option<Partition>, Links),
-    /// All links work again.
+    /// Heals all partitions.
     StopPartition,
-    /// These nodes die, and lose their memory and what was not synced.
+    /// Kills these nodes, which lose their memory and their unsynced writes.
     Kill(Targets),
-    /// These nodes die, and lose their memory and everything on their disks.
+    /// Kills these nodes and erases their disks.
     Wipe(Targets),
-    /// These nodes die, and a value that was synced cannot be read any more: of the how manyth key, counted in a circle.
+    /// Kills these nodes and makes one synced value unreadable. The number is the index of its key, modulo
+    /// the number of keys.
     Corrupt(Targets, u64),
-    /// Every node that is down restarts.
+    /// Restarts the nodes that faults have killed.
     Restart,
-    /// These nodes stop; what arrives for them waits.
+    /// Pauses these nodes. Incoming messages are queued until they resume.
     Pause(Targets),
-    /// Every node that is stopped goes on.
+    /// Resumes all paused nodes.
     Resume,
-    /// The NATS servers of these nodes die.
+    /// Kills the NATS servers of these nodes.
     KillServers(Targets),
-    /// Every server that is down restarts.
+    /// Restarts all killed NATS servers.
     RestartServers,
-    /// The NATS servers of these nodes stop.
+    /// Pauses the NATS servers of these nodes.
     PauseServers(Targets),
-    /// Every server that is stopped goes on.
+    /// Resumes all paused NATS servers.
     ResumeServers,
     /// Messages between nodes are lost with this probability.
     StartLoss(Probability),
-    /// No more than usual.
+    /// Restores the network's configured loss rate.
     StopLoss,
     /// Messages between nodes arrive twice with this probability.
     StartDuplicate(Probability),
-    /// No more than usual.
+    /// Restores the network's configured duplication rate.
     StopDuplicate,
     /// All links from and to these nodes are slow.
     StartSlow(Targets),
-    /// No links are but those that usually are.
+    /// Restores the configured latency of all links.
     StopSlow,
-    /// The disks of these nodes take long to sync.
+    /// Slows down the disk syncs of these nodes.
     StartSlowDisk(Targets),
-    /// No disk is slow.
+    /// Restores the normal sync latency of all disks.
     StopSlowDisk,
-    /// The clocks of these nodes go wrong.
+    /// Skews the clocks of these nodes.
     StartSkew(Vec<(usize, Skew)>),
-    /// All clocks are right again.
+    /// Removes the skew from all clocks.
     StopSkew,
     /// The plugin of this node is swapped for its successor.
     Swap(usize),
-    /// The same on every node that still runs the first plugin.
+    /// Swaps the plugin of every node that still runs the original one.
     FinishSwap,
-    /// The fault that this began ends, and others of its kind last. Only a schedule has that.
+    /// Ends only the fault that the given action started, and leaves others of its kind active.
     End(Box<Action>),
-    /// The operator announces the action of this name, which concerns one node. A name that begins with `fault:` is
-    /// reserved: it starts or stops a fault that has no variant of its own.
+    /// The operator announces the action of this name, which concerns one node. A name that begins with
+    /// `fault:` is reserved: it starts or stops a fault that has no variant of its own.
     Operator(String, Targets),
     /// These nodes restart on the same disk with the upgraded plugin.
     Upgrade(Targets),
@@ -69,48 +70,48 @@ pub enum Action {
 }
 
 impl Action {
-    /// Its name in the history; those that Maelstrom has too are called as there.
+    /// The action's `f` in the history. Actions that Maelstrom also has use Maelstrom's names.
     pub fn f(&self) -> &'static str {
         FaultAction::from_released(self).f()
     }
 
-    /// What ends the fault that it begins, if that lasts.
+    /// The action that stops the fault which this one starts, if that fault has a duration.
     pub fn end(&self) -> Option<Action> {
         FaultAction::from_released(self).end().as_ref().map(FaultAction::to_released)
     }
 
-    /// Whether it ends the fault that another one began.
+    /// Whether this action stops the fault that `begun` started.
     pub fn ends(&self, begun: &Action) -> bool {
         FaultAction::from_released(self).ends(&FaultAction::from_released(begun))
     }
 
-    /// What one asks for to have such faults; none for swaps, upgrades and operator actions.
+    /// The kind of fault that this action starts or stops. `None` for swaps, upgrades and operator actions.
     #[doc(hidden)]
     pub fn fault(&self) -> Option<Fault> {
         FaultAction::from_released(self).fault()
     }
 
-    /// What kind of fault it begins or ends.
+    /// The name of the fault family that this action starts or stops, such as `partition`.
     pub fn family(&self) -> &'static str {
         FaultAction::from_released(self).family()
     }
 
-    /// The nodes it hits, in a cluster of so many. A partition hits those that do not hear others.
+    /// The affected nodes in a cluster of size `nodes`. A partition affects those with a cut incoming link.
     pub fn targets(&self, nodes: usize) -> Vec<usize> {
         FaultAction::from_released(self).targets(nodes)
     }
 
-    /// By how much the number of faults that last changes.
+    /// The change in the number of active faults that this action causes.
     pub fn faults_begun(&self) -> isize {
         FaultAction::from_released(self).faults_begun()
     }
 
-    /// How wrong it makes the clock of a node.
+    /// The clock skew that this action gives `node`, if any.
     pub fn skew_of(&self, node: usize) -> Option<Skew> {
         FaultAction::from_released(self).skew_of(node)
     }
 
-    /// The nodes that were chosen for it, if it is a fault of single nodes and the same for each.
+    /// The action's targets, if it applies the same fault to each of a set of nodes.
     pub fn hit(&self) -> Option<&Targets> {
         match self {
             Action::Kill(targets)
@@ -130,35 +131,37 @@ impl Action {
         }
     }
 
-    /// The same for other nodes, if nodes are chosen for it.
+    /// A copy of this action with other targets. An action without targets is unchanged.
     pub fn hitting(&self, targets: Targets) -> Action {
         FaultAction::from_released(self).hitting(targets).to_released()
     }
 
-    /// The value of the record before: what is wanted.
+    /// The value of the history record that precedes the action, which describes the requested fault.
     pub fn intent(&self) -> Value {
         FaultAction::from_released(self).intent()
     }
 
-    /// The value of the record after: what has happened. `nodes` are the cluster's.
+    /// The value of the history record that follows the action, which describes its effect. `nodes` holds the
+    /// names of all nodes.
     pub fn effect(&self, nodes: &[String]) -> Value {
         FaultAction::from_released(self).effect(nodes)
     }
 }
 
-/// A fault as the nemesis knows it.
+/// One injected fault, with its start and end times.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Episode {
-    /// When it begins, in nanoseconds since the load began.
+    /// When the fault begins, in nanoseconds since the load began.
     pub from_ns: u64,
-    /// When it ends; otherwise it lasts until everything is healed after the load. Some have no length.
+    /// When the fault ends, or `None` if it lasts until all faults are healed after the load. Some faults are
+    /// instantaneous.
     pub until_ns: Option<u64>,
-    /// What begins.
+    /// The action that starts the fault.
     pub action: Action,
 }
 
 impl Span {
-    /// A fault as people read of it. `nodes` are the cluster's.
+    /// Describes a fault for reports. `nodes` holds the names of all nodes.
     pub fn of(fault: &Episode, nodes: &[String]) -> Span {
         FaultEpisode::from_released(fault).span(nodes)
     }

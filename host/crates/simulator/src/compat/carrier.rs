@@ -1,9 +1,11 @@
-//! The actions of faults that have no variants in [`Action`]. That enum is released, exhaustive and part of every schedule, so it
-//! cannot grow. Such a fault travels in [`Action::Operator`], under a name that no operator action may have.
+//! The actions of faults that have no variants in [`Action`]. That enum is released, exhaustive and part of
+//! every schedule, so it cannot grow. Such a fault is encoded as [`Action::Operator`], under a name that no
+//! operator action may have.
 
 use super::Action;
 use crate::nemesis::{Backup, Fault, FaultAction, Outage, SWAP_BACK, Targets, describe_named};
 
+/// The name prefix of encoded faults. No operator action can have it, because
 /// [`check_name`](crate::operator::check_name) rejects the colon.
 const RESERVED: &str = "fault:";
 
@@ -21,7 +23,8 @@ impl Fault {
     }
 }
 
-/// The carrier of an action. It holds only a name and victims, so other parameters follow the name, each after a colon.
+/// Encodes an action as [`Action::Operator`]. That variant holds only a name and targets, so other parameters
+/// are appended to the name, each after a colon.
 pub(super) fn encode(action: &FaultAction) -> Action {
     let targets = action.hit().cloned().unwrap_or(Targets { share: None, nodes: Vec::new() });
     let parameters = match action {
@@ -33,7 +36,7 @@ pub(super) fn encode(action: &FaultAction) -> Action {
     Action::Operator(format!("{RESERVED}{}{parameters}", action.f()), targets)
 }
 
-/// The action that an [`Action::Operator`] carries; none for a real operator action.
+/// Decodes the fault in an [`Action::Operator`]. Returns `None` for a real operator action.
 pub(super) fn decode(name: &str, targets: &Targets) -> Option<FaultAction> {
     let name = name.strip_prefix(RESERVED)?;
     if let Some((name, parameters)) = name.split_once(':') {

@@ -4,7 +4,7 @@ use super::{Action, Episode, carrier};
 use crate::nemesis::{FaultAction, FaultEpisode};
 
 impl FaultAction {
-    /// The action that a released one stands for.
+    /// Converts a released [`Action`] to the engine's type.
     pub fn from_released(action: &Action) -> FaultAction {
         match action {
             Action::StartPartition(shape, cut) => FaultAction::StartPartition(*shape, cut.clone()),
@@ -39,7 +39,7 @@ impl FaultAction {
         }
     }
 
-    /// The same action in the released type.
+    /// Converts this action to the released type.
     pub fn to_released(&self) -> Action {
         match self {
             FaultAction::StartPartition(shape, cut) => Action::StartPartition(*shape, cut.clone()),
@@ -83,12 +83,12 @@ impl FaultAction {
 }
 
 impl FaultEpisode {
-    /// The episode that a released one stands for.
+    /// Converts a released [`Episode`] to the engine's type.
     pub fn from_released(Episode { from_ns, until_ns, action }: &Episode) -> FaultEpisode {
         FaultEpisode { from_ns: *from_ns, until_ns: *until_ns, action: FaultAction::from_released(action) }
     }
 
-    /// The same episode in the released type.
+    /// Converts this episode to the released type.
     pub fn to_released(&self) -> Episode {
         Episode { from_ns: self.from_ns, until_ns: self.until_ns, action: self.action.to_released() }
     }

@@ -1,10 +1,11 @@
-//! Converts between [`Decision`] and the released [`Entry`]. Its [`Fate`] cannot gain a field for the failure
-//! of a service call. Only replies use `Fate::replicas`, so a request stores its failure there, after a marker.
+//! Converts between [`Decision`] and the released [`Entry`]. The released [`Fate`] cannot gain a field for
+//! the failure of a service call. Only replies use `Fate::replicas`, so a request stores its failure there,
+//! after a marker.
 
 use crate::nemesis::CallFailure;
 use crate::schedule::{Decision, Entry, Fate, Message, MessageFate};
 
-/// No replica has this index.
+/// The first element of `Fate::replicas` if it encodes a call failure. No replica has this index.
 const MARKER: usize = usize::MAX;
 
 impl Decision {

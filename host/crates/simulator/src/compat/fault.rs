@@ -1,4 +1,5 @@
-//! The released `Fault`, which cannot gain a variant, and the methods that mention it. They omit the faults that were added later.
+//! The released `Fault`, which cannot gain a variant, and the methods that mention it. These methods omit the
+//! faults that were added later.
 
 use std::fmt;
 use std::str::FromStr;
@@ -13,9 +14,9 @@ pub enum Fault {
     Partition,
     /// Cuts links in one direction.
     OneWay,
-    /// Kills nodes, which lose their memory and what their disks have not synced, and restarts them (spec §10.3).
+    /// Kills nodes, which lose their memory and their unsynced writes, and restarts them (spec §10.3).
     Kill,
-    /// Stops nodes for a while (spec §10.3).
+    /// Pauses nodes for a while (spec §10.3).
     Pause,
     /// Loses messages between nodes.
     Loss,
@@ -23,22 +24,22 @@ pub enum Fault {
     Duplicate,
     /// Slows down links between nodes.
     Slow,
-    /// Moves the clocks of nodes.
+    /// Skews the clocks of nodes.
     Skew,
-    /// Kills nodes whose disks are empty afterwards.
+    /// Kills nodes and erases their disks.
     Wipe,
-    /// Kills nodes that afterwards cannot read a value they had synced.
+    /// Kills nodes and makes one of their synced values unreadable.
     Corrupt,
     /// Makes disks slow.
     SlowDisk,
     /// Kills the NATS servers that nodes are connected to, and restarts them.
     KillServer,
-    /// Stops these servers for a while.
+    /// Pauses the nodes' NATS servers for a while.
     PauseServer,
 }
 
 impl Fault {
-    /// All of them, in the order in which they are documented.
+    /// All variants, in the order in which they are documented.
     pub const ALL: [Fault; 13] = [
         Fault::Partition,
         Fault::OneWay,
@@ -55,7 +56,7 @@ impl Fault {
         Fault::PauseServer,
     ];
 
-    /// As on the command line.
+    /// The fault's name on the command line.
     pub fn as_str(self) -> &'static str {
         self.current().as_str()
     }
@@ -99,17 +100,17 @@ impl FromStr for Fault {
 }
 
 impl Faults {
-    /// Each of them.
+    /// The faults in this set that [`Fault`] can represent.
     pub fn all(&self) -> &[Fault] {
         &self.released
     }
 
-    /// Those that are chosen, and the swap, if there is one.
+    /// The subset of faults for which `is_chosen` returns true. A configured swap is kept.
     pub fn such_that(&self, mut is_chosen: impl FnMut(Fault) -> bool) -> Faults {
         self.only(|fault| Fault::of(fault).is_some_and(&mut is_chosen))
     }
 
-    /// Whether this fault is among them.
+    /// Whether the set contains `fault`.
     pub fn contain(&self, fault: Fault) -> bool {
         self.has(fault.current())
     }
@@ -122,7 +123,7 @@ impl FromIterator<Fault> for Faults {
 }
 
 impl Action {
-    /// The fault that it starts or stops; none for swaps, upgrades and operator actions.
+    /// The fault that this action starts or stops; none for swaps, upgrades and operator actions.
     pub fn kind(&self) -> Option<Fault> {
         Fault::of(self.fault()?)
     }

@@ -1,4 +1,5 @@
-//! The released [`Machines::damage_file`](crate::machines::Machines::damage_file) takes a fault instead of its parameter.
+//! Adapts the released [`Machines::damage_file`](crate::machines::Machines::damage_file), which takes a
+//! `Fault` instead of a `FileDamage`.
 
 use crate::nemesis::{Fault, FaultAction, FileDamage, Targets, describe};
 

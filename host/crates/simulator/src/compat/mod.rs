@@ -1,5 +1,6 @@
-//! Released types that cannot grow, and the released methods that mention them. The engine uses their counterparts in
-//! [`nemesis`](crate::nemesis), and converts only where a released type, such as a schedule's entry, holds one.
+//! Released types that cannot grow, and the released methods that mention them. The engine uses their
+//! counterparts in [`nemesis`](crate::nemesis), and converts only where a released type, such as a schedule's
+//! entry, holds one.
 
 mod action;
 mod carrier;

@@ -1,4 +1,5 @@
-//! Pairs the requests of a journal with their replies. It knows no protocol beyond `msg_id` and `in_reply_to`.
+//! Pairs the requests of a journal with their replies. It knows no protocol beyond `msg_id` and
+//! `in_reply_to`.
 
 use glomers_protocol::{is_client, json, kind};
 use rustc_hash::FxHashMap;
@@ -14,9 +15,9 @@ pub(crate) struct Call<'j> {
     pub kind: SmolStr,
     pub sent_ns: u64,
     pub delivery: Option<Arrival>,
-    /// Whether its receiver did not exist.
+    /// Whether the destination did not exist.
     pub is_misaddressed: bool,
-    /// Whether the network dropped it.
+    /// Whether the network dropped the request.
     pub is_dropped: bool,
     pub reply: Option<MessageId>,
     pub reply_delivery: Option<Arrival>,
@@ -26,7 +27,7 @@ pub(crate) struct Call<'j> {
 #[derive(Clone, Copy)]
 pub(crate) struct Arrival {
     pub time_ns: u64,
-    /// The next message that was sent. It orders events that have the same time.
+    /// The ID of the first message sent after the delivery. It orders events that have the same time.
     pub next: MessageId,
 }
 
@@ -46,7 +47,7 @@ pub(crate) fn since(journal: &Journal, first: MessageId) -> Vec<Call<'_>> {
                     (call.delivery, call.is_misaddressed) = (arrival, journal.is_to_nobody(moment.happening));
                     call.is_dropped = arrival.is_none() && !call.is_misaddressed;
                 } else {
-                    // A reply to a client that has gone still shows how long the node took.
+                    // A reply to a closed client is dropped, but still shows how long the node took.
                     call.reply_delivery =
                         arrival.or(is_client(call.src).then_some(Arrival { time_ns, next }));
                 }
@@ -61,7 +62,7 @@ pub(crate) fn since(journal: &Journal, first: MessageId) -> Vec<Call<'_>> {
                 in_flight.insert(message, answered[0]);
                 continue;
             }
-            // A struct in Go has a zero in place of an absent field.
+            // Go structs serialize an unset `in_reply_to` as 0, so that value does not mark a reply.
             let kind = SmolStr::from(kind(body).unwrap_or_default());
             let is_reply = id("in_reply_to").is_some_and(|id| id != "0") || kind.ends_with("_ok");
             if let Some(id) = id("msg_id").filter(|_| !is_reply && !is_client(dest)) {
@@ -96,12 +97,13 @@ pub(crate) fn longest_latency_ns(calls: &[Call<'_>]) -> u64 {
         .unwrap_or(0)
 }
 
-/// Identifies a call. A client accepts its reply from any node.
+/// The key that matches a reply to its call. A client's key omits the callee, because a client accepts its
+/// reply from any node.
 fn key<'j>(caller: &'j str, callee: &'j str, id: &str) -> (&'j str, Option<&'j str>, SmolStr) {
     (caller, (!is_client(caller)).then_some(callee), id.into())
 }
 
-/// When the first message between servers was sent that did not reach its receiver, although that existed.
+/// The send time of the first undelivered message between servers. Misaddressed messages do not count.
 pub(crate) fn first_loss_ns(journal: &Journal) -> Option<u64> {
     let mut missing = FxHashMap::default();
     for moment in journal.moments() {

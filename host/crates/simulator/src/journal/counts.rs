@@ -1,4 +1,4 @@
-//! The message counts that people compare (spec §12.4).
+//! Message statistics, as Maelstrom's net checker reports them (spec §12.4).
 
 use serde::Serialize;
 
@@ -7,11 +7,11 @@ use super::Happening;
 /// The net checker's result, with Maelstrom's keys.
 #[derive(Clone, Debug, Serialize)]
 pub struct NetStats {
-    /// Every message.
+    /// The counts over all messages.
     pub all: Counts,
-    /// From or to a client.
+    /// The counts of messages from or to a client.
     pub clients: Counts,
-    /// All others: between nodes, and between nodes and services.
+    /// The counts of messages between nodes, and between nodes and services.
     pub servers: Counts,
     #[serde(rename = "valid?")]
     valid: bool,
@@ -36,13 +36,13 @@ impl NetStats {
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Counts {
-    /// Accepted.
+    /// The number of messages sent.
     pub send_count: usize,
-    /// Handed over.
+    /// The number of deliveries. A duplicated message counts twice.
     pub recv_count: usize,
-    /// Distinct messages.
+    /// The number of distinct messages.
     pub msg_count: usize,
-    /// Distinct messages for each operation of the clients.
+    /// The number of distinct messages per client operation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub msgs_per_op: Option<f64>,
 }

@@ -1,4 +1,5 @@
-//! Every message that was sent, and what became of it (spec §5.5), from the run to the report. A journal is kept in [pages](Pages).
+//! The journal records every message of a run, with its delivery or loss (spec §5.5). It is stored in
+//! [pages](Pages).
 
 pub(crate) mod calls;
 mod counts;
@@ -23,13 +24,13 @@ pub use counts::{Counts, NetStats};
 pub use note::Note;
 pub use page::{Happening, Message, Moment, Page};
 
-/// The number of a message in a [`Journal`].
+/// A message's index in a [`Journal`], in send order.
 pub type MessageId = u32;
 
-/// From whom to whom messages go.
+/// A directed link: the names of a sender and a receiver.
 pub type Link = (SmolStr, SmolStr);
 
-/// All messages of a run and all that happened to them, in order. Names are kept once.
+/// All messages of a run, with their send, receive and drop events in order. Names are interned.
 #[derive(Debug, Default)]
 pub struct Journal {
     names: Names,
@@ -37,28 +38,28 @@ pub struct Journal {
     pages: Pages<Page>,
     /// The number of the first message on each page.
     firsts: Vec<MessageId>,
-    /// How many moments there are.
+    /// The number of send, receive and drop events.
     happened: usize,
-    /// The size of all bodies.
+    /// The total size of all message bodies.
     bytes: u64,
     clients: Counts,
     servers: Counts,
     has_segments: bool,
     /// The run's observations, which `compat::run` stores here. It also fills the released fields below.
     pub(crate) observed: Observations,
-    /// The situations that the run reached during its load, if it measured coverage.
+    /// The coverage points that the run reached during its load, if it measured coverage.
     #[doc(hidden)]
     pub visits: Vec<Visit>,
-    /// The node and the time of each wait for a turn, if the run followed a schedule.
+    /// The node and the start time of each scheduling delay, if the run followed a schedule.
     #[doc(hidden)]
     pub turns: Vec<(usize, u64)>,
-    /// The same for each disk sync.
+    /// The node and the start time of each disk sync, if the run followed a schedule.
     #[doc(hidden)]
     pub syncs: Vec<(usize, u64)>,
-    /// The result of a run that measures its failover time.
+    /// The cluster's failover time, if the run measured it.
     #[doc(hidden)]
     pub failover_ns: u64,
-    /// What its timeline shows besides operations, faults and messages.
+    /// The events of the run's timeline other than operations, faults and messages.
     #[doc(hidden)]
     pub notes: Vec<Note>,
 }
@@ -89,7 +90,7 @@ impl Deref for Text<'_> {
 }
 
 impl Journal {
-    /// Notes that a message has been accepted.
+    /// Records that a message was sent, and returns its ID.
     pub fn send(&mut self, time_ns: u64, src: &str, dest: &str, body: &str) -> MessageId {
         let message = self.messages().end;
         assert!(message < MessageId::MAX, "fewer than four thousand million messages");
@@ -105,7 +106,7 @@ impl Journal {
         message
     }
 
-    /// A journal with the same messages and events.
+    /// Copies the messages and their events into a new journal, without observations or measurements.
     pub(crate) fn copy_messages(&self) -> Journal {
         let mut copy = Journal::default();
         for Moment { time_ns, happening, message } in self.moments() {
@@ -126,12 +127,12 @@ impl Journal {
         self.has_segments
     }
 
-    /// Notes that a message has been handed over.
+    /// Records that a message was delivered.
     pub fn recv(&mut self, time_ns: u64, message: MessageId) {
         self.note(time_ns, Happening::Received, message);
     }
 
-    /// Notes that a message will not arrive.
+    /// Records that a message was dropped.
     pub fn drop(&mut self, time_ns: u64, message: MessageId, reason: &str) {
         let reason = self.reasons.number(reason);
         self.note(time_ns, Happening::Lost(reason), message);
@@ -160,17 +161,17 @@ impl Journal {
         self.messages().len()
     }
 
-    /// Whether there are none.
+    /// Whether the journal has no messages.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// How many moments there are.
+    /// The number of send, receive and drop events.
     pub fn happened(&self) -> usize {
         self.happened
     }
 
-    /// The size of all bodies.
+    /// The total size of all message bodies.
     pub(super) fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -185,12 +186,12 @@ impl Journal {
         self.servers.msg_count
     }
 
-    /// Clients, nodes and services that sent or were sent anything.
+    /// The names of all senders and destinations: clients, nodes and services.
     pub fn names(&self) -> &[String] {
         self.names.all()
     }
 
-    /// The types of all messages, each once; empty for those without one.
+    /// The distinct message types. A message without a type contributes the empty string.
     pub fn types(&self) -> Names {
         let mut types = Names::default();
         for page in self.pages() {
@@ -206,17 +207,18 @@ impl Journal {
         kind(&self.body(message)).unwrap_or_default().into_owned()
     }
 
-    /// Why messages were lost.
+    /// The distinct reasons for which messages were dropped, indexed by [`Happening::Lost`].
     pub fn reasons(&self) -> &[String] {
         self.reasons.all()
     }
 
-    /// Whether this tells that a message went to nobody there is. It never came to the network, and schedules do not count it.
+    /// Whether the event is a drop because the destination does not exist. Such a message never enters the
+    /// network, so schedules do not number it.
     fn is_to_nobody(&self, happening: Happening) -> bool {
         matches!(happening, Happening::Lost(reason) if self.reasons()[reason as usize] == DropReason::Unknown.as_str())
     }
 
-    /// When each message was sent over these links, in the order in which schedules count them.
+    /// The send events on each of these links, in the order in which schedules number messages.
     pub fn counted(&self, links: impl IntoIterator<Item = Link>) -> HashMap<Link, Vec<Moment>> {
         let mut sent: HashMap<Link, Vec<Moment>> = links.into_iter().map(|link| (link, Vec::new())).collect();
         if sent.is_empty() {
@@ -245,30 +247,30 @@ impl Journal {
         }
     }
 
-    /// Its sender and its receiver.
+    /// The names of a message's sender and destination.
     #[inline]
     pub(super) fn ends(&self, message: MessageId) -> (&str, &str) {
         let Message { src, dest, .. } = self.message(message);
         (&self.names()[src as usize], &self.names()[dest as usize])
     }
 
-    /// Who sent a message.
+    /// The name of a message's sender.
     pub fn src(&self, message: MessageId) -> &str {
         &self.names()[self.message(message).src as usize]
     }
 
-    /// To whom.
+    /// The name of a message's destination.
     pub fn dest(&self, message: MessageId) -> &str {
         &self.names()[self.message(message).dest as usize]
     }
 
-    /// Its body as it was sent.
+    /// A message's body, exactly as it was sent.
     pub fn body(&self, message: MessageId) -> Text<'_> {
         Text(self.page_of(message), message)
     }
 
     fn page_of(&self, message: MessageId) -> Opened<'_, Page> {
-        // What is asked for was mostly sent just before.
+        // Fast path: most lookups are for recent messages.
         if let Some(last) = self.pages.last().filter(|page| page.first <= message) {
             return Opened::Plain(last);
         }
@@ -276,7 +278,7 @@ impl Journal {
         self.pages.get(next - 1).expect("there is such a message")
     }
 
-    /// All pages in order: the way to go over a long journal.
+    /// All pages in order. Iterating over them is the fastest way to scan a long journal.
     pub fn pages(&self) -> impl Iterator<Item = Opened<'_, Page>> {
         self.pages.iter()
     }
@@ -287,7 +289,7 @@ impl Journal {
         (start..self.firsts.len()).filter_map(|place| self.pages.get(place))
     }
 
-    /// Everything that happened, in order.
+    /// All send, receive and drop events, in order.
     pub fn moments(&self) -> impl Iterator<Item = Moment> {
         self.pages().flat_map(|page| (0..page.moments.len()).map(move |at| page.moments[at]))
     }
@@ -305,7 +307,7 @@ impl Journal {
         Ok(())
     }
 
-    /// Each moment as a line of JSON.
+    /// Each event as a line of JSON.
     pub fn lines(&self) -> impl Iterator<Item = String> {
         self.pages().flat_map(move |page| {
             (0..page.moments.len()).map(move |at| {
@@ -353,7 +355,7 @@ impl Journal {
         hasher.finalize()
     }
 
-    /// Message counts (spec §12.4). `invocations` are the clients' operations.
+    /// Message counts (spec §12.4). `invocations` is the number of client operations.
     pub fn net_stats(&self, invocations: usize) -> NetStats {
         NetStats::of(self.clients.clone(), self.servers.clone(), invocations)
     }
@@ -408,7 +410,7 @@ mod tests {
         let mut journal = Journal::default();
         for number in 0..3_000 {
             let message = journal.send(number, "n1", "n2", &body(number));
-            // Some arrive much later.
+            // Deliver some messages long after they were sent, so that events refer to earlier pages.
             if number % 3 == 0 {
                 journal.recv(number, message / 2);
             }

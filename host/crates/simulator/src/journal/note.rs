@@ -4,16 +4,16 @@ use serde::{Deserialize, Serialize};
 
 use super::MessageId;
 
-/// An entry of a schedule that took effect, or a write of the liveness check.
+/// A timeline event: a schedule entry that took effect, or a write by the liveness check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Note {
-    /// Nanoseconds since the load began, or 0 if it was earlier.
+    /// The event's time in nanoseconds since the load began, or 0 if it preceded the load.
     #[serde(rename = "time")]
     pub time_ns: u64,
-    /// What happened. With a message, this is only the predicate of the sentence.
+    /// A description of the event. If `message` is set, this is only a predicate, such as "is lost".
     pub text: String,
-    /// The message that it happened to.
+    /// The message that the event affected, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<MessageId>,
 }

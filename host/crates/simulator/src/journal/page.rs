@@ -1,5 +1,5 @@
-//! A stretch of the journal, and how it is packed once it is no longer written: numbers in columns, bodies behind them, all of
-//! it compressed. What nodes say is much the same each time, so little is left of it.
+//! One page of the journal, and its packed form: columns of numbers followed by the bodies, all compressed.
+//! Messages are repetitive, so pages compress well.
 
 use std::borrow::Cow;
 
@@ -9,38 +9,39 @@ use glomers_protocol::kind;
 
 use super::MessageId;
 
-/// A page is full when it takes so many bytes. Longer ones would be packed a little better, and a message in them
-/// would take longer to find again.
+/// The size at which a page is full. Larger pages would compress slightly better, but looking up one message
+/// would take longer.
 const FULL_BYTES: usize = 1 << 20;
 
-/// A body of that length may be the same as the last one, and is kept once then: every node of a large cluster is told of all.
+/// A body of at least this length is stored only once if it equals the previous long body. In a large
+/// cluster, every node receives the same long topology.
 const LONG_BODY: usize = 1 << 10;
 
-/// A message.
+/// A message's sender and destination, and the location of its body.
 #[derive(Clone, Copy, Debug)]
 pub struct Message {
-    /// Who sent it: a place in [`Journal::names`](super::Journal::names).
+    /// The sender, as an index into [`Journal::names`](super::Journal::names).
     pub src: u32,
-    /// To whom: a place in [`Journal::names`](super::Journal::names).
+    /// The destination, as an index into [`Journal::names`](super::Journal::names).
     pub dest: u32,
-    /// Where its body stands on the page.
+    /// The byte offset of the body in the page's `bodies`.
     start: u32,
     end: u32,
 }
 
-/// What can happen to a message.
+/// The kind of a journal event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Happening {
-    /// It was accepted.
+    /// The message was sent.
     Sent,
-    /// It was handed over to its receiver. A duplicated message is received twice.
+    /// The message was delivered. A duplicated message is received twice.
     Received,
-    /// It will not be received; the reason is a place in [`Journal::reasons`](super::Journal::reasons).
+    /// The message was dropped. The reason is an index into [`Journal::reasons`](super::Journal::reasons).
     Lost(u32),
 }
 
 impl Happening {
-    /// Its number in a column, here and in the report.
+    /// The numeric code of this kind of event, in packed pages and in the report.
     pub fn code(self) -> u64 {
         match self {
             Happening::Sent => 0,
@@ -50,32 +51,32 @@ impl Happening {
     }
 }
 
-/// Something that happened to a message.
+/// A journal event: the sending, delivery or loss of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moment {
-    /// When, in nanoseconds on the run's clock.
+    /// The event's time, in nanoseconds on the run's clock.
     pub time_ns: u64,
-    /// What.
+    /// Whether the message was sent, received or dropped.
     pub happening: Happening,
-    /// To which message.
+    /// The message that the event concerns.
     pub message: MessageId,
 }
 
-/// Messages that were sent one after the other, and all that happened meanwhile.
+/// A range of consecutive messages, and the events recorded while this page was the journal's last.
 #[derive(Clone, Debug, Default)]
 pub struct Page {
-    /// The number of the first message here.
+    /// The ID of the page's first message.
     pub(super) first: MessageId,
     messages: Vec<Message>,
     bodies: String,
     /// The last message with a long body.
     long: Option<Message>,
-    /// In order.
+    /// The page's events, in the order in which they occurred.
     pub moments: Vec<Moment>,
 }
 
 impl Page {
-    /// The empty page after this one. It probably needs as much room, and growing would copy it several times.
+    /// Creates the next page, with slightly more capacity than this one used, to avoid reallocations.
     pub(super) fn next(&self) -> Page {
         let room = |used: usize| used + used / 8;
         Page {
@@ -87,7 +88,7 @@ impl Page {
         }
     }
 
-    /// The number of the message that comes next.
+    /// The ID after that of the page's last message.
     pub(super) fn end(&self) -> MessageId {
         self.first + self.messages.len() as MessageId
     }
@@ -109,12 +110,12 @@ impl Page {
         pages::Page::bytes(self) >= FULL_BYTES
     }
 
-    /// A message that was sent here.
+    /// Looks up a message, which must be on this page.
     pub fn message(&self, message: MessageId) -> Message {
         self.messages[(message - self.first) as usize]
     }
 
-    /// Its body as it was sent.
+    /// The body of a message on this page, exactly as it was sent.
     pub fn body(&self, message: MessageId) -> &str {
         self.text(self.message(message))
     }
@@ -123,14 +124,14 @@ impl Page {
         &self.bodies[message.start as usize..message.end as usize]
     }
 
-    /// The messages that were sent here, in order, with their bodies.
+    /// The page's messages, in order, with their bodies.
     pub fn messages(&self) -> impl Iterator<Item = (Message, &str)> {
         (self.first..self.end()).map(|number| (self.message(number), self.body(number)))
     }
 
-    /// Their types, in the same order; empty for those without one.
+    /// The types of the page's messages, in order. A message without a type gives an empty string.
     pub fn kinds(&self) -> impl Iterator<Item = Cow<'_, str>> {
-        // Long bodies that are the same are kept once.
+        // Identical long bodies share their storage, so comparing pointers avoids parsing them again.
         let mut last: Option<(&str, Cow<'_, str>)> = None;
         self.messages().map(move |(_, body)| {
             let known = last.take().filter(|(last, _)| std::ptr::eq(*last, body));
@@ -151,7 +152,7 @@ impl pages::Page for Page {
         self.messages.iter().for_each(|message| columns.push(message.src.into()));
         self.messages.iter().for_each(|message| columns.push(message.dest.into()));
         self.messages.iter().for_each(|message| columns.push((message.end - message.start).into()));
-        // How far back it begins: nearly all do where the one before ends.
+        // Store each start as a distance back from the end of the earlier bodies. It is usually zero.
         let mut end = 0;
         for message in &self.messages {
             columns.push((end - message.start).into());
@@ -160,7 +161,7 @@ impl pages::Page for Page {
         self.moments.iter().for_each(|moment| columns.push(moment.happening.code()));
         let (mut before_ns, end) = (0u64, u64::from(self.end()));
         for moment in &self.moments {
-            // The clock of a damaged file may go back.
+            // The subtraction wraps, because times from a corrupt file may decrease.
             columns.push(moment.time_ns.wrapping_sub(before_ns));
             before_ns = moment.time_ns;
         }

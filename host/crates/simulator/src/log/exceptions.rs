@@ -1,5 +1,6 @@
-//! Finds the exceptions in a node's log. An exception is recognised by the form in which a runtime or library prints it, never by
-//! a word such as "error". [`LastWords`] has the related job of explaining why a node died.
+//! Finds the exceptions in a node's log. An exception is recognised by the form in which a runtime or library
+//! prints it, never by a word such as "error". [`LastWords`] has the related job of explaining why a node
+//! died.
 
 use std::borrow::Cow;
 
@@ -8,7 +9,7 @@ use glomers_protocol::interface::LastWords;
 
 use super::Log;
 
-/// Characters of a reason or a frame that are kept.
+/// The most characters that are kept of an exception's reason or of a stack frame.
 const MAX_TEXT: usize = 200;
 
 /// How many lines a message may have between the exception's name and its stack.
@@ -17,7 +18,8 @@ const MAX_MESSAGE_LINES: usize = 8;
 /// How many lines before a stack may announce that the exception was not caught.
 const MAX_PREAMBLE_LINES: usize = 3;
 
-/// Phrases with which runtimes and last-resort handlers report an exception that no other code caught, in lower case.
+/// Phrases with which runtimes and last-resort handlers report an exception that no other code caught, in
+/// lower case.
 const UNCAUGHT: &[&str] = &[
     "uncaught",
     "unhandled",
@@ -30,7 +32,7 @@ const UNCAUGHT: &[&str] = &[
     " terminating",
 ];
 
-/// Phrases that identify such an exception even without a class or a stack, if a message follows.
+/// Phrases that identify an uncaught exception even without a class or a stack, if a message follows.
 const UNCAUGHT_WITH_MESSAGE: &[&str] = &[
     "panic",
     "panicked",
@@ -47,7 +49,8 @@ const UNCAUGHT_WITH_MESSAGE: &[&str] = &[
 const GO_PANICS: &[&str] =
     &["runtime error: ", "assignment to entry in nil map", "interface conversion: ", " closed channel"];
 
-/// Signs of a failed RPC, which correct programs log under faults and contention. In lower case, with only the letters.
+/// Signs of a failed RPC, which correct programs log under faults and contention. In lower case, with only
+/// the letters.
 const FAILED_RPC: &[&str] = &[
     "timeout",
     "timedout",
@@ -60,7 +63,7 @@ const FAILED_RPC: &[&str] = &[
     "rpcexception",
 ];
 
-/// Exceptions that stop a task or a process on purpose, spelt likewise.
+/// Exceptions that stop a task or a process on purpose, in lower case and with only their letters.
 const STOPPED: &[&str] = &[
     "cancellederror",
     "cancellationexception",
@@ -74,33 +77,34 @@ const STOPPED: &[&str] = &[
 /// An exception in a log.
 #[derive(Debug)]
 pub(crate) struct Exception {
-    /// When it was logged, in nanoseconds since the load began. The log of a real process has no times.
+    /// When the exception was logged, in nanoseconds since the load began. The log of a real process has no
+    /// times.
     pub time_ns: Option<i64>,
     pub severity: Severity,
-    /// Its type and message, in one line.
+    /// The exception's type and message, in one line.
     pub reason: String,
-    /// Its stack, innermost first.
+    /// The stack frames, innermost first.
     pub frames: Vec<String>,
 }
 
 /// How likely an exception is to be a bug, the most likely first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Severity {
-    /// It ended a thread, task or handler.
+    /// The exception ended a thread, task or handler.
     Uncaught,
-    /// The log does not show whether the program handled it.
+    /// The log does not show whether the program handled the exception.
     Logged,
-    /// An RPC failed, which is normal, but that ended a thread or task.
+    /// An RPC failure, which is normal in itself, was not caught and ended a thread or task.
     UncaughtRpcFailure,
 }
 
-/// An exception as one format prints it.
+/// An exception as parsed from one runtime's log format.
 struct Parsed {
     reason: String,
     frames: Vec<String>,
-    /// Whether the format itself shows that it was not caught.
+    /// Whether the format itself shows that the exception was not caught.
     is_uncaught: bool,
-    /// The index of the line after it.
+    /// The index of the first line after the exception.
     end: usize,
 }
 
@@ -134,7 +138,7 @@ pub(crate) fn find<'a>(log: &'a Log, node: &str) -> impl Iterator<Item = Excepti
 
 type Lines<'a> = [Cow<'a, str>];
 
-/// The exception that can be recognised at line `at`.
+/// Tries each runtime's format on the log from line `at`, and returns the first exception that parses.
 fn parse(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     let formats = [python, rust, goroutine, go_library, ruby, elixir, stack, single_line];
     formats.into_iter().find_map(|format| format(lines, at))
@@ -144,7 +148,7 @@ fn severity(reason: &str, is_uncaught: bool) -> Option<Severity> {
     let letters: String = reason.chars().filter(char::is_ascii_alphabetic).collect();
     let letters = letters.to_ascii_lowercase();
     let has = |signs: &[&str]| signs.iter().any(|sign| letters.contains(sign));
-    // `NameError: name 'timeout' is not defined` is no failed RPC.
+    // `NameError: name 'timeout' is not defined` is a bug, not a failed RPC.
     let is_bug = ["NameError", "AttributeError", "KeyError", "TypeError", "ReferenceError", "NullPointer"]
         .iter()
         .any(|name| reason.contains(name));
@@ -157,13 +161,14 @@ fn severity(reason: &str, is_uncaught: bool) -> Option<Severity> {
     }
 }
 
-/// Python: a traceback, then the exception. In a chain of tracebacks the last one counts, and in a group the first member.
+/// Parses a Python traceback and its exception. Chained tracebacks yield the last exception, and an exception
+/// group yields its first member.
 fn python(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     let is_header = |line: &str| line.ends_with("Traceback (most recent call last):");
     if !is_header(&lines[at]) {
         return None;
     }
-    // A group is printed behind a margin.
+    // Python prefixes the lines of an exception group with `| `.
     let is_group = lines[at].contains("Exception Group ");
     let line = |at: usize| match lines.get(at)? {
         line if is_group => Some(line.split_once("| ").map_or("", |(_margin, line)| line)),
@@ -188,7 +193,7 @@ fn python(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     }
 }
 
-/// Rust: `thread 'main' panicked at FILE:LINE:COLUMN:`, then the message.
+/// Parses a Rust panic: `thread 'main' panicked at FILE:LINE:COLUMN:`, then the message.
 fn rust(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     let (_, place) = lines[at].strip_prefix("thread '")?.split_once(" panicked at ")?;
     let message = lines.get(at + 1).filter(|_| place.ends_with(':'));
@@ -201,11 +206,11 @@ fn rust(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     })
 }
 
-/// Go: a line about a recovered panic, then the stack of the goroutine, which has a call of `panic`.
+/// Parses a recovered Go panic: a message line, then a goroutine's stack that contains a call of `panic`.
 fn goroutine(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     let is_header = |line: &str| line.ends_with(" [running]:") && line.contains("goroutine ");
     let header = (at..lines.len()).take(3).find(|at| is_header(&lines[*at]))?;
-    // The message is on the last line that has one, which may be the header's own.
+    // The panic message is the last non-blank text before the `goroutine` header, possibly on the same line.
     let message = |at: usize| match at == header {
         true => lines[at]
             .rsplit_once("goroutine ")
@@ -224,7 +229,7 @@ fn goroutine(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     Some(Parsed { reason, frames, is_uncaught: true, end: header + 1 + calls.len() })
 }
 
-/// Maelstrom's Go library: a handler or a callback returned an error.
+/// Parses the error of a handler or a callback, as Maelstrom's Go library logs it.
 fn go_library(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     let line = without_timestamp(&lines[at]);
     let (reason, end) = match line.starts_with("Exception handling maelstrom.Message{") {
@@ -236,7 +241,7 @@ fn go_library(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     Some(Parsed { reason, frames: Vec::new(), is_uncaught: false, end })
 }
 
-/// Ruby: `FILE:LINE:in 'METHOD': MESSAGE (CLASS)`, then the callers.
+/// Parses a Ruby exception: `FILE:LINE:in 'METHOD': MESSAGE (CLASS)`, then the callers.
 fn ruby(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     let line = lines[at].strip_suffix(')')?;
     let (place, message) =
@@ -247,7 +252,7 @@ fn ruby(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     Some(Parsed { reason: format!("{class}: {message}"), end: at + frames.len(), frames, is_uncaught: false })
 }
 
-/// Elixir: `** (CLASS) MESSAGE`, then indented frames.
+/// Parses an Elixir exception: `** (CLASS) MESSAGE`, then indented frames.
 fn elixir(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     let (class, message) = lines[at].strip_prefix("** (")?.split_once(") ")?;
     let below: Vec<&str> =
@@ -264,10 +269,10 @@ fn elixir(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     })
 }
 
-/// JavaScript, the JVM and .NET: the class and the message, then lines that start with `at`.
+/// Parses a JavaScript, JVM or .NET exception: the class and the message, then lines that start with `at`.
 fn stack(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     let first = (at + 1..lines.len()).take(MAX_MESSAGE_LINES).find(|at| frame(&lines[*at]).is_some())?;
-    // `console.trace()` and `new Error().stack` are how programs print where they are.
+    // Skip `console.trace()` and `new Error().stack`, which print a stack without an exception.
     let above = &*lines[first - 1];
     if frame(&lines[at]).is_some()
         || above.starts_with("Trace")
@@ -276,11 +281,12 @@ fn stack(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     {
         return None;
     }
-    // Directly above a stack, a class can have any name.
+    // Directly above a stack trace, accept class names that do not end in `Error` or `Exception`.
     let is_custom = first == at + 1
         && above.split_once(": ").is_some_and(|(name, _)| is_class_name(name.trim_end_matches(" [Error]")));
     let reason = from_class(&lines[at]).or(is_custom.then_some(above))?;
-    // If a later line names a class too, the stack is that one's. .NET lists the inner exceptions there.
+    // If a later line also names a class, the stack belongs to that line, unless it is a .NET inner
+    // exception.
     let is_inner = |line: &str| line.trim_start().starts_with("---> ");
     if lines[at + 1..first].iter().any(|line| !is_inner(line) && from_class(line).is_some()) {
         return None;
@@ -302,16 +308,18 @@ fn stack(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     Some(Parsed { reason, frames, is_uncaught: false, end: first + rest.len() })
 }
 
-/// A last-resort handler that prints no stack: `unhandled rejection: …`, `recovered from panic: …`.
+/// Parses the output of a last-resort handler that prints no stack: `unhandled rejection: …`,
+/// `recovered from panic: …`.
 fn single_line(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     let line = without_timestamp(&lines[at]);
     let text = head(line);
-    // Most lines end here.
+    // Fast path: reject most lines without allocating.
     if !text.contains(':') && !text.contains("caught") && !text.contains("handled") {
         return None;
     }
     let lower = text.to_ascii_lowercase();
-    // The message must follow the phrase, unlike in `uncaught exceptions: 0` and `uncaught exception handler installed`.
+    // The message must follow the phrase, unlike in `uncaught exceptions: 0` and
+    // `uncaught exception handler installed`.
     let introduces = |phrase: &&str| {
         lower.split_once(phrase).is_some_and(|(before, rest)| {
             let is_first = before.is_empty() && *phrase != "panic";
@@ -323,7 +331,7 @@ fn single_line(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     let is_reported = UNCAUGHT_WITH_MESSAGE.iter().any(introduces)
         || GO_PANICS.iter().any(|error| text.contains(error))
         || announces_uncaught(text) && from_class(line).is_some();
-    // A stack that follows gives a better report.
+    // If a stack trace follows, leave the exception to its parser, which reports more.
     let is_start = |later: usize| python(lines, later).or_else(|| stack(lines, later)).is_some();
     let is_alone = || !(at + 1..lines.len()).take(MAX_PREAMBLE_LINES).any(is_start);
     (is_reported && is_alone()).then(|| Parsed {
@@ -345,8 +353,8 @@ fn head(line: &str) -> &str {
     line.split('{').next().unwrap_or_default()
 }
 
-/// A line from the name of an exception class on: `TypeError: …`, `Error [CODE]: …`, `java.io.IOException`, `app.Refused: …`. Names
-/// inside braces belong to a logged message.
+/// The suffix of a line that starts at an exception's class name: `TypeError: …`, `Error [CODE]: …`,
+/// `java.io.IOException`, `app.Refused: …`. Names inside braces belong to a logged message.
 fn from_class(line: &str) -> Option<&str> {
     let mut depth = 0usize;
     let words = line.split(' ').filter(|word| {
@@ -372,7 +380,7 @@ fn is_class_name(word: &str) -> bool {
         && word.chars().all(|letter| letter.is_alphanumeric() || "_$".contains(letter))
 }
 
-/// The function and place in an indented line `at …`.
+/// The function and source location in an indented line `at …`.
 fn frame(line: &str) -> Option<&str> {
     line.trim_ascii_start()
         .strip_prefix("at ")

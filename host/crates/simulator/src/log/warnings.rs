@@ -12,14 +12,14 @@ const CLASSES: [&str; 6] = [
     "TimeoutOverflowWarning: ",
 ];
 
-/// The first such warning in the log of `node`.
+/// The first runtime warning in the log of `node` whose class is one of `CLASSES`.
 pub(crate) fn first(log: &Log, node: &str) -> Option<String> {
     log.entries(node).find_map(|entry| {
         let text = match &entry {
             Entry::Line(line) => &line.text,
             Entry::Text(text) => *text,
         };
-        // A logged message may contain any text.
+        // Ignore logged JSON, which may contain any text.
         let head = text.split('{').next()?;
         CLASSES.iter().any(|class| head.contains(class)).then(|| text.trim().to_owned())
     })

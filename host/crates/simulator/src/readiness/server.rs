@@ -1,5 +1,5 @@
-//! Explains why a cluster of servers did not start, or served nothing. It reads a finished run, and replaces the failure that
-//! the event loop has recorded with a [`diagnosis`] and its [`evidence`].
+//! Explains why a cluster of servers did not start, or served nothing. It reads a finished run, and replaces
+//! the failure that the event loop has recorded with a [`diagnosis`] and its [`evidence`].
 
 mod diagnosis;
 mod evidence;
@@ -14,10 +14,10 @@ use crate::Run;
 use crate::log::{Entry, Line, Log};
 use crate::machines::Ports;
 
-/// The events that a start may take for each node. Servers need a few thousand, unless they poll.
+/// The event budget per node for cluster startup. Servers need a few thousand events, unless they poll.
 pub(crate) const START_EVENTS_PER_NODE: u64 = 300_000;
 
-/// How the lines of a client program begin in its node's log.
+/// The prefix of a client program's lines in its node's log.
 const CLIENT_LINE: &str = "client: ";
 
 /// How the start of a run ended.
@@ -25,7 +25,7 @@ const CLIENT_LINE: &str = "client: ";
 pub(crate) enum Start {
     /// Every client program reported its server ready.
     Complete,
-    /// A node failed, or its time was over.
+    /// A node failed or timed out.
     Failed,
     /// The start took more events than the simulator allows.
     OverBudget,
@@ -33,7 +33,7 @@ pub(crate) enum Start {
     Cancelled,
 }
 
-/// What is known about the machines of a run.
+/// The ports, connections and logs from which a server's failure is diagnosed.
 struct Facts<'r> {
     nodes: &'r [String],
     ports: &'r [Ports],
@@ -52,7 +52,8 @@ impl Facts<'_> {
     }
 }
 
-/// Adds the explanation to a run of servers, if it needs one. `ports` are those at its end.
+/// Adds a diagnosis to a run whose servers did not start or served nothing. `ports` holds each node's ports
+/// at the end of the run.
 pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: Start) {
     if let Some(limitation) = diagnosis::localhost(nodes, ports) {
         run.observed_mut().limitation = Some(limitation);
@@ -68,7 +69,8 @@ pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: S
         diagnosis.is_wrong_address || diagnosis::usage(&facts, node).is_some();
     let mut details = evidence::of(&facts, node);
     let Some(aborted) = &mut run.aborted else {
-        // A client program may answer `init` without asking its server. Faults can explain silence, but not a wrong address.
+        // A client program may answer `init` without asking its server. Faults can explain silence, but not a
+        // wrong address.
         let is_silent = !facts.routes.iter().any(|route| route.is_from_client() && route.has_replies());
         if is_silent && (run.faults.is_empty() || diagnosis.is_wrong_address) {
             let cause = Cause::of_server(format!("never answered its client: {}", diagnosis.text));
@@ -83,7 +85,7 @@ pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: S
         return;
     };
     match &mut aborted.failure {
-        // Any other cause is a mistake in the client program's reply.
+        // Only a missing reply is diagnosed here. Any other cause is a bug in the client program's reply.
         Failure::Unanswered {
             cause: cause @ Cause::Nothing(..), request: Request::Init, within_s, ..
         } => {

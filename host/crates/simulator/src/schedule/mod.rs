@@ -1,7 +1,7 @@
-//! A run as data: everything that the world decided in it, each decision named by what it is about and not by when it was
-//! drawn: the third message from n1 to n2, the fault that begins at 0.5 s. So one can be taken out or changed, and the
-//! others stay what they are. What a schedule does not say gets the plain answer: the mean latency, no loss, the newest
-//! version, a node that runs at once.
+//! A schedule lists all decisions of a run. Each is identified by its subject instead of its position in the
+//! random stream: the third message from n1 to n2, or the fault that begins at 0.5 s. One decision can
+//! therefore be removed or changed without affecting the others. Omitted decisions take their defaults: the
+//! mean latency, no loss, the newest version, and no scheduling delay.
 
 mod decision;
 mod notation;
@@ -15,14 +15,14 @@ use super::nemesis::{Episode, Faults};
 use super::random::Seed;
 use crate::workload::Invocation;
 
-/// What was decided in a run, or is to be decided in one.
+/// The decisions recorded from a run, or prescribed for one.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Schedule {
-    /// In any order; what happens at the same time happens in the order in which it stands here.
+    /// The decisions, in any order. Entries with the same time take effect in list order.
     pub entries: Vec<Entry>,
 }
 
-/// The kinds of faults among decisions.
+/// The kinds of fault that these entries inject.
 pub fn faults<'e>(entries: impl IntoIterator<Item = &'e Entry>) -> Faults {
     let kind = |entry: &Entry| match entry {
         Entry::Fault(fault) => fault.action.fault(),
@@ -31,129 +31,131 @@ pub fn faults<'e>(entries: impl IntoIterator<Item = &'e Entry>) -> Faults {
     entries.into_iter().filter_map(kind).collect()
 }
 
-/// What answers in the place of a test's seed.
+/// A schedule that replaces the random decisions of a test.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Scripted {
-    /// The decisions.
+    /// The decisions to replay.
     pub schedule: Schedule,
-    /// When a seed takes over, in nanoseconds since the load began, and which one. Without it the schedule decides to the
-    /// end.
+    /// When the run switches to random decisions, in nanoseconds since the load began, and their seed. With
+    /// `None`, the schedule covers the whole run.
     pub fork: Option<(u64, Seed)>,
 }
 
-/// A decision. Nodes and services are numbered: first the nodes in the cluster's order, then the services in the order of
-/// [`services::NAMES`].
+/// A decision. Nodes and services are numbered: first the nodes in the cluster's order, then the services in
+/// the order of [`services::NAMES`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Entry {
-    /// A node is started so long after the beginning.
+    /// A node starts with a delay.
     Start {
-        /// Which node.
+        /// The node's index.
         node: usize,
-        /// After how many nanoseconds.
+        /// The delay from the beginning of the run.
         after_ns: u64,
     },
-    /// A link between two nodes is cut or slow for good.
+    /// A link between two nodes is cut or slow for the whole run.
     Link {
-        /// The sender.
+        /// The index of the sending node.
         src: usize,
-        /// The receiver.
+        /// The index of the receiving node.
         dest: usize,
-        /// What is wrong with it.
+        /// Whether the link is cut or slow.
         flaw: Flaw,
     },
     /// An operation begins.
     Operation(Operation),
     /// A fault begins, and perhaps ends.
     Fault(Episode),
-    /// Something becomes of a message.
+    /// A message is lost, delayed, duplicated or otherwise treated unusually.
     Message(Message),
-    /// A node that has something to do waits for its turn.
+    /// A runnable node has a scheduling delay.
     Turn {
-        /// Which node.
+        /// The node's index.
         node: usize,
-        /// Its how manyth turn, from 1.
+        /// Which of the node's turns is delayed, counted from 1.
         nth: u32,
-        /// For how many nanoseconds.
+        /// The duration of the delay.
         after_ns: u64,
     },
-    /// A disk takes another time than usual to sync.
+    /// A disk sync has a non-default latency.
     Sync {
-        /// Whose.
+        /// The index of the disk's node.
         node: usize,
-        /// Its how manyth sync, from 1.
+        /// Which of the node's syncs is affected, counted from 1.
         nth: u32,
-        /// How many milliseconds it takes.
+        /// The latency of the sync.
         after_ms: u64,
     },
-    /// A crash keeps some of what was written and not synced.
+    /// Some unsynced writes survive a crash.
     Crash {
-        /// Whose.
+        /// The index of the crashed node.
         node: usize,
-        /// Its how manyth crash, from 1.
+        /// Which of the node's crashes is affected, counted from 1. Only crashes with unsynced writes count.
         nth: u32,
-        /// What it keeps.
+        /// The unsynced writes that survive.
         kept: Kept,
     },
 }
 
-/// What can be wrong with a link for good.
+/// A link fault that lasts for the whole run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flaw {
-    /// It carries nothing.
+    /// The link drops every message.
     Cut,
-    /// It is slow.
+    /// The link has a higher latency.
     Slow,
 }
 
 /// An operation of the load.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Operation {
-    /// When it is due, in nanoseconds since the load began. It begins as soon as its worker is free.
+    /// When the operation is due, in nanoseconds since the load began. It begins as soon as its worker is
+    /// free.
     pub at_ns: u64,
-    /// Who does it.
+    /// The index of the worker that runs the operation.
     pub worker: usize,
-    /// Whether anybody else who talks to the same node may do it.
+    /// Whether any other worker of the same node may run the operation instead.
     pub is_for_any: bool,
-    /// What.
+    /// The operation's name and argument.
     pub invocation: Invocation,
 }
 
-/// A message between servers, and what is not plain about it.
+/// A message between servers, and how its delivery differs from the default.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// Which one.
+    /// Identifies the message by its link and sequence number.
     pub name: MessageName,
-    /// What becomes of it.
+    /// How the message's delivery differs from the default.
     pub fate: Fate,
 }
 
-/// The name of a node or a service by its place, as [`MessageName`] has it.
+/// The name of the node or service with index `place`, numbered as in [`MessageName`].
 pub fn server(nodes: &[String], place: usize) -> &str {
     nodes.get(place).map_or_else(|| services::NAMES[place - nodes.len()], String::as_str)
 }
 
-/// A message's name: the how manyth from one server to another.
+/// Identifies a message as the nth from one server to another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MessageName {
-    /// The sender.
+    /// The index of the sending node or service.
     pub src: u32,
-    /// The receiver.
+    /// The index of the receiving node or service.
     pub dest: u32,
-    /// From 1, in the order in which they are sent, lost ones included.
+    /// The message's position on its link in send order, counted from 1. Lost messages count too.
     pub nth: u32,
 }
 
-/// What becomes of a message, where that is not plain.
+/// How a message's delivery differs from the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fate {
-    /// It is lost.
+    /// Whether the network drops the message.
     pub is_lost: bool,
-    /// How long it travels, in milliseconds, if not as long as its link usually takes.
+    /// The message's latency, if it differs from the link's default.
     pub latency_ms: Option<u64>,
-    /// It arrives a second time, after so many milliseconds.
+    /// The latency of a second copy, if the message is duplicated.
     pub again_ms: Option<u64>,
-    /// It is a reply of seq-kv, which looks so many versions back.
+    /// For a reply from `seq-kv`, how many versions the served state is behind the newest.
     pub versions_back: u64,
-    /// It is a reply of lww-kv, which asks, tells or is told these replicas in turn, and then the first.
+    /// For a reply from `lww-kv`, the replicas that the service chooses, in order. Any further choice is
+    /// replica 0.
     pub replicas: Vec<usize>,
 }

@@ -1,5 +1,5 @@
-//! Decisions as JSON, an object each: `host/docs/schedule.md` says what can stand in them. Moments are in seconds since the
-//! load began, durations in milliseconds.
+//! Reads and writes schedule entries as JSON objects, in the format of `host/docs/schedule.md`. Times are in
+//! seconds since the load began, and durations are in milliseconds.
 
 mod faults;
 
@@ -18,17 +18,17 @@ use crate::disks::Kept;
 use crate::nemesis::FaultEpisode;
 use crate::workload::{Invocation, Options, Workload};
 
-/// Between the two ends of a message or a link.
+/// The separator between the sender and the receiver of a message or a link.
 const ARROW: &str = " -> ";
 
-/// The names that stand for numbers in a schedule.
+/// Converts between schedule entries, which use indices, and their JSON form, which uses names.
 #[derive(Clone, Copy)]
 pub struct Names<'a> {
     options: &'a Options,
     workload: &'a dyn Workload,
 }
 
-/// By the name that shows what an entry is about, what else can stand there.
+/// The key that identifies each kind of entry, with the other keys that this kind allows.
 const KINDS: [(&str, &str); 9] = [
     ("f", "at worker node value seek-to-beginning"),
     ("fault", "at until kind nodes isolated cut probability clocks key failure age-ms stagger-ms"),
@@ -41,7 +41,7 @@ const KINDS: [(&str, &str); 9] = [
     ("link", "always"),
 ];
 
-/// Fails if a part of an entry would be passed over, because it belongs to another kind.
+/// Rejects keys that belong to another kind of entry, and would otherwise be silently ignored.
 fn check_parts(text: &str) -> Result<(), String> {
     let mut parts: SmallVec<[RawStr<'_>; 8]> = SmallVec::new();
     json::scan_object(text, |member| parts.push(member.key)).map_err(|error| error.to_string())?;
@@ -64,7 +64,7 @@ fn check_parts(text: &str) -> Result<(), String> {
     }
 }
 
-/// Everything that can stand in an entry.
+/// The JSON form of an entry, with the keys of every kind.
 #[derive(Default, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields, default)]
 struct Written {
@@ -94,7 +94,7 @@ struct Written {
     nodes: Option<Vec<String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     isolated: Option<Vec<String>>,
-    /// By receiver, the senders it does not hear.
+    /// For each receiver, the senders whose messages are dropped.
     #[serde(skip_serializing_if = "Option::is_none")]
     cut: Option<BTreeMap<String, Vec<String>>>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -135,12 +135,12 @@ struct Written {
     sync: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     crash: Option<String>,
-    /// Places of writes since the last sync, from 0.
+    /// The unsynced writes that survive a crash, numbered from 0 since the last sync.
     #[serde(skip_serializing_if = "Option::is_none")]
     kept: Option<Vec<u32>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     torn: Option<Torn>,
-    /// Which of its keys a disk cannot read any more.
+    /// The index of the key that a `corrupt` fault makes unreadable.
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<u64>,
 
@@ -150,17 +150,17 @@ struct Written {
     always: Option<String>,
 }
 
-/// Where the last value that a crash keeps is cut off.
+/// Where the last write that survives a crash is truncated.
 #[derive(Clone, Copy, Deserialize, Serialize)]
 #[serde(untagged)]
 enum Torn {
-    /// In the middle, if at all.
+    /// `true` truncates the value in the middle, and `false` keeps all of it.
     Is(bool),
-    /// After this share of it.
+    /// This fraction of the value survives.
     After(f64),
 }
 
-/// How wrong a clock is.
+/// A clock's skew: its offset and its drift.
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 struct Clock {
@@ -170,25 +170,25 @@ struct Clock {
     gain_ppm: i64,
 }
 
-/// Integers keep all their digits.
+/// Deserializes a value from its raw JSON text, so that large integers keep all their digits.
 fn value<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
     let text = Box::<RawValue>::deserialize(deserializer)?;
     Value::from_json(text.get()).map(Some).map_err(serde::de::Error::custom)
 }
 
-/// What is wrong with a text, without the position in it: whoever reads the file knows the line.
+/// The message of a JSON error without its position, because the caller reports the line of the file.
 pub fn complaint(error: &serde_json::Error) -> String {
     error.to_string().split(" at line ").next().unwrap_or_default().to_owned()
 }
 
-/// The names of a schedule for this workload and these options.
+/// Reading and writing of schedule entries.
 impl<'a> Names<'a> {
-    /// Names of nodes, workers and operations.
+    /// Creates a converter for the nodes and workers of `options`, and the operations of `workload`.
     pub fn new(options: &'a Options, workload: &'a dyn Workload) -> Names<'a> {
         Names { options, workload }
     }
 
-    /// Reads an entry. Fails, in words, where it makes no sense.
+    /// Parses and validates one JSON entry. The error is a message for the user.
     pub fn read(self, text: &str) -> Result<Entry, String> {
         let written: Written = serde_json::from_str(text).map_err(|error| complaint(&error))?;
         check_parts(text)?;
@@ -313,7 +313,7 @@ impl<'a> Names<'a> {
         place.ok_or_else(|| format!("unknown node {name}; the nodes are {}", nodes.join(", ")))
     }
 
-    /// Both ends of a message or a link.
+    /// Parses `n1 -> n2` into the indices of the sender and the receiver.
     fn servers(self, ends: &str) -> Result<(usize, usize), String> {
         let (src, dest) =
             ends.split_once(ARROW).ok_or_else(|| format!("`{ends}` must have the form \"n1 -> n2\""))?;
@@ -336,7 +336,8 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// Writes an operation as [`Written`] has it. Of these there may be a million, so nothing is copied.
+    /// Writes an operation in the format of [`Written`] without building one, because a schedule may have a
+    /// million operations.
     fn write_operation(self, operation: &Operation, out: &mut impl io::Write) -> io::Result<()> {
         let Operation { at_ns, worker, is_for_any, invocation } = operation;
         let Invocation { f, value, seek_to_beginning } = invocation;
@@ -384,7 +385,7 @@ impl<'a> Names<'a> {
                 crash: Some(name(*node)),
                 nth: Some(*nth),
                 kept: Some(kept.writes.clone()),
-                // As older files have it.
+                // A write that is torn in the middle is stored as `true`, the form that older schedules use.
                 torn: kept
                     .torn_after
                     .map(|share| if share == 0.5 { Torn::Is(true) } else { Torn::After(share) }),
@@ -414,7 +415,7 @@ impl<'a> Names<'a> {
     }
 }
 
-/// A moment in seconds since the load began, as nanoseconds.
+/// Validates the time in the key `name`, and converts it from seconds to nanoseconds.
 fn moment_ns(name: &str, seconds: Option<f64>) -> Result<u64, String> {
     let seconds = seconds
         .ok_or_else(|| format!("`{name}` is missing; it is a time in seconds since the load began"))?;

@@ -1,6 +1,6 @@
-//! `--awkward-values`: wraps a built-in workload, and replaces its keys and values in requests with ones that serialization
-//! code often gets wrong. Replies are translated back, so histories and schedules keep their small, readable numbers. A reply
-//! with a key or value that no request contained is a violation.
+//! `--awkward-values`: wraps a built-in workload, and replaces its keys and values in requests with ones that
+//! serialization code often gets wrong. Replies are translated back, so histories and schedules keep their
+//! small, readable numbers. A reply with a key or value that no request contained is a violation.
 
 mod values;
 
@@ -15,10 +15,11 @@ use super::{Clients, Draws, Final, Invocation, Malformed, OperationKind, Step, W
 
 pub use self::values::ValueKind;
 
-/// The deepest message that serde_json parses by default. A node that wraps such a message in a record cannot read it back.
+/// The deepest message that serde_json parses by default. A node that wraps such a message in a record cannot
+/// read it back.
 const MESSAGE_DEPTH: usize = 127;
 
-/// What a place in a message holds.
+/// Whether a position in a message holds a key or a value.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Slot {
     Key,
@@ -33,7 +34,7 @@ pub(super) type Visitor<'v> = dyn FnMut(Slot, &mut Value) + 'v;
 /// Where a workload's messages have keys and values.
 #[derive(Clone, Copy)]
 pub(super) struct Layout {
-    /// The levels of JSON around a value in the deepest reply.
+    /// The number of JSON nesting levels around a value in the workload's deepest reply.
     pub depth: usize,
     /// Visits the keys and values in one field of a request or a reply, given the field's name.
     pub visit_field: fn(&str, &mut Value, &mut Visitor<'_>),
@@ -47,12 +48,12 @@ impl Layout {
     }
 }
 
-/// The entries of an object, or none.
+/// The entries of an object. Empty for any other value.
 pub(super) fn entries(value: &mut Value) -> &mut [(Value, Value)] {
     if let Value::Map(entries) = value { entries } else { &mut [] }
 }
 
-/// The items of a list, or none.
+/// The items of a list. Empty for any other value.
 pub(super) fn items(value: &mut Value) -> &mut [Value] {
     if let Value::Long(_) = value {
         *value = value.elements().into_iter().flatten().cloned().collect();
@@ -74,15 +75,15 @@ pub(super) struct AwkwardWorkload {
     inner: Box<dyn Workload>,
     layout: Layout,
     kinds: Vec<ValueKind>,
-    /// The plain form of everything that has been sent.
+    /// Maps each key and value that was sent back to the workload's original.
     originals: HashMap<(Slot, Value), Value>,
-    /// By worker: something unknown in a reply to its current operation.
+    /// For each worker, a key or value that no client sent but that its current operation received.
     unknown: HashMap<usize, (Slot, Value)>,
     violation: Option<Finding>,
 }
 
 impl AwkwardWorkload {
-    /// Without `kinds`, keys and values become scattered integers.
+    /// Wraps `inner`. If `kinds` is empty, keys and values become scattered integers.
     pub fn new(inner: Box<dyn Workload>, layout: Layout, kinds: &[ValueKind]) -> AwkwardWorkload {
         let (originals, unknown) = Default::default();
         AwkwardWorkload { inner, layout, kinds: kinds.to_vec(), originals, unknown, violation: None }
@@ -90,7 +91,8 @@ impl AwkwardWorkload {
 
     fn awkward(&self, slot: Slot, number: u32) -> Value {
         let kind = self.kinds.get(number as usize % self.kinds.len().max(1));
-        // A node may refuse an extreme value. Few values and no keys are extreme, so most operations still succeed.
+        // A node may refuse an extreme value. Few values and no keys are extreme, so most operations still
+        // succeed.
         let is_extreme = slot == Slot::Value && (1..=self.kinds.len()).contains(&(number as usize));
         let max_depth = is_extreme.then(|| MESSAGE_DEPTH - self.layout.depth);
         let value = kind.map_or_else(|| values::scattered(number), |kind| kind.value(number, max_depth));
@@ -106,7 +108,7 @@ impl AwkwardWorkload {
         let Ok(mut body) = Value::from_json(text) else { return step };
         self.layout.visit(&mut body, &mut |slot, place| {
             let plain = mem::take(place);
-            // A scenario may contain any value. One without a number of its own is sent as it is.
+            // A scenario may contain any value. One that maps to no unique number is sent unchanged.
             let awkward = number_of(&plain).map(|number| (slot, self.awkward(slot, number)));
             let awkward = awkward.filter(|sent| self.originals.get(sent).is_none_or(|other| *other == plain));
             *place = awkward.map_or_else(|| plain.clone(), |(_, value)| value);

@@ -1,6 +1,6 @@
-//! Operations that the simulator chooses itself: liveness probes, and the sparse load of rounds. Both need to know which
-//! operations write and which read observes a write. A built-in workload provides that by implementing [`Probes`]; a workload
-//! component's operations are taken as it generates them.
+//! Operations that the simulator chooses itself: liveness probes, and the sparse load of rounds. Both need to
+//! know which operations write and which read observes a write. A built-in workload provides that by
+//! implementing [`Probes`]; a workload component's operations are taken as it generates them.
 
 use std::ops::Deref;
 
@@ -8,15 +8,16 @@ use glomers_checker::history::{History, Value};
 
 use super::{Draws, Flags, Invocation, Workload};
 
-/// Operations drawn in search of a write or a read before any will do.
+/// The most operations that are generated in search of a write or a read.
 const MAX_DRAWS: usize = 16;
 
 /// The most keys that one read covers.
 const MAX_KEYS: usize = 8;
 
-/// How a workload's operations write and read its data. The defaults describe one object that `read` returns as a whole.
+/// How a workload's operations write and read its data. The defaults describe one object that `read` returns
+/// as a whole.
 pub(crate) trait Probes: Sync {
-    /// Whether an operation changes the data. An unknown one may.
+    /// Whether an operation may change the data. Unknown operations count as writes.
     fn is_write(&self, f: &str, _value: &Value) -> bool {
         f != "read"
     }
@@ -51,12 +52,12 @@ pub(crate) trait Probes: Sync {
         self.reads(keys).pop()
     }
 
-    /// The result of that read in a form that is equal on replicas that agree.
+    /// Normalizes the result of `convergent_read`, so that replicas that agree give equal strings.
     fn normalize(&self, result: &Value) -> String {
         result.to_string()
     }
 
-    /// Makes a probe's write add something that no node has, so that it has to be replicated.
+    /// Gives a probe's write a value that no node has yet, so that the value has to be replicated.
     fn freshen(&self, _write: &mut Invocation) {}
 
     /// Adapts a generated write to a sparse load. `last` keeps a value from one call to the next.
@@ -64,7 +65,7 @@ pub(crate) trait Probes: Sync {
         Some(write)
     }
 
-    /// The probes that replace these under some flags.
+    /// The implementation to use instead of this one under `flags`, if any.
     fn variant(&self, _flags: &Flags) -> Option<&'static dyn Probes> {
         None
     }
@@ -79,7 +80,7 @@ pub(crate) trait Probes: Sync {
         None
     }
 
-    /// Whether the workload has a weaker level, at which reads may be stale.
+    /// Whether the workload has a weaker consistency level, at which reads may be stale.
     fn may_allow_stale_reads(&self) -> bool {
         false
     }
@@ -94,7 +95,7 @@ pub(crate) trait Probes: Sync {
         false
     }
 
-    /// The keys that need a final read, or another one.
+    /// The keys whose final read is missing or must be repeated.
     fn unsettled_keys(&self, _history: &History) -> Vec<Value> {
         Vec::new()
     }
@@ -109,7 +110,7 @@ pub(crate) trait Probes: Sync {
 pub(super) struct Opaque;
 
 impl Probes for Opaque {
-    /// A component may rely on every operation that it generates being run.
+    /// Returns false, because a component may assume that every operation that it generates is run.
     fn may_discard(&self) -> bool {
         false
     }
@@ -149,7 +150,7 @@ impl Deref for Data {
     }
 }
 
-/// The end of a list of keys, as far as one read covers it.
+/// The last `MAX_KEYS` keys, which is as many as one read covers.
 pub(crate) fn latest(keys: &[Value]) -> &[Value] {
     &keys[keys.len().saturating_sub(MAX_KEYS)..]
 }
@@ -163,7 +164,7 @@ pub(crate) fn touch(keys: &mut Vec<Value>, key: &Value) {
 /// Generates single writes and the reads that observe them.
 #[derive(Debug, Default)]
 pub(crate) struct SparseLoad {
-    /// The keys written so far, the latest last.
+    /// The keys written so far, with the most recent last.
     keys: Vec<Value>,
     /// The state of [`Probes::sparse_write`].
     last_value: Option<Value>,

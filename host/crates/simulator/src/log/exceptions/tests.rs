@@ -6,7 +6,8 @@ use super::*;
 const TRACEBACK: &str =
     "Traceback (most recent call last):\n  File \"node.py\", line 16, in gossip\n    go()\n";
 
-/// Checks the only exception of a log between ordinary lines. `frame` is its innermost frame, or empty.
+/// Asserts that `log`, surrounded by ordinary lines, yields exactly this exception. `frame` is the expected
+/// innermost frame, or empty.
 #[track_caller]
 fn finds(log: &str, severity: Severity, reason: &str, frame: &str) {
     let log = Log::Text(format!("starting\n{log}\nReceived {{\"type\":\"read\"}}\n"));

@@ -1,4 +1,4 @@
-//! The one sentence that says why a server does not serve. It states only what the simulator has seen.
+//! Diagnoses in one sentence why a server does not serve requests, using only the simulator's observations.
 
 use glomers_protocol::quote;
 use glomers_protocol::segment::client_of;
@@ -11,11 +11,11 @@ use crate::log::Line;
 use crate::machines::Ports;
 use crate::outcome::Limitation;
 
-/// What to do if a node expects its peers on its own machine.
+/// The advice for a node that expects its peers on its own machine.
 const LOCALHOST_PEERS: &str = "Each node has a machine of its own, so pass the other nodes' names, as with \
      {peers}. Clusters that hard-code localhost ports are out of scope";
 
-/// What to do if a server's replies come after its client has given up.
+/// The advice for a server whose replies arrive after its client has timed out.
 const SLOW_SERVER: &str = "If the server is only slow, raise the client's `timeout`";
 
 /// Words with which flag parsers reject a command line.
@@ -30,7 +30,7 @@ pub(super) struct Diagnosis {
     pub is_wrong_address: bool,
 }
 
-/// Why the client program of `node` got no service. The first cause that applies is the closest to the root.
+/// Diagnoses why the client program of `node` was not served. Root causes are tried before their symptoms.
 pub(super) fn of(facts: &Facts<'_>, node: usize, crash: Option<&Crash>) -> Diagnosis {
     let (name, client) = (&facts.nodes[node], client_of(&facts.nodes[node]));
     let mut own: Vec<&Route> = facts.routes.iter().filter(|route| route.from == client).collect();
@@ -44,7 +44,8 @@ pub(super) fn of(facts: &Facts<'_>, node: usize, crash: Option<&Crash>) -> Diagn
         .chain(between_peers)
         .filter(|route| route.is_unreached() && (route.refused > 0 || route.is_udp))
         .collect();
-    // An early crash ends the run while the other nodes may still be opening their ports.
+    // After a crash, consider only the crashed node's connections: the run may have ended before the other
+    // nodes opened their ports.
     let mut settled = failing.iter().filter(|route| crash.is_none_or(|crash| crash.node == route.from));
     let loopback = failing.iter().find_map(|route| loopback_only(facts, route));
     if let Some(text) = loopback.or_else(|| settled.find_map(|route| wrong_port(facts, route))) {
@@ -98,7 +99,8 @@ fn loopback_only(facts: &Facts<'_>, route: &Route) -> Option<String> {
     ))
 }
 
-/// The target listens on a port that nobody uses, and not on the one that was dialled.
+/// Diagnoses a target that does not listen on the dialled port, but does listen on one that was never
+/// dialled.
 fn wrong_port(facts: &Facts<'_>, route: &Route) -> Option<String> {
     let ports: Vec<u16> = ports_of(facts, route)?.listeners.iter().map(|address| address.port()).collect();
     let is_used = |port: &u16| facts.routes.iter().any(|other| other.to == route.to && other.port == *port);
@@ -117,7 +119,7 @@ fn wrong_port(facts: &Facts<'_>, route: &Route) -> Option<String> {
 
 fn closed_port(facts: &Facts<'_>, route: &Route) -> Option<String> {
     let (listeners, to) = (&ports_of(facts, route)?.listeners, &route.to);
-    // Two peers need only one connection.
+    // A refusal is harmless if the two peers connected in the other direction.
     let is_way_back = |other: &Route| other.from == *to && other.to == route.from && other.accepted > 0;
     Some(match listeners.iter().any(|address| address.port() == route.port) {
         true if route.is_udp || facts.routes.iter().any(is_way_back) => return None,
@@ -129,9 +131,10 @@ fn closed_port(facts: &Facts<'_>, route: &Route) -> Option<String> {
     })
 }
 
-/// A request that keeps getting no reply. Other replies, such as a follower's refusal, are then not the cause.
+/// Describes a request that repeatedly gets no reply. Other replies, such as a follower's refusal, are then
+/// not the cause.
 fn unanswered(route: &Route) -> Option<String> {
-    // The reply to the last request may still be on its way.
+    // Skip the last request, whose reply may still be in flight.
     let recent = route.exchanges.iter().rev().skip(1).take(RECENT_EXCHANGES);
     let repeated = recent.filter(|exchange| exchange.reply.is_empty()).nth(1)?;
     let (target, request) = (route.target(), excerpt_of(&repeated.request));
@@ -141,7 +144,7 @@ fn unanswered(route: &Route) -> Option<String> {
     ))
 }
 
-/// What the client and a server said to each other.
+/// Describes how the server responded to the client on this route.
 fn conversation(route: &Route) -> String {
     let target = route.target();
     let reply = route.exchanges.iter().rfind(|exchange| !exchange.reply.is_empty());
@@ -163,7 +166,8 @@ fn conversation(route: &Route) -> String {
     }
 }
 
-/// A node that expects a server of the cluster on its own machine, and a clause about it that follows its name.
+/// Finds a node or client program that dialled `localhost` on a port on which a server of the cluster
+/// listens.
 pub(super) fn localhost(nodes: &[String], ports: &[Ports]) -> Option<Limitation> {
     let listener = |port: &u16| {
         ports.iter().position(|other| other.listeners.iter().any(|address| address.port() == *port))
@@ -191,13 +195,13 @@ pub(super) fn usage(facts: &Facts<'_>, node: usize) -> Option<String> {
     Some(format!("it exited with a usage message, so check `args` of [server]: {}", quote(line.trim())))
 }
 
-/// The first line of the usage message with which a log ends, or the complaint before it.
+/// The index of the usage message that ends a log, or of the error line directly before that message.
 pub(super) fn start_of_usage(lines: &[Line]) -> Option<usize> {
     let is_heading = |line: &Line| {
         let text = line.text.trim_start_matches(|letter: char| !letter.is_alphabetic()).to_lowercase();
         text.starts_with("usage:") || text.starts_with("usage of ")
     };
-    // Logs have whole milliseconds, and the simulator may delay a thread by a fraction of one.
+    // Allow 10 ms between lines, because timestamps are rounded and the simulator may delay a thread.
     let is_last_output =
         |line: &Line| lines.last().is_some_and(|last| last.time_ns - line.time_ns <= 10_000_000);
     let heading = lines.iter().rposition(is_heading).filter(|at| is_last_output(&lines[*at]))?;

@@ -1,4 +1,4 @@
-//! The lines below a diagnosis: who listens where, who dialled what, the raw replies, and the end of the logs.
+//! Formats the evidence for a diagnosis: listening ports, connection attempts, raw replies and log tails.
 
 use glomers_checker::checker::verdict::plain_seconds;
 use glomers_protocol::segment::client_of;
@@ -9,14 +9,15 @@ use super::routes::{Exchange, Route};
 use super::{CLIENT_LINE, Facts};
 use crate::log::Line;
 
-/// The most entries in a list of names, and in each section.
+/// The most entries in a list of names. The next constants limit each section of the evidence.
 const MAX_NAMES: usize = 5;
 const MAX_ROUTES: usize = 12;
 const MAX_EXCHANGES: usize = 3;
 const MAX_SERVER_LINES: usize = 8;
 const MAX_CLIENT_LINES: usize = 4;
 
-/// The characters that are shown of each end of a long payload. An HTTP reply has its status first and its reason last.
+/// The characters that are shown of each end of a long payload. An HTTP reply has its status first and its
+/// reason last.
 const PAYLOAD_END: usize = 90;
 
 /// The evidence for a run in which `node` did not serve.
@@ -40,7 +41,7 @@ pub(super) fn of(facts: &Facts<'_>, node: usize) -> Vec<String> {
     sections.into_iter().flat_map(section).collect()
 }
 
-/// One line for the nodes that have the same ports.
+/// Lists the listening ports, with one line for each group of nodes that have the same ports.
 fn listeners(facts: &Facts<'_>) -> Vec<String> {
     let mut groups: Vec<(String, Vec<String>)> = Vec::new();
     for (node, ports) in facts.nodes.iter().zip(facts.ports) {
@@ -112,7 +113,8 @@ pub(super) fn excerpt_of(bytes: &[u8]) -> String {
     format!("\"{}\"", excerpt(&text, usize::MAX))
 }
 
-/// The last lines of a log. Lines that differ only in their numbers appear once, so that a retry loop hides nothing.
+/// The last lines of a log. Lines that differ only in their numbers appear once, so that a retry loop hides
+/// nothing.
 fn last_lines(lines: &[Line], prefix: &str, most: usize) -> Vec<String> {
     let mut kinds: Vec<(String, &Line, usize)> = Vec::new();
     for line in lines.iter().rev() {

@@ -1,4 +1,4 @@
-//! Sums up the segments of a journal by route: who dialled which port, with what result, and what was said.
+//! Summarizes a journal's socket segments by route: the connection attempts, their results and the payloads.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use glomers_protocol::segment::{Kind, Segment, node_of_client};
 
 use crate::journal::Journal;
 
-/// The bytes that are kept of a request or a reply.
+/// The most bytes that are kept of a request or a reply.
 const MAX_KEPT: usize = 4 << 10;
 
 /// The connections, or the datagrams, from one machine to one port of another.
@@ -22,11 +22,11 @@ pub(super) struct Route {
     pub refused: usize,
     /// The connections that the listening end closed or reset first, without a reply.
     pub dropped: usize,
-    /// In the order in which they began.
+    /// The requests and their replies, in the order in which they began.
     pub exchanges: Vec<Exchange>,
 }
 
-/// What the dialling end sent, and what came back before it sent more. Either may be empty.
+/// The bytes that the dialling end sent, and those it received before sending more. Either may be empty.
 #[derive(Default)]
 pub(super) struct Exchange {
     pub request: Vec<u8>,
@@ -35,7 +35,7 @@ pub(super) struct Exchange {
 
 struct Connection {
     route: usize,
-    /// Its latest exchange, as an index into those of the route.
+    /// The connection's latest exchange, as an index into `Route::exchanges`.
     exchange: Option<usize>,
     is_answered: bool,
     is_over: bool,
@@ -52,7 +52,7 @@ impl Route {
         self.exchanges.iter().any(|exchange| !exchange.reply.is_empty())
     }
 
-    /// Whether the port never showed that it is open.
+    /// Whether the port never accepted a connection or, for UDP, never replied.
     pub fn is_unreached(&self) -> bool {
         if self.is_udp { !self.has_replies() } else { self.accepted == 0 }
     }
@@ -81,7 +81,8 @@ impl Route {
         }
     }
 
-    /// Only the first exchange between servers is kept, because there may be very many.
+    /// Appends bytes to the connection's current exchange, or starts a new one. Between servers, no exchange
+    /// is added after the first reply, because there may be very many.
     fn add_payload(&mut self, connection: &mut Connection, bytes: &[u8], is_reply: bool) {
         let current = connection.exchange.filter(|at| is_reply || self.exchanges[*at].reply.is_empty());
         if current.is_none() && !self.is_from_client() && self.has_replies() {

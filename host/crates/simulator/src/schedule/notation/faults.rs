@@ -1,4 +1,4 @@
-//! Faults as JSON: what can stand in an entry that has `fault`.
+//! Reads and writes the schedule entries for faults and operator actions.
 
 use super::{Clock, Names, Written, moment_ns};
 use crate::nemesis::{
@@ -9,7 +9,7 @@ use crate::operator;
 use crate::random::Probability;
 use crate::schedule::Entry;
 
-/// Fails if a part would be passed over, because it belongs to another fault.
+/// Rejects keys that belong to another kind of fault, and would otherwise be silently ignored.
 fn check_parts(written: &Written) -> Result<(), String> {
     let fault = written.fault.as_deref().unwrap_or_default();
     let own: &[&str] = match fault {
@@ -46,7 +46,7 @@ fn check_parts(written: &Written) -> Result<(), String> {
     }
 }
 
-/// The parameters of a fault that has victims.
+/// The JSON fields for a node fault's parameters, other than its targets.
 fn parameters(action: &FaultAction) -> Written {
     let mut written = Written::default();
     match *action {
@@ -152,7 +152,7 @@ impl Names<'_> {
         })
     }
 
-    /// What a partition cuts: the links that are named, or all from and to the nodes that are isolated.
+    /// The links that a partition cuts: those in `cut`, or all between the `isolated` nodes and the others.
     fn cut(self, written: &Written) -> Result<Links, String> {
         let count = self.options.nodes.len();
         if let Some(isolated) = &written.isolated {
@@ -206,7 +206,8 @@ impl Names<'_> {
         };
         Written {
             at: Some(*from_ns as f64 / 1e9),
-            // Without it what can last does, to the end.
+            // Omit a zero-length `until` only for instantaneous faults. Any other fault would then last to
+            // the end.
             until: until_ns
                 .filter(|until_ns| until_ns != from_ns || action.end().is_some())
                 .map(|until_ns| until_ns as f64 / 1e9),

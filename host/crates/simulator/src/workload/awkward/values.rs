@@ -1,5 +1,5 @@
-//! The awkward value that stands for a number. The mapping is one-to-one and does not depend on the seed, so a schedule
-//! replays and shrinks with the same values.
+//! Maps numbers to values that are hard to serialize. The mapping is one-to-one and does not depend on the
+//! seed, so a schedule replays and shrinks with the same values.
 
 use clap::ValueEnum;
 use glomers_checker::history::Value;
@@ -12,11 +12,11 @@ use super::super::operation::Draws;
 /// Characters that break escaping, C strings, UTF-16 and Unicode normalization.
 const UNICODE: &str = "é e\u{301} ß 漢 🦀 \"\\/\n\t\0\u{2028}\u{feff}";
 
-/// Longer than the 64 KiB that many line buffers and 16-bit length fields hold.
+/// The size of the largest value. It exceeds the 64 KiB that many line buffers and 16-bit length fields hold.
 const LARGEST_BYTES: usize = 70_000;
 const LARGE_BYTES: usize = 500;
 
-/// The depth of all nested values except the first.
+/// The depth of nested values, except the one that has the maximum depth.
 const DEPTH: usize = 12;
 
 /// A kind of value that serialization code often changes or rejects.
@@ -61,8 +61,8 @@ impl ValueKind {
     }
 }
 
-/// A double that comes out wrong when a parser divides its digits by a power of ten, as fast parsers do. It is between
-/// `number + 1` and `number + 2` billionths.
+/// A double that comes out wrong when a parser divides its digits by a power of ten, as fast parsers do. It
+/// is between `number + 1` and `number + 2` billionths.
 fn float(number: u32) -> f64 {
     let parse = |text: &str| text.parse::<f64>().expect("it is a number");
     let is_hard = |float: &f64| {
@@ -75,9 +75,9 @@ fn float(number: u32) -> f64 {
     floats.find(is_hard).expect("the sequence is endless")
 }
 
-/// An integer that shows neither the size nor the order of `number`. It is small enough for a bit set.
+/// Maps `number` to a distinct integer, without preserving order. The result is small enough for a bit set.
 pub(super) fn scattered(number: u32) -> Value {
-    // Multiplication permutes the remainders of a prime.
+    // Multiplication modulo a prime is a permutation, so the mapping is one-to-one.
     const PRIME: i64 = 8_999;
     let (block, rest) = (i64::from(number) / PRIME, i64::from(number) % PRIME);
     Value::Int(1_000 + block * PRIME + (rest + 1) * 5_563 % PRIME)

@@ -1,43 +1,44 @@
-//! What clients committed, and what nodes answer to `list_committed_offsets`. Maelstrom does not look at it, and its
-//! history does not show it; so it is followed here, and what cannot be right becomes a warning.
+//! Compares the replies to `list_committed_offsets` with the clients' commits, and warns about impossible
+//! offsets. Maelstrom neither checks these replies nor records them in its history.
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
 
 use super::{BTreeMap, Offsets, Op, Value};
 
-/// How many warnings are told.
+/// The most warnings that are reported individually.
 const TOLD: usize = 8;
 
-/// How long a commit may take to reach the other nodes. No challenge requires a replica to be current, and many gossip once a second.
+/// How long a commit may take to reach the other nodes. No challenge requires a replica to be current, and
+/// many gossip once a second.
 const LAG_NS: u64 = 2_000_000_000;
 
-/// This many answers that lack a committed offset, without one that has it, make the run unproven.
+/// The run is unproven if this many replies omit a committed offset and no reply returns one.
 const MIN_QUESTIONS: usize = 5;
 
-/// All commits of a run, each key for itself, and the questions that are open.
+/// Tracks each key's commits, and the pending `list_committed_offsets` requests.
 pub(super) struct Commits {
-    /// Counts requests and acknowledgements, as a clock.
+    /// A logical clock that advances with each commit request and acknowledgement.
     now: u64,
     /// When the latest operation ended.
     time_ns: u64,
     /// The number of nodes. Workers are assigned to them in turn.
     nodes: usize,
-    /// Those that the last word of may still be, for each key.
+    /// For each key, the commits that may still be the latest on some node.
     current: BTreeMap<String, Vec<Commit>>,
-    /// The highest offset of each key that anybody tried to commit.
+    /// The highest offset of each key that any client tried to commit.
     highest: Offsets,
-    /// For each worker the commit it waits for: since when, and of what.
+    /// Each worker's pending commit, with its logical start time and its offsets.
     pending: Vec<Option<(u64, Offsets)>>,
-    /// For each worker, while it waits for a list, the keys and the lowest offset that each may have.
+    /// For each worker's pending `list_committed_offsets`, the keys and the lowest acceptable offset of each.
     asked: Vec<Option<BTreeMap<String, Option<i64>>>>,
-    /// For each worker what was wrong with the answer to the operation in hand.
+    /// Each worker's warnings about its pending operation. They are reported when the operation completes.
     unplaced: Vec<Vec<String>>,
     warnings: Vec<Finding>,
     more: usize,
-    /// How often a node was asked about a key of which it had to know a committed offset above 0.
+    /// How many times a node was asked for a key that should have had a committed offset above 0.
     questions: usize,
-    /// Whether one of these answers had such an offset.
+    /// Whether any reply that `questions` counts returned an acceptable offset.
     has_recalled: bool,
 }
 
@@ -48,18 +49,18 @@ struct Commit {
     began: u64,
     began_ns: u64,
     acknowledged: Option<u64>,
-    /// When every node must know of it.
+    /// The time by which the commit must be visible on every node.
     due_ns: Option<u64>,
 }
 
 impl Commit {
-    /// Whether `node` must know of it at this time.
+    /// Whether the commit must be visible on `node` at `time_ns`. `None` stands for every node.
     fn is_due(&self, node: Option<usize>, time_ns: u64) -> bool {
         (node == Some(self.node) && self.acknowledged.is_some())
             || self.due_ns.is_some_and(|due| due <= time_ns)
     }
 
-    /// Whether `node` had to know of it before `later` began.
+    /// Whether this commit had to be visible on `node` before `later` began.
     fn precedes(&self, later: &Commit, node: Option<usize>) -> bool {
         (node == Some(self.node) && self.acknowledged.is_some_and(|acknowledged| acknowledged < later.began))
             || self.is_due(None, later.began_ns)
@@ -84,7 +85,7 @@ impl Commits {
         }
     }
 
-    /// A worker sends a commit.
+    /// Records that a worker has sent a commit.
     pub fn begin(&mut self, worker: usize, offsets: &Offsets) {
         self.now += 1;
         for (key, offset) in offsets {
@@ -105,7 +106,7 @@ impl Commits {
         self.pending[worker] = Some((self.now, offsets.clone()));
     }
 
-    /// A worker's commit is acknowledged. [`place`](Self::place) follows, with the time.
+    /// Records that a worker's commit was acknowledged. [`place`](Self::place) supplies the time afterwards.
     pub fn acknowledge(&mut self, worker: usize) {
         self.now += 1;
         let Some((began, offsets)) = &self.pending[worker] else { return };
@@ -116,8 +117,8 @@ impl Commits {
         }
     }
 
-    /// A worker asks for the committed offsets of these keys. Its node must know the commits that it acknowledged itself, and those
-    /// that any node acknowledged at least [`LAG_NS`] ago.
+    /// Records that a worker asks for the committed offsets of these keys. Its node must know the commits
+    /// that it acknowledged itself, and those that any node acknowledged at least [`LAG_NS`] ago.
     pub fn ask<'k>(&mut self, worker: usize, keys: impl Iterator<Item = &'k str>) {
         let (node, time_ns) = (Some(worker % self.nodes), self.time_ns);
         let mut floor = |key: &str| {
@@ -132,7 +133,8 @@ impl Commits {
         self.asked[worker] = Some(keys.map(|key| (key.to_owned(), floor(key))).collect());
     }
 
-    /// The answer. It may be any commit that can have been the last one, or anything higher that was committed.
+    /// Checks a reply to `list_committed_offsets`. Each offset must lie between the lowest commit that may be
+    /// the latest and the highest attempted commit.
     pub fn answer(&mut self, worker: usize, listed: &Value) {
         for (key, floor) in self.asked[worker].take().unwrap_or_default() {
             let offset = listed.get(&key).and_then(Value::as_i64);
@@ -146,7 +148,7 @@ impl Commits {
             let told = Value::from(key.as_str());
             let told = told.told();
             let text = match (offset, floor) {
-                // Where none was committed, 0 says so as well: it is where a client begins.
+                // Accept 0 for a key without commits, because clients start at that offset.
                 (Some(offset), _) if offset > highest.unwrap_or(0) => match highest {
                     Some(highest) => format!(
                         "committed offset {offset} for key {told}, but the highest committed offset was {highest}"
@@ -167,7 +169,8 @@ impl Commits {
         }
     }
 
-    /// A worker's operation is over, and so it is known which one it was.
+    /// Completes a worker's operation: sets its commit's visibility deadline, and attaches its warnings to
+    /// `completion`.
     pub fn place(&mut self, worker: usize, completion: &Op) {
         self.time_ns = completion.time_ns;
         if let Some((began, offsets)) = self.pending[worker].take() {

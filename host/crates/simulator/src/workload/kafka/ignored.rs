@@ -1,5 +1,5 @@
-//! Records and checks what a kafka history omits: the offsets that a poll asked for, the messages of a poll
-//! whose commit did not succeed, and the offsets that nodes list as committed.
+//! Records and checks the data that a kafka history omits: the offsets that a poll asked for, the messages of
+//! a poll whose commit did not succeed, and the offsets that nodes list as committed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use glomers_checker::history::{History, Kind, Op, Value};
 
 use super::{Offsets, Polled, raise};
 
-/// The anomalies that a poll shows by its content, whatever its client did before and after it.
+/// The anomalies that a poll's messages prove regardless of its client's other operations.
 const CONTENT_ANOMALIES: [Anomaly; 6] = [
     Anomaly::G1a,
     Anomaly::UnwrittenRead,
@@ -33,9 +33,9 @@ pub(super) struct IgnoredReplies {
     sent: BTreeMap<String, BTreeSet<i64>>,
     /// The highest offsets of the commits that have ended without a definite error.
     committed: Offsets,
-    /// The suspects of the operations in flight, each with its worker.
+    /// The suspicious replies of the operations in flight, each with its worker.
     open: Vec<(usize, Suspect)>,
-    /// Those of completed operations, each with the index of its completion.
+    /// The suspicious replies of completed operations, each with the index of its completion.
     completed: Vec<(usize, Suspect)>,
     /// The messages of each poll whose commit did not succeed, by the index of its completion.
     discarded: BTreeMap<usize, Value>,
@@ -52,7 +52,7 @@ impl IgnoredReplies {
         }
     }
 
-    /// `in_flight` has the commits that have not ended.
+    /// Records the listed offsets that exceed every possible commit. `in_flight` holds the pending commits.
     pub fn note_listing(&mut self, worker: usize, listed: &Value, in_flight: &[&Offsets]) {
         for (key, offset) in listed.as_map().unwrap_or_default() {
             let (Some(key), Some(offset)) = (key.as_str(), offset.as_i64()) else { continue };
@@ -70,7 +70,8 @@ impl IgnoredReplies {
         raise(&mut self.committed, offsets);
     }
 
-    /// `uncommitted` is the result of a poll whose commit was not acknowledged.
+    /// Attaches a worker's suspicious replies to its completed operation. `uncommitted` is the result of a
+    /// poll whose commit was not acknowledged.
     pub fn complete(&mut self, worker: usize, completion: &Op, uncommitted: Option<Polled>) {
         let own = self.open.extract_if(.., |(other, _)| *other == worker);
         self.completed.extend(own.map(|(_, suspect)| (completion.index, suspect)));
