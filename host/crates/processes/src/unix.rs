@@ -7,9 +7,9 @@ mod descent;
 mod files;
 mod format;
 mod guard;
-mod kin;
 mod nats;
 mod pipes;
+mod process_tree;
 mod program;
 mod swaps;
 
@@ -31,14 +31,14 @@ use glomers_simulator::{log, offence};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use self::kin::ProcessTree;
 use self::pipes::Log;
+use self::process_tree::ProcessTree;
 use self::swaps::Swaps;
 
 pub use self::cluster::{cluster, swapping_cluster};
 pub use self::descent::is_ignored;
 pub use self::files::most_nodes;
-pub use self::kin::{end_on_signals, is_ending};
+pub use self::process_tree::{end_on_signals, is_ending};
 pub use self::program::{CannotRun, Engine, Program, in_path};
 
 /// The maximum number of lines queued for one process's stdin. Further lines are dropped.
@@ -76,7 +76,7 @@ pub struct Processes {
     /// The directory for data that must survive node restarts. See [`DATA`].
     data: Option<TempDir>,
     /// Counts this cluster as running, until `stop` drops the registration.
-    registration: Option<kin::Registration>,
+    registration: Option<process_tree::Registration>,
     /// Present if the nodes can swap their plugins.
     swaps: Option<Swaps>,
 }
@@ -142,8 +142,9 @@ impl Processes {
             flood: Flood { second: 0, lines: 0 },
         };
         let nodes = names.iter().map(slot).collect();
-        let (began, pending, data) = (Instant::now(), VecDeque::new(), kin::temporary_directory().ok());
-        let registration = Some(kin::Registration::new());
+        let (began, pending, data) =
+            (Instant::now(), VecDeque::new(), process_tree::temporary_directory().ok());
+        let registration = Some(process_tree::Registration::new());
         Processes { program, nodes, names, began, events, sender, pending, data, registration, swaps: None }
     }
 
@@ -167,7 +168,7 @@ impl Processes {
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
         let incarnation = self.nodes[node].incarnation;
-        let (mut child, kin) = ProcessTree::spawn(&mut command, &format!("{node}-{incarnation}"))?;
+        let (mut child, process_tree) = ProcessTree::spawn(&mut command, &format!("{node}-{incarnation}"))?;
         let log = Arc::new(self.nodes[node].log.for_restart());
         let stdin = child.stdin.take().expect("stdin is piped");
         let stdout = child.stdout.take().expect("stdout is piped");
@@ -183,14 +184,14 @@ impl Processes {
             report(EventKind::End);
         });
         let slot = &mut self.nodes[node];
-        (slot.child, slot.input) = (Some((child, kin)), Some(input));
+        (slot.child, slot.input) = (Some((child, process_tree)), Some(input));
         (slot.log, slot.stderr_reader) = (log, Some(keeper));
         Ok(())
     }
 
     fn signal(&self, node: usize, signal: Signal) {
-        if let Some((_, kin)) = &self.nodes[node].child {
-            kin.signal(signal);
+        if let Some((_, process_tree)) = &self.nodes[node].child {
+            process_tree.signal(signal);
         }
     }
 
@@ -333,8 +334,8 @@ impl Cluster for Processes {
         let slot = &mut self.nodes[node];
         slot.input = None;
         slot.incarnation += 1;
-        if let Some((mut child, kin)) = slot.child.take() {
-            kin.kill(&mut child);
+        if let Some((mut child, process_tree)) = slot.child.take() {
+            process_tree.kill(&mut child);
             self.await_log(node, EXIT_TIMEOUT);
         }
     }

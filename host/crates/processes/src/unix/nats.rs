@@ -26,7 +26,7 @@ use self::links::Network;
 use self::servers::Servers;
 use self::wire::Wire;
 use super::program::{Engine, Program};
-use super::{EventKind, NodeEvent, Processes, kin};
+use super::{EventKind, NodeEvent, Processes, process_tree};
 
 /// Nodes that talk over NATS.
 pub struct OverNats {
@@ -66,7 +66,9 @@ impl OverNats {
             let wire = Arc::new(wire);
             if own.is_none() {
                 let wire = Arc::downgrade(&wire);
-                kin::at_end(move || wire.upgrade().into_iter().for_each(|wire| wire.delete_buckets()));
+                process_tree::at_end(move || {
+                    wire.upgrade().into_iter().for_each(|wire| wire.delete_buckets())
+                });
             }
             Machines { wire, own, runtime }
         });

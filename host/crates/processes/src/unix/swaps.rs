@@ -9,7 +9,7 @@ use glomers_drivers::stdio::{Crash, SwapReport};
 use glomers_simulator::cluster::{Death, SwapIncident};
 use tempfile::TempDir;
 
-use super::kin;
+use super::process_tree;
 use crate::SwapFiles;
 
 /// The versions that the nodes of a cluster run.
@@ -61,7 +61,7 @@ impl Swaps {
     fn link(&mut self, node: usize, is_successor: bool) -> io::Result<PathBuf> {
         let directory = match &mut self.directory {
             Some(directory) => directory,
-            none => none.insert(kin::temporary_directory()?),
+            none => none.insert(process_tree::temporary_directory()?),
         };
         let (next, link) = (directory.path().join("next"), directory.path().join(format!("{node}.wasm")));
         let SwapFiles { first, successor } = &self.files;

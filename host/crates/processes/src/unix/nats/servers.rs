@@ -13,7 +13,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::super::kin::{ProcessTree, temporary_directory};
+use super::super::process_tree::{ProcessTree, temporary_directory};
 use super::links::Network;
 
 /// How long to wait for the servers to elect a leader.
@@ -159,14 +159,14 @@ impl Servers {
 
 impl Server {
     fn signal(&self, signal: Signal) {
-        if let Some((_, kin)) = &self.child {
-            kin.signal(signal);
+        if let Some((_, process_tree)) = &self.child {
+            process_tree.signal(signal);
         }
     }
 
     fn kill(&mut self) {
-        if let Some((mut child, kin)) = self.child.take() {
-            kin.kill(&mut child);
+        if let Some((mut child, process_tree)) = self.child.take() {
+            process_tree.kill(&mut child);
         }
     }
 }
