@@ -43,7 +43,7 @@ impl<T> Promise<T> {
         (Promise(awaited.clone()), awaited)
     }
 
-    fn keep(self, value: T) {
+    fn fulfil(self, value: T) {
         self.0.get_or_init(|| Some(value));
     }
 }
@@ -108,7 +108,7 @@ impl Pipeline<'_> {
                 let thread = scope.spawn(move || -> Result<Row> {
                     let _core = core;
                     let row = self.grade_entry(grader, &own, &solution, &earlier, &are_built)?;
-                    promise.keep(row.verdict);
+                    promise.fulfil(row.verdict);
                     Ok(row)
                 });
                 started.push((entry.clone(), verdict, thread));
@@ -116,7 +116,7 @@ impl Pipeline<'_> {
             };
             let selection = select(Work { slots, frontend, submit: &submit })?;
             frontend.on_selected(selection.has_native());
-            builds.keep(());
+            builds.fulfil(());
             let mut started = started.into_inner();
             started.sort_by_key(|(entry, ..)| entry.challenge.id);
             let mut threads = started.into_iter().map(|(.., thread)| thread);

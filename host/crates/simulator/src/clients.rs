@@ -29,7 +29,7 @@ pub(super) struct Client {
     /// The invocation index of the operation that made the latest request, if an operation did.
     operation: Option<usize>,
     /// The abandoned requests that still have no reply, by `msg_id`.
-    given_up: Vec<(i64, GivenUp)>,
+    abandoned: Vec<(i64, AbandonedRequest)>,
     /// Set if a reply arrived during the latest request without matching it. Identifies that protocol
     /// violation by its first message.
     pub unmatched: Option<MessageId>,
@@ -39,7 +39,7 @@ pub(super) struct Client {
 
 /// A request that timed out, or whose client was closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct GivenUp {
+pub(super) struct AbandonedRequest {
     /// When the client stopped waiting, on the run's clock.
     pub since_ns: u64,
     /// The invocation index of the operation that made the request.
@@ -51,7 +51,7 @@ pub(super) struct GivenUp {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Stray {
     /// A reply to a request that the client has abandoned.
-    Late(GivenUp),
+    Late(AbandonedRequest),
     /// A second reply to the request with this `msg_id`.
     Again(i64),
     /// A reply to a `msg_id` that the client has not used.
@@ -76,7 +76,7 @@ impl Client {
         let waits = self.waiting_for == Some(msg_id);
         if waits {
             self.waiting_for = None;
-            self.given_up.push((msg_id, GivenUp { since_ns: now_ns, operation: self.operation }));
+            self.abandoned.push((msg_id, AbandonedRequest { since_ns: now_ns, operation: self.operation }));
         }
         waits
     }
@@ -92,8 +92,8 @@ impl Client {
             self.waiting_for = None;
             return Ok(());
         }
-        if let Some(at) = self.given_up.iter().position(|(given_up, _)| *given_up == msg_id) {
-            let (_, request) = self.given_up.swap_remove(at);
+        if let Some(at) = self.abandoned.iter().position(|(abandoned, _)| *abandoned == msg_id) {
+            let (_, request) = self.abandoned.swap_remove(at);
             return Err(Stray::Late(request));
         }
         Err(if (1..=self.last_msg_id).contains(&msg_id) {
@@ -129,13 +129,13 @@ pub(super) struct Clients(Vec<Client>);
 
 impl Clients {
     pub fn open(&mut self, owner: Owner) -> usize {
-        let given_up = Vec::new();
+        let abandoned = Vec::new();
         self.0.push(Client {
             owner,
             last_msg_id: 0,
             waiting_for: None,
             operation: None,
-            given_up,
+            abandoned,
             unmatched: None,
             closed_ns: None,
         });
@@ -155,7 +155,7 @@ impl Clients {
         let client = &self.0[self.ever_named(name)?];
         let msg_id = Value::from_json(body).ok()?.get("in_reply_to")?.as_i64()?;
         let is_open =
-            client.waiting_for == Some(msg_id) || client.given_up.iter().any(|(open, _)| *open == msg_id);
+            client.waiting_for == Some(msg_id) || client.abandoned.iter().any(|(open, _)| *open == msg_id);
         ((1..=client.last_msg_id).contains(&msg_id) && !is_open).then(|| match client.owner {
             Owner::Init(_) => format!("`init` from {name}"),
             Owner::Setup(_) => format!("the setup request from {name}"),
@@ -205,7 +205,7 @@ pub(super) struct Worker {
     /// The worker's client, which is opened when an operation first needs it.
     pub client: Option<usize>,
     /// The operation in flight, if any.
-    pub busy: Option<InHand>,
+    pub busy: Option<PendingOperation>,
     /// The final operation that is scheduled to begin next.
     pub next_final: Option<Invocation>,
     /// Whether the worker has finished its final operations.
@@ -214,7 +214,7 @@ pub(super) struct Worker {
 
 /// An operation that has been invoked and has not completed.
 #[derive(Clone, Debug)]
-pub(super) struct InHand {
+pub(super) struct PendingOperation {
     /// The index of the operation's invocation in the history.
     pub index: usize,
     pub invocation: Invocation,
@@ -279,7 +279,7 @@ mod tests {
     const MAPPING: ClientPolicy = ClientPolicy { reusable: false, timeout_ms: 5000, maps_errors: true };
     const PLAIN: ClientPolicy = ClientPolicy { reusable: false, timeout_ms: 5000, maps_errors: false };
 
-    fn told(outcome: &Outcome) -> String {
+    fn describe(outcome: &Outcome) -> String {
         match outcome {
             Outcome::Ok(value) => format!("ok {value}"),
             Outcome::Fail(error) => format!("fail {error}"),
@@ -290,7 +290,7 @@ mod tests {
     }
 
     fn error(body: &str, policy: ClientPolicy, is_idempotent: bool) -> String {
-        told(&Outcome::error(&Value::from_json(body).unwrap(), policy, is_idempotent))
+        describe(&Outcome::error(&Value::from_json(body).unwrap(), policy, is_idempotent))
     }
 
     #[test]
@@ -308,8 +308,8 @@ mod tests {
     }
 
     #[test]
-    fn what_an_error_says_is_kept_wherever_it_says_it() {
-        for (body, told) in [
+    fn error_text_is_kept_from_any_field() {
+        for (body, error_text) in [
             (r#"{"code":11,"message":"no leader","in_reply_to":1}"#, "no leader"),
             (r#"{"code":11,"text":{"why":"locked"}}"#, r#"{"why":"locked"}"#),
             (
@@ -317,18 +317,18 @@ mod tests {
                 r#"{"reason":"locked","leader":"n2"}"#,
             ),
         ] {
-            let expected = Value::List(vec!["temporarily-unavailable".into(), told.into()]);
+            let expected = Value::List(vec!["temporarily-unavailable".into(), error_text.into()]);
             assert_eq!(error(body, MAPPING, false), format!("fail {expected}"));
-            let plain = format!("indeterminate: temporarily-unavailable: {told}");
+            let plain = format!("indeterminate: temporarily-unavailable: {error_text}");
             assert_eq!(error(body, PLAIN, false), format!("info {}", Value::from(plain.as_str())));
         }
     }
 
     #[test]
-    fn an_open_outcome_of_what_can_be_repeated_is_a_failure() {
+    fn an_indefinite_outcome_of_an_idempotent_operation_is_a_failure() {
         assert_eq!(error(r#"{"code":13,"text":"x"}"#, MAPPING, true), r#"fail ["crash","x"]"#);
-        assert_eq!(told(&Outcome::timeout(MAPPING, true)), r#"fail "net-timeout""#);
-        assert_eq!(told(&Outcome::timeout(MAPPING, false)), r#"info "net-timeout""#);
+        assert_eq!(describe(&Outcome::timeout(MAPPING, true)), r#"fail "net-timeout""#);
+        assert_eq!(describe(&Outcome::timeout(MAPPING, false)), r#"info "net-timeout""#);
     }
 
     #[test]
@@ -337,7 +337,7 @@ mod tests {
             error(r#"{"code":22,"text":"no"}"#, PLAIN, true),
             r#"info "indeterminate: precondition-failed: no""#
         );
-        assert_eq!(told(&Outcome::timeout(PLAIN, true)), r#"info "indeterminate: net-timeout""#);
+        assert_eq!(describe(&Outcome::timeout(PLAIN, true)), r#"info "indeterminate: net-timeout""#);
     }
 
     #[test]
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn what_answers_nothing_says_why() {
+    fn an_unmatched_reply_has_a_reason() {
         let mut clients = Clients::default();
         let client = clients.open(Owner::Worker(0));
         let client = clients.get(client);

@@ -17,7 +17,7 @@ pub use glomers_protocol::interface::{Level, Origin};
 const NS_PER_MS: i64 = 1_000_000;
 
 /// The most characters that are quoted from a logged error or warning.
-const MAX_TOLD: usize = 200;
+const MAX_QUOTED_CHARS: usize = 200;
 
 /// The log of one node.
 #[derive(Clone, Debug)]
@@ -120,7 +120,8 @@ pub fn complaint(logs: &[Log]) -> Option<String> {
         // An error's message may follow its stack trace, whereas a warning's message is its first line.
         let reason = words.tell().reason.filter(|_| level == Level::Error);
         let text = reason.unwrap_or_else(|| first.text.clone());
-        let (node, time, text) = (&first.node, plain_seconds(first.time_ns), excerpt(&text, MAX_TOLD));
+        let (node, time, text) =
+            (&first.node, plain_seconds(first.time_ns), excerpt(&text, MAX_QUOTED_CHARS));
         Some(match moments.len() {
             1 => format!("{node} logged {what} at {time} s: {text}"),
             times => format!("{node} logged {what} {times} times, first at {time} s: {text}"),

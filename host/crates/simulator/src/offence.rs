@@ -120,7 +120,7 @@ impl Offence {
     }
 
     /// Attaches a message as evidence, unless the offence already has one.
-    pub(super) fn shown_by(&mut self, message: MessageId) {
+    pub(super) fn attach_message(&mut self, message: MessageId) {
         self.message.get_or_insert(message);
     }
 }

@@ -212,7 +212,7 @@ impl Failure {
     }
 
     /// Describes the failure, with advice, for a node that the nemesis has restarted.
-    pub(super) fn told_of_restarted(&self) -> String {
+    pub(super) fn describe_after_restart(&self) -> String {
         let text = match self {
             Failure::Unanswered { request, within_s, cause, .. } => {
                 format!("it did not reply to {request} within {within_s} s after it was restarted: {cause}")

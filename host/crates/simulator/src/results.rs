@@ -127,7 +127,7 @@ impl Results {
     pub fn of(test: &Test, workload: &dyn Workload, run: &Run) -> Results {
         let judged = checks::check(test, workload, run);
         let results = match &run.aborted {
-            Some(aborted) => judged.without_run(aborted),
+            Some(aborted) => judged.into_aborted(aborted),
             None => causes::explain(judged, &test.options.nodes, run)
                 .with_failed_calls(run.observed().failed_calls),
         };
@@ -152,7 +152,7 @@ impl Results {
 
     /// Shows below the first violation why servers did not start, or served nothing.
     fn with_server_evidence(mut self, evidence: &[String]) -> Results {
-        let place = self.place_of_gravest();
+        let place = self.index_of_gravest();
         if let Some(finding) = self.violations.get_mut(place).filter(|_| !evidence.is_empty()) {
             finding
                 .details
@@ -163,7 +163,7 @@ impl Results {
 
     /// Makes the verdict of an aborted run unknown, and replaces its violations with the reason for the
     /// abort.
-    fn without_run(mut self, aborted: &Aborted) -> Results {
+    fn into_aborted(mut self, aborted: &Aborted) -> Results {
         let reason = [vec![aborted.sentence()], aborted.failure.advice()].concat().join("; ");
         self.violations = vec![aborted.finding(reason)];
         (self.valid, self.stats.total.valid, self.availability.valid) =
@@ -223,10 +223,10 @@ impl Results {
 
     /// The first violation that is more than unavailability, or else the first violation.
     pub fn gravest(&self) -> Option<&Finding> {
-        self.violations.get(self.place_of_gravest())
+        self.violations.get(self.index_of_gravest())
     }
 
-    fn place_of_gravest(&self) -> usize {
+    fn index_of_gravest(&self) -> usize {
         self.violations.iter().position(|finding| !finding.kind.is_mere_unavailability()).unwrap_or(0)
     }
 

@@ -73,7 +73,7 @@ fn cargo_targets_are_found_and_modules_are_not() {
 }
 
 #[test]
-fn scripts_are_told_from_their_modules_and_from_tools() {
+fn scripts_are_distinguished_from_modules_and_tools() {
     let files = [
         ("3b.py", "from lib.node import Node\n'broadcast_ok'\nif __name__ == '__main__': pass"),
         ("3c.py", "from lib import node, retry"),

@@ -44,7 +44,8 @@ pub(crate) fn since(journal: &Journal, first: MessageId) -> Vec<Call<'_>> {
                 let Some(call) = in_flight.remove(&message).map(|at| &mut calls[at]) else { continue };
                 let arrival = (moment.happening == Happening::Received).then_some(Arrival { time_ns, next });
                 if call.message == message {
-                    (call.delivery, call.is_misaddressed) = (arrival, journal.is_to_nobody(moment.happening));
+                    (call.delivery, call.is_misaddressed) =
+                        (arrival, journal.is_misaddressed_drop(moment.happening));
                     call.is_dropped = arrival.is_none() && !call.is_misaddressed;
                 } else {
                     // A reply to a closed client is dropped, but still shows how long the node took.
@@ -114,7 +115,7 @@ pub(crate) fn first_loss_ns(journal: &Journal) -> Option<u64> {
                     (!is_client(src) && !is_client(dest)).then_some((moment.message, moment.time_ns)),
                 );
             }
-            Happening::Lost(_) if !journal.is_to_nobody(moment.happening) => {}
+            Happening::Lost(_) if !journal.is_misaddressed_drop(moment.happening) => {}
             Happening::Lost(_) | Happening::Received => _ = missing.remove(&moment.message),
         }
     }

@@ -214,7 +214,7 @@ impl Journal {
 
     /// Whether the event is a drop because the destination does not exist. Such a message never enters the
     /// network, so schedules do not number it.
-    fn is_to_nobody(&self, happening: Happening) -> bool {
+    fn is_misaddressed_drop(&self, happening: Happening) -> bool {
         matches!(happening, Happening::Lost(reason) if self.reasons()[reason as usize] == DropReason::Unknown.as_str())
     }
 
@@ -225,7 +225,7 @@ impl Journal {
             return sent;
         }
         for moment in self.moments() {
-            if moment.happening != Happening::Sent && !self.is_to_nobody(moment.happening) {
+            if moment.happening != Happening::Sent && !self.is_misaddressed_drop(moment.happening) {
                 continue;
             }
             let link = (self.src(moment.message).into(), self.dest(moment.message).into());
@@ -389,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn every_entry_is_a_line_and_bodies_stand_as_they_were_sent() {
+    fn every_event_is_one_line_and_bodies_are_unchanged() {
         let mut text = Vec::new();
         journal().write(&mut text).unwrap();
         let text = String::from_utf8(text).unwrap();
@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_journal_is_packed_and_says_the_same() {
+    fn a_long_journal_is_packed_without_loss() {
         let body =
             |number: u64| format!(r#"{{"type":"a{}","n":[{number}{}]}}"#, number % 2, ",7".repeat(20_000));
         let mut journal = Journal::default();

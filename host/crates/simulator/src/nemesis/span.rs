@@ -81,7 +81,7 @@ impl Spans {
     }
 
     /// Returns false for a stop action that matches no active fault, and true otherwise.
-    pub fn is_in_place(&self, action: &FaultAction) -> bool {
+    pub fn is_applicable(&self, action: &FaultAction) -> bool {
         action.faults_begun() >= 0 || self.0.iter().any(|fault| fault.is_ended_by(action))
     }
 
@@ -96,7 +96,7 @@ impl Spans {
     }
 
     /// The start actions of the active faults that `action` stops, or that share its stop action.
-    pub fn alike(&self, action: &FaultAction) -> Vec<FaultAction> {
+    pub fn active_of_same_kind(&self, action: &FaultAction) -> Vec<FaultAction> {
         let end = action.end().unwrap_or_else(|| action.clone());
         self.lasting().into_iter().filter(|begun| end.ends(begun)).collect()
     }

@@ -182,7 +182,7 @@ fn check_workload(test: &Test, workload: &dyn Workload, run: &Run) -> Checked {
     let wanted = workload.watches();
     if is_complete && wanted != Watched::default() {
         let nodes = &test.options.nodes;
-        let seen = workload.watch(&mut |watcher| watched::tell(run, nodes, wanted, watcher));
+        let seen = workload.watch(&mut |watcher| watched::replay(run, nodes, wanted, watcher));
         checked = Checked::all(vec![("clients", checked), ("monitor", seen)]);
     }
     if checked.valid == Valid::True && run.aborted.is_none() && history.requests().next().is_none() {

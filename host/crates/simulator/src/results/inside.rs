@@ -73,7 +73,7 @@ pub struct BreachReport {
     cause: Cause,
 }
 
-fn told((claim, name): &Name) -> String {
+fn assertion_label((claim, name): &Name) -> String {
     format!("{}: {}", claim.name(), name.replace('\n', "\\n"))
 }
 
@@ -90,7 +90,7 @@ fn raw(json: &str) -> Option<Box<RawValue>> {
 }
 
 /// Describes the event that a node was handling, and returns the message behind that event, if any.
-fn doing(run: &Run, cause: Cause) -> (String, Option<u32>) {
+fn describe_cause(run: &Run, cause: Cause) -> (String, Option<u32>) {
     match cause {
         Cause::Message(message) => {
             let (src, body) =
@@ -111,10 +111,10 @@ impl Assertions {
         let is_broken = |name: &Name| broken.iter().any(|broken| broken.name == *name);
         let names = |is_seen: bool| {
             let these = known.iter().filter(|(name, seen)| seen.is_some() == is_seen && !is_broken(name));
-            these.map(|(name, _)| told(name)).collect()
+            these.map(|(name, _)| assertion_label(name)).collect()
         };
         let report = |broken: &assertions::Broken| BrokenReport {
-            assertion: told(&broken.name),
+            assertion: assertion_label(&broken.name),
             node: broken.node.clone(),
             time: since_load(run, broken.time_ns),
             details: raw(&broken.details),
@@ -147,7 +147,7 @@ impl Assertions {
         let details = details.as_ref().map(|details| format!(" ({})", quote(details.get())));
         let text = format!("on {node} at {}{others}: {assertion}{}", at(*time), details.unwrap_or_default());
         let nodes = all().map(|broken| involved(&broken.node, broken.time)).collect();
-        let (doing, message) = doing(run, *cause);
+        let (doing, message) = describe_cause(run, *cause);
         let state = state.as_ref().map(|state| format!("node state: {}", quote(state.get())));
         Finding {
             which: Some(assertion.clone()),
@@ -195,7 +195,7 @@ impl BreachReport {
                 format!("an invariant cannot be evaluated at {}: {invariant}: {reason}", at(*time)),
             ),
         };
-        let (doing, message) = doing(run, *cause);
+        let (doing, message) = describe_cause(run, *cause);
         let shown =
             |(node, state): (&String, &serde_json::Value)| format!("{node}: {}", quote(&state.to_string()));
         let details =

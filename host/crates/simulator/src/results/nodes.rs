@@ -189,7 +189,7 @@ pub(super) fn offence_findings<'o>(offences: &'o [&'o OffenceReport]) -> impl It
         }
         let nodes = alike.iter().map(|offence| involved(&offence.node, offence.time)).collect();
         let messages = alike.iter().filter_map(|offence| offence.message).collect();
-        Finding { messages, ..Finding::of_nodes(first.kind, nodes, first.told(&also)) }
+        Finding { messages, ..Finding::of_nodes(first.kind, nodes, first.describe(&also)) }
     })
 }
 
@@ -199,7 +199,7 @@ impl OffenceReport {
     }
 
     /// Describes the offence in one line. `also` names the other nodes that committed it.
-    fn told(&self, also: &str) -> String {
+    fn describe(&self, also: &str) -> String {
         let when = match u64::try_from(self.time) {
             Ok(time_ns) => format!("at {}", seconds(time_ns)),
             Err(_) => format!("{} before the load began", seconds(self.time.unsigned_abs())),

@@ -9,7 +9,7 @@ use crate::journal::Happening;
 use crate::workload::monitor::{Event, Message, Watched, Watcher};
 
 /// Passes the messages and state changes that `watched` selects to `watcher`, in time order.
-pub(super) fn tell(run: &Run, nodes: &[String], watched: Watched, watcher: &mut Watcher<'_>) {
+pub(super) fn replay(run: &Run, nodes: &[String], watched: Watched, watcher: &mut Watcher<'_>) {
     let since_load = |time_ns: u64| time_ns as i64 - run.load_began_ns as i64;
     let mut states: Vec<Option<Value>> = vec![None; nodes.len()];
     let mut turns = run.turns.iter().filter(|turn| watched.states && turn.change.is_some()).peekable();

@@ -22,14 +22,14 @@ impl Loop<'_> {
             reason,
             advice,
         });
-        self.name_short_timers();
-        self.name_cycle();
+        self.record_short_timers();
+        self.record_cycle();
         if self.world.observed.crash_loop.is_none() {
-            (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
+            (0..self.nodes.len()).for_each(|node| self.report_if_unready(node));
             self.record_waiting();
             self.world.observed.stopped = self.find_stopped_node();
             // This must come last, because the check for unflushed output terminates a node.
-            self.name_mute_nodes();
+            self.report_unresponsive_nodes();
         }
     }
 

@@ -15,7 +15,7 @@ impl Loop<'_> {
     /// Schedules the completion of a sync that `node` requested while handling `cause`.
     pub(super) fn plan_sync(&mut self, node: usize, call: u64, cause: Cause) {
         let state = &self.nodes.all[node];
-        let (life_ns, slowness) = (state.began_ns, if state.has_slow_disk { SLOWNESS } else { 1 });
+        let (incarnation_ns, slowness) = (state.began_ns, if state.has_slow_disk { SLOWNESS } else { 1 });
         let latency = if self.world.network.is_fast || self.are_machines_calm() {
             self.test.sync_latency.calmed()
         } else {
@@ -41,18 +41,19 @@ impl Loop<'_> {
             let writes = self.nodes.cluster.disk(node).map_or(0, |disk| disk.unsynced());
             visits.add_sync(node, shape_of(cause, &self.world.shapes), writes, self.world.moment());
         }
-        self.world.plan_after(after_ns, Event::Synced { node, life_ns, sync });
+        self.world.plan_after(after_ns, Event::Synced { node, incarnation_ns, sync });
     }
 
     /// Completes a sync, unless the node has died since it asked. The node is notified as soon as it runs.
-    pub(super) fn sync(&mut self, node: usize, life_ns: u64, sync: Sync) {
+    pub(super) fn sync(&mut self, node: usize, incarnation_ns: u64, sync: Sync) {
         let state = &mut self.nodes.all[node];
-        if state.began_ns != life_ns || matches!(state.life, Life::Absent | Life::Killed | Life::Dead) {
+        if state.began_ns != incarnation_ns || matches!(state.life, Life::Absent | Life::Killed | Life::Dead)
+        {
             return;
         }
         self.on_disk(node, |disk| disk.finish(sync.call));
         if self.nodes.all[node].is_up() && !self.has_turns() {
-            return self.tell_synced(node, sync);
+            return self.notify_synced(node, sync);
         }
         self.nodes.all[node].synced.push(sync);
         if self.nodes.all[node].is_up() {
@@ -60,7 +61,7 @@ impl Loop<'_> {
         }
     }
 
-    pub(super) fn tell_synced(&mut self, node: usize, Sync { call, message }: Sync) {
+    pub(super) fn notify_synced(&mut self, node: usize, Sync { call, message }: Sync) {
         if self.nodes.all[node].is_up() {
             self.turn(node, Cause::Sync(message), |cluster, world| cluster.synced(node, world.now_ns, call));
         }
@@ -90,7 +91,7 @@ impl Loop<'_> {
     }
 
     /// Makes one value on a killed node's disk unreadable. `place` selects its key.
-    pub(super) fn spoil_disk(&mut self, node: usize, place: u64) {
+    pub(super) fn corrupt_disk(&mut self, node: usize, place: u64) {
         let mut spoilt = None;
         self.on_disk(node, |disk| spoilt = disk.spoil(place));
         let crash = self.incidents.disks.entry((self.world.since_load_ns(), node)).or_default();

@@ -19,7 +19,7 @@ impl Loop<'_> {
             other => other,
         };
         // Faults of one kind can overlap. A node recovers only when none of the active ones targets it.
-        let alike = self.incidents.faults.alike(&action);
+        let alike = self.incidents.faults.active_of_same_kind(&action);
         let mut hit: Vec<usize> = alike.iter().flat_map(|fault| fault.targets(self.nodes.len())).collect();
         hit.sort_unstable();
         let (network, everyone) = (&mut self.world.network, 0..self.nodes.len());
@@ -43,7 +43,7 @@ impl Loop<'_> {
             }),
             FaultAction::Corrupt(targets, place) => targets.nodes.iter().for_each(|&node| {
                 self.kill(node);
-                self.spoil_disk(node, place);
+                self.corrupt_disk(node, place);
             }),
             FaultAction::StartSlowDisk(_) | FaultAction::StopSlowDisk => {
                 spared.for_each(|node| self.nodes.all[node].has_slow_disk = false);
@@ -115,7 +115,7 @@ impl Loop<'_> {
     pub(super) fn kill(&mut self, node: usize) {
         let has_power = self.nodes.all[node].life == Life::Killed && self.world.network.has_power(node);
         if self.nodes.all[node].is_alive() || has_power {
-            self.end_life(node, |this| {
+            self.end_incarnation(node, |this| {
                 this.world.network.power_off(node);
                 this.nodes.cluster.kill(node);
                 this.crash_disk(node);
@@ -126,7 +126,7 @@ impl Loop<'_> {
     /// Kills a node's process while its operating system keeps running.
     pub(super) fn kill_process(&mut self, node: usize) {
         if self.nodes.all[node].is_alive() {
-            self.end_life(node, |this| {
+            self.end_incarnation(node, |this| {
                 this.on_machines(|machines| machines.end_process(node))
                     .unwrap_or_else(|| this.nodes.cluster.kill(node));
                 this.on_disk(node, SimulatedDisk::abandon_syncs);
@@ -134,13 +134,13 @@ impl Loop<'_> {
         }
     }
 
-    fn end_life(&mut self, node: usize, kill: impl FnOnce(&mut Self)) {
+    fn end_incarnation(&mut self, node: usize, kill: impl FnOnce(&mut Self)) {
         self.sample_states();
-        self.name_if_unready(node);
+        self.report_if_unready(node);
         self.world.network.take_down(node);
         kill(self);
         self.nodes.all[node].declared_state = None;
-        self.look(node, Cause::End, self.world.journal.messages().end);
+        self.inspect_after_turn(node, Cause::End, self.world.journal.messages().end);
         for message in self.nodes.all[node].held.drain(..) {
             self.world.lose(message, DropReason::Down);
         }

@@ -17,14 +17,14 @@ use crate::journal::MessageId;
 pub(super) const MAX_READ: usize = 4 << 30;
 
 /// The limit on the total bytes of recorded state changes.
-const MAX_REMEMBERED: usize = 512 << 20;
+const MAX_RECORDED_BYTES: usize = 512 << 20;
 
 /// The number of events between two samples of node states. `inspect` costs about as much as an event, and a
 /// bad state usually lasts.
 const SAMPLE_EVENTS: usize = 64;
 
 /// The placeholder for a node's state once the recording has reached its size limit.
-const TOO_MUCH: &str = r#""omitted: the node states of this run exceed the size limit""#;
+const OMITTED_STATE: &str = r#""omitted: the node states of this run exceed the size limit""#;
 
 /// The node states, invariant violations and coverage collected so far.
 pub(super) struct Inside<'t> {
@@ -37,9 +37,9 @@ pub(super) struct Inside<'t> {
     invariants: Checker<'t>,
     /// The node of each event since the last sample. `None` unless states are sampled.
     unsampled: Option<Vec<usize>>,
-    /// The total bytes of the states diffed so far. `remembered` counts those of the recorded changes.
+    /// The total bytes of the states diffed so far. `recorded_bytes` counts those of the recorded changes.
     pub read: usize,
-    remembered: usize,
+    recorded_bytes: usize,
     pub turns: Vec<Turn>,
     pub breaches: Vec<Breach>,
     pub coverage: Coverage,
@@ -62,7 +62,7 @@ impl<'t> Inside<'t> {
             values: vec![None; nodes],
             invariants: Checker::new(&inspection.invariants, names),
             read: 0,
-            remembered: 0,
+            recorded_bytes: 0,
             turns: Vec::new(),
             breaches: Vec::new(),
             coverage: Coverage::default(),
@@ -73,13 +73,13 @@ impl<'t> Inside<'t> {
 
     /// Whether the recording has reached its size limit. Invariants still get every state.
     fn is_full(&self) -> bool {
-        self.read > MAX_READ || self.remembered > MAX_REMEMBERED
+        self.read > MAX_READ || self.recorded_bytes > MAX_RECORDED_BYTES
     }
 
     /// Returns the diff between a node's current state and its last recorded one, and records the current
     /// state.
     fn change(&mut self, node: usize) -> Option<Value> {
-        let text = self.texts[node].as_deref().map(|text| if self.is_full() { TOO_MUCH } else { text });
+        let text = self.texts[node].as_deref().map(|text| if self.is_full() { OMITTED_STATE } else { text });
         let Some(value) = text.map(parse) else {
             self.values[node] = None;
             return Some(serde_json::json!([]));
@@ -89,7 +89,7 @@ impl<'t> Inside<'t> {
             None => Some(serde_json::json!([value])),
         };
         self.read += size(&value);
-        self.remembered += change.as_ref().map_or(0, size);
+        self.recorded_bytes += change.as_ref().map_or(0, size);
         self.values[node] = Some(value);
         change
     }
@@ -164,7 +164,7 @@ impl Loop<'_> {
             shapes[first as usize..].iter().for_each(|shape| visits.add_message(node, cause, *shape, moment));
         }
         self.inside.last_node = node;
-        self.look(node, cause, first);
+        self.inspect_after_turn(node, cause, first);
     }
 
     /// The first of these invariants that does not hold now.
@@ -202,7 +202,7 @@ impl Loop<'_> {
 
     /// Inspects a node after a step: records its state change and the messages from ID `first` on, and checks
     /// the invariants.
-    pub(super) fn look(&mut self, node: usize, cause: Cause, first: MessageId) {
+    pub(super) fn inspect_after_turn(&mut self, node: usize, cause: Cause, first: MessageId) {
         if !self.test.inspection.looks() {
             return;
         }
@@ -215,7 +215,7 @@ impl Loop<'_> {
         }
         let text = match self.inside.is_full() && self.test.inspection.invariants.is_empty() {
             _ if self.test.inspection.omits_states => None,
-            true => self.nodes.all[node].is_up().then(|| TOO_MUCH.to_owned()),
+            true => self.nodes.all[node].is_up().then(|| OMITTED_STATE.to_owned()),
             false => self.nodes.state(node, self.world.now_ns),
         };
         // The `inspect` call itself may have crashed the plugin.

@@ -138,14 +138,14 @@ impl Loop<'_> {
             self.deliver(node, message);
         }
         for sync in mem::take(&mut self.nodes.all[node].synced) {
-            self.tell_synced(node, sync);
+            self.notify_synced(node, sync);
         }
         if self.nodes.all[node].is_up() {
             self.fire(node);
         }
     }
 
-    pub(super) fn bury(&mut self, node: usize, death: Death) {
+    pub(super) fn record_death(&mut self, node: usize, death: Death) {
         let state = &mut self.nodes.all[node];
         (state.life, state.declared_state) = (Life::Dead, None);
         for message in state.held.drain(..) {
@@ -182,7 +182,7 @@ impl Loop<'_> {
     /// Reports a restarted node that is killed, or whose run ends, while its `init` is still pending.
     /// Although `init` has not timed out, the node must have answered other requests or run for several
     /// seconds.
-    pub(super) fn name_if_unready(&mut self, node: usize) {
+    pub(super) fn report_if_unready(&mut self, node: usize) {
         let (now_ns, latencies_ns) = (self.world.now_ns, 10 * self.test.options.latency_ms * NS_PER_MS);
         let state = &self.nodes.all[node];
         let has_time = now_ns - state.began_ns < INIT_TIMEOUT_NS;
@@ -229,7 +229,7 @@ impl Loop<'_> {
     }
 
     /// Reports each live node whose last requests all timed out, regardless of its other findings.
-    pub(super) fn name_mute_nodes(&mut self) {
+    pub(super) fn report_unresponsive_nodes(&mut self) {
         let mut has_looked = false;
         for (index, (node, name)) in self.nodes.all.iter().zip(self.nodes.names).enumerate() {
             let count = node.answers.unanswered;
@@ -265,7 +265,7 @@ impl Loop<'_> {
                 (format!("{text}; {why}"), Some(quote(&line)))
             } else {
                 let cause = cause.filter(|cause| !is_refuted(cause, name, &self.world));
-                (text + &why_mute(cause, &written, self.nodes.cluster.dropped_reply(index)), None)
+                (text + &explain_silence(cause, &written, self.nodes.cluster.dropped_reply(index)), None)
             };
             self.incidents.offences.note_quoting(name, since_ns, Offending::Mute, || said);
         }
@@ -291,7 +291,11 @@ fn is_refuted(cause: &readiness::Cause, node: &str, World { journal, observed, .
 
 /// A clause that suggests why a node did not reply: a misaddressed reply, its last line on standard error, or
 /// else advice.
-fn why_mute(cause: Option<readiness::Cause>, written: &Written, dropped: Option<DroppedReply>) -> String {
+fn explain_silence(
+    cause: Option<readiness::Cause>,
+    written: &Written,
+    dropped: Option<DroppedReply>,
+) -> String {
     if let Some(readiness::Cause::OtherDest(sent, dest, client)) = &cause {
         let kind = json::field(&sent.body, "type").unwrap_or("a reply");
         format!("; its {kind} to {client} went to {dest}")

@@ -170,7 +170,7 @@ impl Loop<'_> {
 
     /// Records the advice about timer durations that lack a unit, and adds it to the abort reason if a
     /// message loop ended the run.
-    pub(super) fn name_short_timers(&mut self) {
+    pub(super) fn record_short_timers(&mut self) {
         let Some(node) = self.loops.short_timers.suspect() else { return };
         let advice = format!("{} {}", self.nodes.names[node], timers::ADVICE);
         if let Some(aborted) = self.incidents.aborted.as_mut().filter(|_| self.loops.has_stopped) {
@@ -181,7 +181,7 @@ impl Loop<'_> {
 
     /// Records the message cycle of a run that has exhausted its events, or in which the throttle has delayed
     /// messages.
-    pub(super) fn name_cycle(&mut self) {
+    pub(super) fn record_cycle(&mut self) {
         let is_suspect = self.world.observed.delayed > 0 || self.world.planned() >= self.test.max_events;
         if is_suspect && self.world.observed.cycle.is_none() && !self.world.journal.is_empty() {
             self.world.observed.cycle = Finding::at_limit(&self.trace(2)).cycle(&self.world.journal);
@@ -192,7 +192,7 @@ impl Loop<'_> {
     fn look_for_loop(&mut self, is_at_limit: bool, stands_still: bool) {
         let stretch = self.loops.add_checkpoint(&self.world.journal, self.world.now_ns);
         let is_at_limit = is_at_limit || self.world.throttle.as_ref().is_some_and(Throttle::is_exhausted);
-        self.name_cycle();
+        self.record_cycle();
         let finding =
             if is_at_limit { Some(Finding::at_limit(&self.trace(WINDOW))) } else { self.examine(stretch) };
         let Some(finding) = finding else { return };

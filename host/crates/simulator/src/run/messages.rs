@@ -67,7 +67,7 @@ impl Loop<'_> {
             self.plan_sync(node, call, cause);
         }
         for (node, death) in deaths {
-            self.restart_or_bury(node, death);
+            self.restart_or_record_death(node, death);
         }
     }
 
@@ -125,7 +125,7 @@ impl Loop<'_> {
     fn hand_to_service(&mut self, message: MessageId) {
         let Some((kind, text)) = self.world.serve(message) else { return };
         let src = self.world.journal.src(message);
-        self.incidents.offences.note(src, self.world.now_ns, kind, || text).shown_by(message);
+        self.incidents.offences.note(src, self.world.now_ns, kind, || text).attach_message(message);
     }
 }
 
@@ -160,14 +160,14 @@ impl Outgoing<'_> {
         }
         if src != name
             && let Some((kind, note)) = match self.find(src) {
-                Ok(()) if self.passes_on(src, body) => None,
+                Ok(()) if self.is_forwarding(src, body) => None,
                 Ok(()) => Some((Offending::FalseSource, "; Maelstrom would accept it")),
                 Err(_) => Some((Offending::UnknownSource, ", which does not exist")),
             }
         {
             let text = || format!("it sent a message to {dest} with the sender {src}{note}");
             self.nodes[self.node].is_muted |= kind.always_mutes();
-            self.incidents.offences.note(name, self.world.now_ns, kind, text).shown_by(message);
+            self.incidents.offences.note(name, self.world.now_ns, kind, text).attach_message(message);
         }
         let Err(kind) = self.find(dest) else {
             if self.nodes[self.node].is_muted && is_client(dest) {
@@ -204,14 +204,14 @@ impl Outgoing<'_> {
                 _ => format!("it sent a message to {dest}, which does not exist"),
             };
             let said = || (text(), (kind == Offending::UnknownDestination).then(|| quote(body)));
-            self.incidents.offences.note_quoting(name, self.world.now_ns, kind, said).shown_by(message);
+            self.incidents.offences.note_quoting(name, self.world.now_ns, kind, said).attach_message(message);
         }
-        self.world.post_to_nobody(src, dest, body);
+        self.world.drop_misaddressed(src, dest, body);
     }
 
     /// Whether this is a message from `src` that the node has received itself and forwards unchanged, as
     /// Maelstrom's own Raft does with requests that are for its leader.
-    fn passes_on(&self, src: &str, body: &str) -> bool {
+    fn is_forwarding(&self, src: &str, body: &str) -> bool {
         let (name, journal) = (&self.names[self.node], &self.world.journal);
         // A forwarded message is recent, so the backward search is short. A forged sender costs a scan of the
         // whole journal, so allow that only once per node.

@@ -91,8 +91,8 @@ enum Event {
     Machine { node: usize },
     /// A machine sends a keepalive probe on a connection.
     Probe(Box<machines::Probe>),
-    /// A disk sync completes. `life_ns` is the start time of the node incarnation that requested it.
-    Synced { node: usize, life_ns: u64, sync: Sync },
+    /// A disk sync completes. `incarnation_ns` is the start time of the node incarnation that requested it.
+    Synced { node: usize, incarnation_ns: u64, sync: Sync },
     /// A node's scheduling delay ends.
     Turn { node: usize },
     /// The request that a client sent at `since_ns` times out, unless it has been answered.
@@ -166,7 +166,7 @@ pub(super) struct Loop<'t> {
     incidents: Incidents,
     inside: Inside<'t>,
     /// The time of the last progress report.
-    told_ns: u64,
+    last_progress_ns: u64,
     loops: Watch,
     /// The event count at the end of the recorded run, if follow-up requests have added events since.
     recorded_events: Option<u64>,
@@ -201,7 +201,7 @@ impl<'t> Loop<'t> {
             support: Support::default(),
             incidents: Incidents::default(),
             inside: Inside::new(test),
-            told_ns: 0,
+            last_progress_ns: 0,
             recorded_events: None,
             loops: Watch::new(test.options.nodes.len(), test.endless_messages()),
         }
@@ -325,7 +325,7 @@ impl<'t> Loop<'t> {
     fn fail_to_begin(&mut self, node: usize, failure: Failure, details: Vec<String>) {
         let (node, time_ns) = (&self.nodes.names[node], self.world.now_ns);
         if self.phase != Phase::Preparation {
-            let text = || failure.told_of_restarted();
+            let text = || failure.describe_after_restart();
             self.incidents.offences.note(node, time_ns, Offending::NotRestarted, text);
         } else if self.incidents.aborted.is_none() {
             self.incidents.aborted = Some(Aborted { node: node.clone(), time_ns, failure, details });
@@ -427,10 +427,10 @@ impl<'t> Loop<'t> {
             if !self.world.lost_segments.is_empty() {
                 self.exchange_segments();
             }
-            let is_later = self.world.now_ns >= self.told_ns.saturating_add(PROGRESS_NS);
+            let is_later = self.world.now_ns >= self.last_progress_ns.saturating_add(PROGRESS_NS);
             if is_later || self.world.planned().is_multiple_of(PROGRESS_EVENTS) {
-                self.told_ns = self.world.now_ns;
-                self.tell_progress();
+                self.last_progress_ns = self.world.now_ns;
+                self.report_progress();
             }
         }
     }
@@ -458,7 +458,7 @@ impl<'t> Loop<'t> {
         true
     }
 
-    fn tell_progress(&mut self) {
+    fn report_progress(&mut self) {
         self.is_abandoned |= !(self.progress)(Progress {
             time_ns: if self.phase == Phase::Preparation { 0 } else { self.world.since_load_ns() },
             ops: self.operations.completed,
@@ -474,7 +474,7 @@ impl<'t> Loop<'t> {
             Event::Alarm { node } => self.wake(node),
             Event::Machine { node } => self.wake_machine(node),
             Event::Probe(probe) => self.answer_probe(&probe),
-            Event::Synced { node, life_ns, sync } => self.sync(node, life_ns, sync),
+            Event::Synced { node, incarnation_ns, sync } => self.sync(node, incarnation_ns, sync),
             Event::Turn { node } => self.take_turn(node),
             Event::Timeout { client, msg_id, since_ns } => self.time_out(client, msg_id, since_ns),
             Event::Load => self.next_operation(),

@@ -8,7 +8,7 @@ use glomers_protocol::interface::Trap;
 
 use super::recovery::{Probed, is_refusal};
 use super::{Event, Loop, NS_PER_MS, Phase};
-use crate::clients::{InHand, Outcome, Owner, Worker};
+use crate::clients::{Outcome, Owner, PendingOperation, Worker};
 use crate::decisions::planner::Observation;
 use crate::journal::MessageId;
 use crate::workload::{Draws, Final, Invocation, Step, Workload};
@@ -73,14 +73,14 @@ impl<'t> Operations<'t> {
         self.free.len() == self.workers.len()
     }
 
-    fn take_in_hand(&mut self, worker: usize, in_hand: InHand) {
-        self.workers[worker].busy = Some(in_hand);
+    fn assign_operation(&mut self, worker: usize, pending: PendingOperation) {
+        self.workers[worker].busy = Some(pending);
         if let Ok(place) = self.free.binary_search(&worker) {
             self.free.remove(place);
         }
     }
 
-    fn let_go(&mut self, worker: usize) -> Option<InHand> {
+    fn release_worker(&mut self, worker: usize) -> Option<PendingOperation> {
         if let Err(place) = self.free.binary_search(&worker) {
             self.free.insert(place, worker);
         }
@@ -89,23 +89,23 @@ impl<'t> Operations<'t> {
 
     /// The invocation index of a worker's pending operation.
     pub fn of(&self, worker: usize) -> Option<usize> {
-        self.workers[worker].busy.as_ref().map(|in_hand| in_hand.index)
+        self.workers[worker].busy.as_ref().map(|pending| pending.index)
     }
 
     /// Counts a request of a worker's pending operation. Returns a failure if it exceeds `MAX_REQUESTS`.
     fn count_request(&mut self, worker: usize) -> Option<Trap> {
-        let in_hand = self.workers[worker].busy.as_mut()?;
-        in_hand.requests += 1;
-        (in_hand.requests > MAX_REQUESTS).then(|| {
-            let f = &in_hand.invocation.f;
+        let pending = self.workers[worker].busy.as_mut()?;
+        pending.requests += 1;
+        (pending.requests > MAX_REQUESTS).then(|| {
+            let f = &pending.invocation.f;
             Trap::new(format!("its operation `{f}` exceeded the limit of {MAX_REQUESTS} requests"))
         })
     }
 
     /// Whether a worker's pending operation is a read, and therefore safe to repeat.
     pub fn is_read(&self, worker: usize) -> bool {
-        let in_hand = self.workers[worker].busy.as_ref();
-        let kind = in_hand.and_then(|in_hand| self.workload.operation(&in_hand.invocation.f));
+        let pending = self.workers[worker].busy.as_ref();
+        let kind = pending.and_then(|pending| self.workload.operation(&pending.invocation.f));
         kind.is_some_and(|kind| kind.is_read)
     }
 
@@ -113,8 +113,8 @@ impl<'t> Operations<'t> {
     fn refuse(&mut self, worker: usize, body: &Value) -> Option<Step> {
         let code = body.get("code")?.as_i64()?;
         let text = body.get("text").and_then(Value::as_str).unwrap_or_default();
-        let in_hand = self.workers[worker].busy.as_ref()?;
-        self.workload.refuse(worker, &in_hand.invocation, code, text)
+        let pending = self.workers[worker].busy.as_ref()?;
+        self.workload.refuse(worker, &pending.invocation, code, text)
     }
 
     /// Records the beginning of an operation; returns its index.
@@ -125,8 +125,8 @@ impl<'t> Operations<'t> {
     }
 
     /// Records the completion of a worker's pending operation, and returns the record.
-    fn complete(&mut self, worker: usize, time_ns: u64, in_hand: InHand, outcome: Outcome) -> Op {
-        let invoked = self.record(worker, time_ns, in_hand.invocation, in_hand.is_final);
+    fn complete(&mut self, worker: usize, time_ns: u64, pending: PendingOperation, outcome: Outcome) -> Op {
+        let invoked = self.record(worker, time_ns, pending.invocation, pending.is_final);
         let op = match outcome {
             Outcome::Ok(value) => Op { kind: Kind::Ok, value: self.sharing.share(value), ..invoked },
             Outcome::Fail(error) => Op { kind: Kind::Fail, error: Some(error.into()), ..invoked },
@@ -227,7 +227,8 @@ impl Loop<'_> {
         }
         let index = self.operations.invoke(worker, self.world.since_load_ns(), &invocation, is_final);
         let step = self.operations.workload.begin(worker, &invocation);
-        self.operations.take_in_hand(worker, InHand { index, invocation, is_final, requests: 0 });
+        self.operations
+            .assign_operation(worker, PendingOperation { index, invocation, is_final, requests: 0 });
         self.follow(worker, step);
     }
 
@@ -265,8 +266,8 @@ impl Loop<'_> {
             let outcome = Outcome::error(&body, self.operations.workload.clients(), is_idempotent);
             return self.complete(worker, outcome);
         }
-        let Some(in_hand) = &self.operations.workers[worker].busy else { return };
-        match self.operations.workload.reply(worker, &in_hand.invocation, body) {
+        let Some(pending) = &self.operations.workers[worker].busy else { return };
+        match self.operations.workload.reply(worker, &pending.invocation, body) {
             Ok(step) => self.follow(worker, step),
             Err(malformed) => {
                 let outcome = self.malformed(node, &malformed);
@@ -283,10 +284,10 @@ impl Loop<'_> {
 
     pub(super) fn complete(&mut self, worker: usize, outcome: Outcome) {
         let is_served = !mem::take(&mut self.operations.is_unserved[worker]);
-        let Some(in_hand) = self.operations.let_go(worker) else { return };
-        let (is_final, is_planned) = (in_hand.is_final, matches!(outcome, Outcome::Crash));
-        let invocation = in_hand.index;
-        let op = self.operations.complete(worker, self.world.since_load_ns(), in_hand, outcome);
+        let Some(pending) = self.operations.release_worker(worker) else { return };
+        let (is_final, is_planned) = (pending.is_final, matches!(outcome, Outcome::Crash));
+        let invocation = pending.index;
+        let op = self.operations.complete(worker, self.world.since_load_ns(), pending, outcome);
         // An unsupported operation does not count as served, because it shows nothing about the server's
         // progress.
         let is_served = !self.note_support(self.node_of(worker), &op, is_served) && is_served;

@@ -258,7 +258,7 @@ impl Loop<'_> {
 
     /// Ends one fault if it is active, and leaves other faults of its kind in place.
     pub(super) fn end_fault(&mut self, fault: FaultAction) {
-        let alike = self.incidents.faults.alike(&fault);
+        let alike = self.incidents.faults.active_of_same_kind(&fault);
         match fault.end() {
             _ if !alike.contains(&fault) => {}
             Some(end) if alike.len() == 1 => self.act(end),

@@ -42,7 +42,7 @@ impl Loop<'_> {
             let repeated = self.clients.second_reply(dest, &body);
             drop(body);
             if let Some(request) = repeated {
-                self.answers_nothing(message, &format!("it replied to {request} twice"));
+                self.report_unmatched_message(message, &format!("it replied to {request} twice"));
             }
             self.world.lose(message, DropReason::Unknown);
             return;
@@ -51,7 +51,7 @@ impl Loop<'_> {
         let body = match self.operations.sharing.read(&self.world.journal.body(message)) {
             Ok(body) => body,
             Err(error) => {
-                self.answers_nothing(message, &format!("its body cannot be parsed: {error}"));
+                self.report_unmatched_message(message, &format!("its body cannot be parsed: {error}"));
                 return;
             }
         };
@@ -73,10 +73,10 @@ impl Loop<'_> {
             },
             Err(Stray::Late(request)) => {
                 self.operations.exchange(message, request.operation);
-                self.answers_late(message, request.since_ns);
+                self.report_late_reply(message, request.since_ns);
             }
             Err(stray) => {
-                let offence = self.answers_nothing(message, &stray.reason(waiting_for));
+                let offence = self.report_unmatched_message(message, &stray.reason(waiting_for));
                 if is_meant_as_reply(&body) {
                     self.clients.get(client).unmatched = offence;
                 }
@@ -99,7 +99,7 @@ impl Loop<'_> {
     }
 
     /// Records a reply that arrived after its request timed out. The node is slow, but still responsive.
-    fn answers_late(&mut self, message: MessageId, since_ns: u64) {
+    fn report_late_reply(&mut self, message: MessageId, since_ns: u64) {
         let (src, dest) = (self.world.journal.src(message), self.world.journal.dest(message));
         if let Some(node) = self.world.network.node(src) {
             self.nodes.all[node].answers.answered(self.world.now_ns);
@@ -112,12 +112,12 @@ impl Loop<'_> {
         }
         let late = seconds(self.world.now_ns.saturating_sub(since_ns));
         let text = || format!("it replied to {dest} {late} after the request had timed out");
-        self.incidents.offences.note(src, self.world.now_ns, Offending::Late, text).shown_by(message);
+        self.incidents.offences.note(src, self.world.now_ns, Offending::Late, text).attach_message(message);
     }
 
     /// Records a protocol violation for a message that matches no request. Returns the message of that
     /// violation's first occurrence.
-    fn answers_nothing(&mut self, message: MessageId, reason: &str) -> Option<MessageId> {
+    fn report_unmatched_message(&mut self, message: MessageId, reason: &str) -> Option<MessageId> {
         let (src, dest) = (self.world.journal.src(message), self.world.journal.dest(message));
         let body = self.world.journal.body(message);
         let text = || {
@@ -126,7 +126,7 @@ impl Loop<'_> {
         };
         let offence =
             self.incidents.offences.note_quoting(src, self.world.now_ns, Offending::AnswersNothing, text);
-        offence.shown_by(message);
+        offence.attach_message(message);
         offence.message
     }
 
@@ -190,13 +190,13 @@ impl Loop<'_> {
                 let is_idempotent = self.operations.is_read(worker);
                 self.complete(worker, Outcome::timeout(self.operations.workload.clients(), is_idempotent));
             }
-            Owner::Init(node) if self.phase != Phase::Preparation => self.give_up_restarted(node, client),
+            Owner::Init(node) if self.phase != Phase::Preparation => self.report_init_timeout(node, client),
             Owner::Init(_) | Owner::Setup(_) => {}
         }
     }
 
     /// Reports a restarted node whose `init` from `client` has timed out, unless the node is down or paused.
-    fn give_up_restarted(&mut self, node: usize, client: usize) {
+    fn report_init_timeout(&mut self, node: usize, client: usize) {
         let is_awaited = self.clients.last_of(Owner::Init(node)) == Some(client);
         if !is_awaited || !self.nodes.all[node].is_up() {
             return;

@@ -30,7 +30,7 @@ impl Loop<'_> {
             Step::Act(action) => self.act(action),
             Step::Next(action) => {
                 // Faults that a schedule ends at the same time may have ended together already.
-                if self.incidents.faults.is_in_place(&action) {
+                if self.incidents.faults.is_applicable(&action) {
                     self.act(action);
                 }
                 self.world.notice(Observation::Advanced);

@@ -92,9 +92,9 @@ impl Loop<'_> {
     }
 
     /// Schedules the restart of a server that gave up during startup. Any other exit is recorded as a crash.
-    pub(super) fn restart_or_bury(&mut self, node: usize, mut death: Death) {
+    pub(super) fn restart_or_record_death(&mut self, node: usize, mut death: Death) {
         if !self.may_restart(node) {
-            return self.bury(node, death);
+            return self.record_death(node, death);
         }
         let (began_ns, is_ready) = (self.nodes.all[node].began_ns, self.nodes.all[node].is_ready);
         let is_disturbed = self.last_fault_ns().is_some_and(|fault_ns| fault_ns >= began_ns);
@@ -102,7 +102,7 @@ impl Loop<'_> {
         if restarts == MAX_RESTARTS {
             self.nodes.all[node].is_ready &= self.phase != Phase::Preparation;
             death.reason = format!("after {MAX_RESTARTS} restarts, {}", death.reason);
-            return self.bury(node, death);
+            return self.record_death(node, death);
         }
         self.supervisor.restarts[node] = Some(restarts + u64::from(!is_disturbed));
         if self.phase != Phase::Preparation {

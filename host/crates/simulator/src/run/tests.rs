@@ -30,38 +30,38 @@ struct Fake {
     names: Vec<String>,
     out: Vec<(usize, String, String)>,
     deaths: Vec<usize>,
-    told: Vec<String>,
+    recorded: Vec<String>,
 }
 
 impl Fake {
     fn new(test: &Test, answer: Answer) -> Fake {
-        let (out, deaths, told) = (Vec::new(), Vec::new(), Vec::new());
-        Fake { answer, names: test.options.nodes.clone(), out, deaths, told }
+        let (out, deaths, recorded) = (Vec::new(), Vec::new(), Vec::new());
+        Fake { answer, names: test.options.nodes.clone(), out, deaths, recorded }
     }
 }
 
 impl Cluster for Fake {
     fn start(&mut self, node: usize, _now_ns: u64) {
-        self.told.push(format!("start {node}"));
+        self.recorded.push(format!("start {node}"));
     }
 
     fn kill(&mut self, node: usize) {
-        self.told.push(format!("kill {node}"));
+        self.recorded.push(format!("kill {node}"));
     }
 
     fn pause(&mut self, node: usize, paused: bool) {
-        self.told.push(format!("{} {node}", if paused { "pause" } else { "resume" }));
+        self.recorded.push(format!("{} {node}", if paused { "pause" } else { "resume" }));
     }
 
     fn skew(&mut self, _node: usize, _skew: Option<Skew>, _now_ns: u64) {}
 
     fn swap(&mut self, node: usize, _again: bool, _now_ns: u64) {
-        self.told.push(format!("swap {node}"));
+        self.recorded.push(format!("swap {node}"));
     }
 
     fn deliver(&mut self, node: usize, now_ns: u64, message: Delivery<'_>) {
         let kind = Body::scan(message.body).unwrap().kind.and_then(|kind| kind.decode()).unwrap();
-        self.told.push(format!("{kind} {node} {}", now_ns / MS));
+        self.recorded.push(format!("{kind} {node} {}", now_ns / MS));
         if kind == "die" {
             self.deaths.push(node);
         }
@@ -131,7 +131,7 @@ fn run(test: &Test, answer: Answer) -> Run {
 }
 
 /// Initialises a fake cluster, calls `act`, and returns the calls that the cluster received during `act`.
-fn told(test: &Test, act: impl FnOnce(&mut Loop<'_>)) -> Vec<String> {
+fn calls_during(test: &Test, act: impl FnOnce(&mut Loop<'_>)) -> Vec<String> {
     let mut workload = test.workload.begin(&test.options).unwrap();
     let mut fake = Fake::new(test, answer);
     let mut quiet = |_| true;
@@ -140,7 +140,7 @@ fn told(test: &Test, act: impl FnOnce(&mut Loop<'_>)) -> Vec<String> {
     assert!(begun.incidents.aborted.is_none());
     begun.phase = Phase::Quiet;
     act(&mut begun);
-    fake.told.split_off(2 * test.options.nodes.len())
+    fake.recorded.split_off(2 * test.options.nodes.len())
 }
 
 fn one(node: usize) -> Targets {
@@ -202,34 +202,34 @@ fn a_node_that_does_not_answer_init_after_a_restart_is_named_though_the_run_is_s
     // request.
     let short = Test { time_limit_ns: 8_000 * MS, rate: 50.0, ..test("unique-ids", 3) };
     let killed = scripted(&short, Schedule { entries: vec![kill] }, Some((300 * MS, Seed(2))));
-    let told: Vec<_> = run(&killed, forgetful).offences.into_iter().map(|offence| offence.text).collect();
+    let recorded: Vec<_> = run(&killed, forgetful).offences.into_iter().map(|offence| offence.text).collect();
     assert_eq!(
-        told,
+        recorded,
         ["it was restarted at 0.700 s, and has replied to other requests since, but not to `init`"]
     );
     assert!(run(&killed, answer).offences.is_empty());
     // With a shorter load, the restarted node receives no request other than `init`.
-    let told: Vec<_> = run(&Test { time_limit_ns: 2_000 * MS, ..killed }, forgetful).offences;
-    assert_eq!(told[0].text, "it was restarted at 0.700 s, and has not replied to `init` since");
+    let recorded: Vec<_> = run(&Test { time_limit_ns: 2_000 * MS, ..killed }, forgetful).offences;
+    assert_eq!(recorded[0].text, "it was restarted at 0.700 s, and has not replied to `init` since");
 }
 
 #[test]
-fn a_paused_node_gets_what_came_meanwhile_when_it_goes_on() {
-    let told = told(&test("unique-ids", 2), |run| {
+fn a_paused_node_receives_queued_messages_when_it_resumes() {
+    let recorded = calls_during(&test("unique-ids", 2), |run| {
         run.act(FaultAction::Pause(one(1)));
         run.world.post("n0", "n1", r#"{"type":"a"}"#);
         run.world.post("n0", "n1", r#"{"type":"b"}"#);
         pass(run, 10);
         run.act(FaultAction::Resume);
     });
-    assert_eq!(told, ["pause 1", "resume 1", "a 1 10", "b 1 10"]);
+    assert_eq!(recorded, ["pause 1", "resume 1", "a 1 10", "b 1 10"]);
 }
 
 #[test]
-fn a_killed_node_loses_what_is_on_its_way_and_begins_anew() {
+fn a_killed_node_loses_messages_in_flight_and_is_initialised_again() {
     let network =
         network::Options { latency: Latency { mean_ms: 5, ..Latency::default() }, ..Default::default() };
-    let told = told(&Test { network, ..test("unique-ids", 2) }, |run| {
+    let recorded = calls_during(&Test { network, ..test("unique-ids", 2) }, |run| {
         run.world.post("n0", "n1", r#"{"type":"a"}"#);
         run.act(FaultAction::Kill(one(1)));
         run.act(FaultAction::Restart);
@@ -237,28 +237,28 @@ fn a_killed_node_loses_what_is_on_its_way_and_begins_anew() {
         run.world.post("n0", "n1", r#"{"type":"b"}"#);
         pass(run, 10);
     });
-    assert_eq!(told, ["kill 1", "start 1", "init 1 0", "b 1 15"]);
+    assert_eq!(recorded, ["kill 1", "start 1", "init 1 0", "b 1 15"]);
 }
 
 #[test]
-fn a_stopped_node_is_swapped_when_it_goes_on() {
-    let told = told(&test("unique-ids", 1), |run| {
+fn a_paused_node_is_swapped_when_it_resumes() {
+    let recorded = calls_during(&test("unique-ids", 1), |run| {
         run.act(FaultAction::Pause(one(0)));
         run.act(FaultAction::Swap(0));
         run.act(FaultAction::Resume);
     });
-    assert_eq!(told, ["pause 0", "resume 0", "swap 0"]);
+    assert_eq!(recorded, ["pause 0", "resume 0", "swap 0"]);
 }
 
 #[test]
 fn a_node_that_dies_receives_nothing_further() {
-    let told = told(&test("unique-ids", 2), |run| {
+    let recorded = calls_during(&test("unique-ids", 2), |run| {
         run.world.post("n0", "n1", r#"{"type":"die"}"#);
         run.world.post("n0", "n1", r#"{"type":"a"}"#);
         pass(run, 1);
         assert_eq!(run.incidents.crashes[0].node, "n1");
     });
-    assert_eq!(told, ["die 1 0"]);
+    assert_eq!(recorded, ["die 1 0"]);
 }
 
 #[test]
@@ -273,18 +273,18 @@ fn a_message_to_nobody_or_in_a_false_name_is_an_offence() {
 
 #[test]
 fn a_node_that_waits_for_its_turn_gets_all_at_once() {
-    let told = told(&Test { scheduling_jitter_ns: 1_000 * MS, ..test("unique-ids", 2) }, |run| {
+    let recorded = calls_during(&Test { scheduling_jitter_ns: 1_000 * MS, ..test("unique-ids", 2) }, |run| {
         run.world.post("n0", "n1", r#"{"type":"a"}"#);
         pass(run, 1);
         run.world.post("n0", "n1", r#"{"type":"b"}"#);
         pass(run, 1_000);
     });
-    let [a, b] = &told[..] else { panic!("{told:?}") };
+    let [a, b] = &recorded[..] else { panic!("{told:?}") };
     assert_eq!(a.split_once(' ').unwrap().1, b.split_once(' ').unwrap().1);
 }
 
 /// Like `answer`, but also sends a message to every other node for each `generate`.
-fn answer_and_tell(node: usize, kind: &str, message: Delivery<'_>) -> Vec<(String, String)> {
+fn answer_and_gossip(node: usize, kind: &str, message: Delivery<'_>) -> Vec<(String, String)> {
     let mut out = answer(node, kind, message);
     if kind == "generate" {
         out.extend(
@@ -320,28 +320,28 @@ fn scripted(test: &Test, schedule: Schedule, fork: Option<(u64, Seed)>) -> Test 
 #[test]
 fn a_schedule_gives_the_run_it_was_made_of() {
     let test = rough();
-    let first = run(&test, answer_and_tell);
-    let again = run(&scripted(&test, decided(&test, &first), None), answer_and_tell);
+    let first = run(&test, answer_and_gossip);
+    let again = run(&scripted(&test, decided(&test, &first), None), answer_and_gossip);
     assert!(first.journal.happened() > 200);
     assert_eq!(first.journal.hash(), again.journal.hash());
     assert_eq!(again.idle, [0; 0]);
 }
 
 #[test]
-fn a_seed_that_takes_over_at_any_moment_goes_on_as_if_nothing_had_been() {
+fn a_fork_with_the_original_seed_reproduces_the_run() {
     let test = rough();
-    let first = run(&test, answer_and_tell);
+    let first = run(&test, answer_and_gossip);
     for at_ms in [0, 1, 137, 500, 731, 999] {
         let fork = Some((at_ms * MS, test.seed));
-        let forked = run(&scripted(&test, decided(&test, &first), fork), answer_and_tell);
+        let forked = run(&scripted(&test, decided(&test, &first), fork), answer_and_gossip);
         assert_eq!(first.journal.hash(), forked.journal.hash(), "from {at_ms} ms on");
     }
-    let other = run(&scripted(&test, decided(&test, &first), Some((500 * MS, Seed(2)))), answer_and_tell);
+    let other = run(&scripted(&test, decided(&test, &first), Some((500 * MS, Seed(2)))), answer_and_gossip);
     assert_ne!(first.journal.hash(), other.journal.hash(), "another seed goes another way");
 }
 
 #[test]
-fn what_a_schedule_has_begun_still_ends_after_another_seed_has_taken_over_and_the_rest_does_not_begin() {
+fn a_fork_ends_active_faults_and_cancels_later_scheduled_ones() {
     let hit = || Targets { share: None, nodes: vec![0] };
     let fault = |from_ms, until_ms, action| {
         Entry::Fault(
@@ -352,7 +352,7 @@ fn what_a_schedule_has_begun_still_ends_after_another_seed_has_taken_over_and_th
     let schedule = Schedule { entries };
     let plain = test("unique-ids", 3);
     let spans = |test: &Test| -> Vec<_> {
-        let run = run(&scripted(test, schedule.clone(), Some((300 * MS, Seed(2)))), answer_and_tell);
+        let run = run(&scripted(test, schedule.clone(), Some((300 * MS, Seed(2)))), answer_and_gossip);
         run.faults.into_iter().map(|fault| (fault.family, fault.from_ns / MS, fault.to_ns)).collect()
     };
     assert_eq!(spans(&plain), [("pause".to_owned(), 100, Some(700 * MS))]);
@@ -376,12 +376,12 @@ fn rounds_continue_a_forked_run_and_end_its_faults() {
     let mut journals = std::collections::BTreeSet::new();
     for seed in [test.seed, Seed(77), Seed(78)] {
         let schedule = Schedule { entries: entries.clone() };
-        let forked = run(&scripted(&test, schedule, Some((300 * MS, seed))), answer_and_tell);
+        let forked = run(&scripted(&test, schedule, Some((300 * MS, seed))), answer_and_gossip);
         let (paused, later) = forked.faults.split_first().unwrap();
         assert!(paused.to_ns.is_some_and(|to_ns| (300 * MS..400 * MS).contains(&to_ns)), "{paused:?}");
         assert!(!later.is_empty() && later.iter().all(|fault| fault.from_ns > 300 * MS), "{later:?}");
         assert!(forked.history.requests().count() > 0);
-        let replay = run(&scripted(&test, decided(&test, &forked), None), answer_and_tell);
+        let replay = run(&scripted(&test, decided(&test, &forked), None), answer_and_gossip);
         assert_eq!(forked.journal.hash(), replay.journal.hash());
         journals.insert(forked.journal.hash().to_string());
     }
@@ -394,9 +394,9 @@ fn a_search_ambushes_with_every_fault_even_if_the_load_begins_at_once() {
     (test.network, test.start_spread_ns) = Default::default();
     test.adversary.ambushes = Probability::percent(100);
     test.adversary.faults = "partition,wipe,corrupt,skew".parse().unwrap();
-    assert!(run(&test, answer_and_tell).faults.is_empty(), "released seeds keep their runs");
+    assert!(run(&test, answer_and_gossip).faults.is_empty(), "released seeds keep their runs");
     test.strategies = crate::strategies::Strategies::all();
-    let searched = run(&test, answer_and_tell);
+    let searched = run(&test, answer_and_gossip);
     assert_eq!(searched.load_began_ns, 0);
     for family in ["partition", "wipe", "corrupt", "skew"] {
         assert!(searched.faults.iter().any(|fault| fault.family == family), "no {family}");
@@ -407,14 +407,14 @@ fn a_search_ambushes_with_every_fault_even_if_the_load_begins_at_once() {
 fn a_node_may_start_as_late_as_a_schedule_likes() {
     let schedule = Schedule { entries: vec![Entry::Start { node: 1, after_ns: 60_000 * MS }] };
     let patient = scripted(&test("unique-ids", 3), schedule, None);
-    assert!(run(&patient, answer_and_tell).aborted.is_none());
+    assert!(run(&patient, answer_and_gossip).aborted.is_none());
     // A run that reaches its event limit before a node has started must not panic.
-    run(&Test { max_events: 3, ..patient }, answer_and_tell);
+    run(&Test { max_events: 3, ..patient }, answer_and_gossip);
 }
 
 #[test]
 fn a_run_that_exhausts_its_events_says_so() {
-    let reason = |test: &Test| crate::livelock::why_unfinished(test, &run(test, answer_and_tell));
+    let reason = |test: &Test| crate::livelock::why_unfinished(test, &run(test, answer_and_gossip));
     let test = test("unique-ids", 3);
     assert_eq!(reason(&test), None);
     assert_eq!(reason(&Test { max_events: 30, ..test }).unwrap(), "the run reached the limit of 30 events");
@@ -426,11 +426,11 @@ fn invariants_see_states_that_are_too_large_to_record() {
     let condition = Condition::parse("nodes.all(n, n.state.term < 2)").unwrap();
     test.inspection.invariants = [Invariant { name: "early".to_owned(), condition }].into();
     test.inspection.remembers = true;
-    told(&test, |run| {
+    calls_during(&test, |run| {
         run.inside.read = inside::MAX_READ + 1;
         for (term, breaches) in [(1, 0), (2, 1)] {
             run.nodes.all[0].declared_state = Some(format!(r#"{{"term":{term}}}"#));
-            run.look(0, Cause::Timer, 0);
+            run.inspect_after_turn(0, Cause::Timer, 0);
             assert_eq!(run.inside.breaches.len(), breaches);
         }
         assert_eq!(run.inside.breaches[0].undecided, None);
@@ -441,9 +441,9 @@ fn invariants_see_states_that_are_too_large_to_record() {
 }
 
 #[test]
-fn an_operation_taken_out_leaves_what_was_decided_of_messages() {
+fn removing_an_operation_keeps_the_decisions_about_messages() {
     let test = rough();
-    let first = run(&test, answer_and_tell);
+    let first = run(&test, answer_and_gossip);
     let whole = decided(&test, &first);
     let fates = |run: &Run| -> BTreeMap<MessageName, Fate> {
         let messages = run.decided.iter().filter_map(|entry| match entry {
@@ -458,7 +458,7 @@ fn an_operation_taken_out_leaves_what_was_decided_of_messages() {
     for (place, _) in operations.step_by(7) {
         let mut less = whole.clone();
         less.entries.remove(place);
-        let after = fates(&run(&scripted(&test, less, None), answer_and_tell));
+        let after = fates(&run(&scripted(&test, less, None), answer_and_gossip));
         assert!(!after.is_empty() && after.iter().all(|(name, fate)| before.get(name) == Some(fate)));
     }
 }

@@ -240,7 +240,7 @@ impl World {
     }
 
     /// Records a message to a destination that does not exist, and drops it.
-    pub fn post_to_nobody(&mut self, src: &str, dest: &str, body: &str) {
+    pub fn drop_misaddressed(&mut self, src: &str, dest: &str, body: &str) {
         let message = self.accept(src, dest, body);
         self.lose(message, DropReason::Unknown);
     }

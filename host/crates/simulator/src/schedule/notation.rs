@@ -54,10 +54,10 @@ fn check_parts(text: &str) -> Result<(), String> {
     };
     let belongs = |part: &RawStr<'_>| part.is(kind) || others.split(' ').any(|other| part.is(other));
     match parts.into_iter().find(|part| !belongs(part)).and_then(RawStr::decode) {
-        Some(stranger) => {
+        Some(unexpected) => {
             let others = others.replace(' ', ", ");
             Err(format!(
-                "unexpected key `{stranger}` in an entry with `{kind}`; the allowed keys are {others}"
+                "unexpected key `{unexpected}` in an entry with `{kind}`; the allowed keys are {others}"
             ))
         }
         None => Ok(()),

@@ -36,7 +36,7 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     stale_reads::explain(&mut results.violations, nodes, run);
     carriers::explain(&mut results.violations, run);
     // The remaining causes concern the whole run, so they are attached to the finding that summaries print.
-    let gravest = results.place_of_gravest();
+    let gravest = results.index_of_gravest();
     let reported = [unhandled::first_message(nodes, run), logged::first_exception(nodes, run)];
     // If a node has reported its own failure, a hang is worth adding only if it involves further calls.
     let hang =
@@ -64,7 +64,7 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
 /// Attaches a hang to the most serious violation if that is about missing replies. Otherwise the hang becomes
 /// a separate warning.
 fn add_hang(results: &mut Results, hang: Finding) {
-    let gravest = results.place_of_gravest();
+    let gravest = results.index_of_gravest();
     match results.violations.get_mut(gravest) {
         Some(finding) if finding.kind.is_mere_unavailability() || finding.kind == Anomaly::NoProgress => {
             finding.details.extend([hang.text].into_iter().chain(hang.details));

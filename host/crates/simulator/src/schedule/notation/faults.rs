@@ -24,7 +24,7 @@ fn check_parts(written: &Written) -> Result<(), String> {
         "swap" | SWAP_BACK | "upgrade" | "rollback" => &["nodes"],
         _ => &["until", "kind", "nodes"],
     };
-    let said = [
+    let given_keys = [
         ("until", written.until.is_some()),
         ("kind", written.kind.is_some()),
         ("nodes", written.nodes.is_some()),
@@ -37,9 +37,9 @@ fn check_parts(written: &Written) -> Result<(), String> {
         ("age-ms", written.age_ms.is_some()),
         ("stagger-ms", written.stagger_ms.is_some()),
     ];
-    match said.into_iter().find(|(part, is_said)| *is_said && !own.contains(part)) {
-        Some((stranger, _)) => Err(format!(
-            "unexpected key `{stranger}` for this {fault}; the allowed keys are {}",
+    match given_keys.into_iter().find(|(part, is_given)| *is_given && !own.contains(part)) {
+        Some((unexpected, _)) => Err(format!(
+            "unexpected key `{unexpected}` for this {fault}; the allowed keys are {}",
             own.join(", ")
         )),
         None => Ok(()),

@@ -7,7 +7,7 @@ use glomers_checker::checker::verdict::{Finding, seconds};
 use super::{BTreeMap, Offsets, Op, Value};
 
 /// The most warnings that are reported individually.
-const TOLD: usize = 8;
+const MAX_WARNINGS: usize = 8;
 
 /// How long a commit may take to reach the other nodes. No challenge requires a replica to be current, and
 /// many gossip once a second.
@@ -33,7 +33,7 @@ pub(super) struct Commits {
     /// For each worker's pending `list_committed_offsets`, the keys and the lowest acceptable offset of each.
     asked: Vec<Option<BTreeMap<String, Option<i64>>>>,
     /// Each worker's warnings about its pending operation. They are reported when the operation completes.
-    unplaced: Vec<Vec<String>>,
+    pending_warnings: Vec<Vec<String>>,
     warnings: Vec<Finding>,
     more: usize,
     /// How many times a node was asked for a key that should have had a committed offset above 0.
@@ -77,7 +77,7 @@ impl Commits {
             highest: Offsets::new(),
             pending: vec![None; workers],
             asked: vec![None; workers],
-            unplaced: vec![Vec::new(); workers],
+            pending_warnings: vec![Vec::new(); workers],
             warnings: Vec::new(),
             more: 0,
             questions: 0,
@@ -165,7 +165,7 @@ impl Commits {
                 }
                 _ => continue,
             };
-            self.unplaced[worker].push(text);
+            self.pending_warnings[worker].push(text);
         }
     }
 
@@ -180,8 +180,8 @@ impl Commits {
                 }
             }
         }
-        for text in self.unplaced[worker].drain(..) {
-            if self.warnings.len() == TOLD {
+        for text in self.pending_warnings[worker].drain(..) {
+            if self.warnings.len() == MAX_WARNINGS {
                 self.more += 1;
                 continue;
             }
