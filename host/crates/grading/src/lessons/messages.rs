@@ -30,11 +30,11 @@ pub(super) enum Shape {
     Texts,
     /// Micro-operations: `[[function, key, value or null]]`.
     Transaction,
-    /// `{node: [node]}`.
+    /// The neighbours of each node: `{node: [node]}`.
     Topology,
-    /// `{key: offset}`.
+    /// An offset for each log: `{key: offset}`.
     Offsets,
-    /// `{key: [[offset, message]]}`.
+    /// The messages of each log: `{key: [[offset, message]]}`.
     Logs,
 }
 
