@@ -229,7 +229,11 @@ impl<'s> Assignment<'s> {
             remaining.retain(|contender| contender.is_silent.get() != Some(&true));
             (claim, chosen) = self.choose_among(&remaining, challenge, is_requested);
         }
-        if chosen.is_empty() { first } else { (claim, chosen) }
+        if chosen.is_empty() || claim == Claim::Borrowed && first.0 != claim {
+            first
+        } else {
+            (claim, chosen)
+        }
     }
 
     fn is_silent(&self, contender: &Contender, challenge: &Challenge) -> bool {

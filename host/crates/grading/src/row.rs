@@ -391,8 +391,9 @@ impl Row {
     /// the same reason.
     fn has_cause_of(&self, other: &Row) -> bool {
         let (Some(run), Some(other_run)) = (&self.shown, &other.shown) else { return false };
-        let failure =
-            |run: &Run| run.results.aborted.as_ref().map(|aborted| std::mem::discriminant(&aborted.failure));
+        let failure = |run: &Run| {
+            run.results.aborted.as_ref().map(|aborted| glomers_protocol::without_numbers(&aborted.reason()))
+        };
         let has_same_start = self.of.number() == other.of.number()
             && failure(run).is_some()
             && failure(run) == failure(other_run);

@@ -124,7 +124,7 @@ impl Run {
             evidence: if verdict > Grade::Missed { evidence(&outcome) } else { Vec::new() },
             misses: misses.filter(|(_, lines)| !lines.is_empty()).collect(),
             is_solitary,
-            has_unresponsive_node: verdict > Grade::Missed && unresponsive_node(run).is_some(),
+            has_unresponsive_node: unresponsive_node(run).is_some(),
             has_instant_duplicates,
             wall_seconds: outcome.wall.as_secs_f64(),
             results: outcome.results,
@@ -187,10 +187,10 @@ impl Run {
         let Results { stats, errors, .. } = &self.results;
         let is_rejected = stats.total.valid == Valid::False
             && errors.have_any(&[ErrorCode::CRASH, ErrorCode::MALFORMED_REQUEST]);
-        let is_wrong = is_rejected || self.series.is_failed_by(&self.results);
+        let is_wrong = is_rejected || self.has_unresponsive_node || self.series.is_failed_by(&self.results);
         (self.series.demand == Demand::Nothing && is_wrong).then(|| {
             format!(
-                "it fails when the values are not Maelstrom's 0, 1, 2 and so on, so check that it does not use positions as values: {}",
+                "it fails a run whose values are not Maelstrom's 0, 1, 2 and so on, so check that it does not use positions as values: {}",
                 self.results.reason()
             )
         })

@@ -206,6 +206,11 @@ pub trait Cluster {
         None
     }
 
+    /// The number of a plugin's replies that the host has dropped for being late.
+    fn late_replies(&mut self, _node: usize) -> u64 {
+        0
+    }
+
     /// How long a node has asked to sleep, if its next alarm is `delay_ns` away. It is `None` if that is
     /// unknown, or if the alarm may end a delay that the simulator imposed.
     fn requested_sleep_ns(&mut self, _node: usize, delay_ns: u64) -> Option<u64> {

@@ -538,6 +538,10 @@ impl Cluster for SimulatedCluster<'_> {
         self.nodes[node].node.as_mut()?.dropped_reply().cloned()
     }
 
+    fn late_replies(&mut self, node: usize) -> u64 {
+        self.nodes[node].node.as_mut().map_or(0, glomers_runtime::node::late_replies)
+    }
+
     fn written(&mut self, node: usize) -> Written {
         let slot = &mut self.nodes[node];
         let log = slot.node.as_mut().map_or(&slot.log, |running| &running.environment().log);

@@ -49,7 +49,7 @@ pub(super) struct Core<E> {
     /// The IDs of expired client requests that the guest has not replied to since.
     expired: BTreeSet<u64>,
     /// The number of dropped replies for each cause.
-    dropped: BTreeMap<DropCause, u64>,
+    pub dropped: BTreeMap<DropCause, u64>,
     pub(super) last_dropped: Option<DroppedReply>,
     event: Mark,
     /// The requests that the current event has replied to. If the event traps, they are reopened.

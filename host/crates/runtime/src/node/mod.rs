@@ -493,3 +493,8 @@ impl<E: Environment> Node<E> {
         core.outbox.date_reply(mark, core.now_ns);
     }
 }
+
+/// The number of replies that a node has dropped because their requests had timed out.
+pub fn late_replies<E: Environment>(node: &mut Node<E>) -> u64 {
+    node.core().dropped.get(&DropCause::TooLate).copied().unwrap_or(0)
+}

@@ -196,7 +196,8 @@ fn check_workload(test: &Test, workload: &dyn Workload, run: &Run) -> Checked {
     }
     if run.observed().have_final_reads_timed_out {
         checked.withdraw(|finding| {
-            liveness::may_be_late(finding.kind).then(|| timed_out_final_reads(history))?
+            matches!(finding.kind, Anomaly::Unseen | Anomaly::LostElement)
+                .then(|| timed_out_final_reads(history))?
         });
     }
     server::qualify(&mut checked, test, run);

@@ -145,10 +145,15 @@ fn further_requests_leave_no_trace_in_the_run() {
 #[test]
 fn a_node_whose_late_reply_was_dropped_has_not_stopped() {
     let (run, _) = ring::run(&test_of("g-counter", 1, 4), |node, message| {
-        node.has_replied_late = true;
+        node.late_replies += 1;
         stops_after_two_seconds(node, message);
     });
     assert_eq!(unresponsive_node(&run), None);
+    let (run, _) = ring::run(&test_of("g-counter", 1, 4), |node, message| {
+        node.late_replies = 1;
+        stops_after_two_seconds(node, message);
+    });
+    assert!(unresponsive_node(&run).is_some(), "an earlier late reply excuses nothing");
 }
 
 #[test]

@@ -279,7 +279,7 @@ fn a_node_that_waits_for_its_turn_gets_all_at_once() {
         run.world.post("n0", "n1", r#"{"type":"b"}"#);
         pass(run, 1_000);
     });
-    let [a, b] = &recorded[..] else { panic!("{told:?}") };
+    let [a, b] = &recorded[..] else { panic!("{recorded:?}") };
     assert_eq!(a.split_once(' ').unwrap().1, b.split_once(' ').unwrap().1);
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
-use glomers_protocol::{excerpt, is_client};
+use glomers_protocol::{excerpt, is_client, services};
 
 use super::MAX_TYPE;
 use crate::Run;
@@ -26,7 +26,9 @@ const MAX_CALLS: usize = 2_000;
 /// Describes an unanswered call of the type that most of the slow client requests appear to have waited for.
 pub(super) fn first_call(run: &Run) -> Option<Finding> {
     // A node that a fault has stopped cannot reply.
-    if !run.crashes.is_empty() || run.faults.iter().any(|fault| fault.family != "partition") {
+    if !run.crashes.is_empty()
+        || run.faults.iter().any(|fault| fault.family != "partition" && !fault.hits_nobody())
+    {
         return None;
     }
     let calls = calls::since(&run.journal, 0);
@@ -37,6 +39,7 @@ pub(super) fn first_call(run: &Run) -> Option<Finding> {
         let is_ignored = |call: &&&Call<'_>| {
             let times = call.delivery.zip(request.reply_delivery);
             call.reply.is_none()
+                && !services::NAMES.contains(&call.dest)
                 && times.is_some_and(|(delivery, end)| delivery.time_ns + WAIT_NS <= end.time_ns)
         };
         if let Some(call) = effects.iter().find(is_ignored) {

@@ -1,6 +1,5 @@
 //! A cluster of small models of nodes. Each is one function, and knows the next node of a ring.
 
-use glomers_protocol::interface::{DropCause, DroppedReply};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Delivery, Output, Written};
@@ -33,7 +32,7 @@ pub struct Node {
     pub now_ns: u64,
     pub alarm_ns: Option<u64>,
     pub last_id: u64,
-    pub has_replied_late: bool,
+    pub late_replies: u64,
     pub state: Value,
     pub open: Vec<Message>,
     pub output: Vec<(String, Value)>,
@@ -115,8 +114,8 @@ impl Cluster for Ring {
         Written::default()
     }
 
-    fn dropped_reply(&mut self, node: usize) -> Option<DroppedReply> {
-        self.0[node].has_replied_late.then(|| DroppedReply::new(DropCause::TooLate, "{}"))
+    fn late_replies(&mut self, node: usize) -> u64 {
+        self.0[node].late_replies
     }
 
     fn stop(&mut self) -> Vec<Log> {

@@ -9,7 +9,6 @@ use std::mem;
 use std::sync::Arc;
 
 use glomers_checker::checker::Anomaly;
-use glomers_protocol::interface::DropCause;
 use glomers_protocol::is_client;
 use smol_str::SmolStr;
 
@@ -123,6 +122,8 @@ impl Loop<'_> {
 
     fn ask_again(&mut self, mut open: Vec<Unanswered>) -> Option<StoppedNode> {
         let began_ns = self.world.now_ns;
+        let late: Vec<u64> =
+            (0..self.nodes.len()).map(|node| self.nodes.cluster.late_replies(node)).collect();
         self.calm_network();
         // Advance the clock first, so that the follow-up's log lines can be removed by their timestamps.
         self.advance(began_ns + NS_PER_MS, |_| false);
@@ -135,13 +136,16 @@ impl Loop<'_> {
         let at_ns = self.world.now_ns + RPC_TIMEOUT_NS;
         self.ask(&mut open, Deadline { at_ns, least_ns: at_ns, events });
         // A plugin whose reply the host dropped for being late is slow, but has not stopped.
-        open.retain(|it| {
-            self.nodes.cluster.dropped_reply(it.node).is_none_or(|it| it.cause != DropCause::TooLate)
-        });
+        open.retain(|it| self.nodes.cluster.late_replies(it.node) <= late[it.node]);
         let Unanswered { node, kind, since_ns, .. } =
-            open.into_iter().next().filter(|_| !self.is_cut_short())?;
+            open.into_iter().next().filter(|_| self.can_continue())?;
         let waited_ns = self.world.now_ns - began_ns;
         Some(StoppedNode { node: self.nodes.names[node].clone(), kind, since_ns, waited_ns })
+    }
+
+    /// Whether the event loop still advances. A crash does not end the wait, because it is no reply either.
+    fn can_continue(&self) -> bool {
+        !self.is_ended() && self.incidents.aborted.is_none()
     }
 
     /// Sends one more request of each type, and removes the types that get a reply before the deadline. A
@@ -153,7 +157,7 @@ impl Loop<'_> {
             self.world.post(&clients::id(client), &self.nodes.names[requests.node], &body);
         }
         let mut pauses = 0;
-        while !open.is_empty() && !self.has_passed(deadline) && !self.is_cut_short() {
+        while !open.is_empty() && !self.has_passed(deadline) && self.can_continue() {
             pauses += 1;
             let seen = self.world.journal.messages().end;
             self.advance(deadline.at_ns.min(self.world.now_ns + pause_ns(pauses)), |_| false);

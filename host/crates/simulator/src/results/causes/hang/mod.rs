@@ -210,7 +210,7 @@ fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
         let cycle = format!("{} → {node}", callers.join(" → "));
         return vec![if is_deadlock(chain) {
             format!(
-                "the calls form a cycle, {cycle}: a deadlock, as when a node holds a lock or stops reading its input while it waits for a reply"
+                "the calls form a cycle, {cycle}: probably a deadlock, as when a node holds a lock or stops reading its input while it waits for a reply"
             )
         } else if chain.progress == Progress::Stopped {
             format!(
