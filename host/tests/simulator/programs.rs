@@ -108,7 +108,7 @@ fn what_is_no_program_is_called_what_it_is() {
 #[test]
 fn a_program_that_is_not_whole_is_told_so() {
     let own = fs::read("/proc/self/exe").unwrap();
-    refused(&program(&own[..30], 0o755), &["it is a truncated executable"]);
+    refused(&program(&own[..30], 0o755), &["it is a damaged or truncated executable"]);
 }
 
 #[test]

@@ -57,6 +57,10 @@ pub(crate) fn add_flags(spec: &mut TestSpec) {
         spec.swarm = Some(Parts::ALL);
         spec.strategies.get_or_insert_with(Strategies::all);
     }
+    // A node need not recover on a network that is slower than its timeouts, unless the user chose that.
+    let may_choose_latency =
+        spec.strategies.is_some() || spec.swarm.is_some_and(|parts| parts.configurations);
+    spec.transient_delays |= may_choose_latency && !spec.is_set("latency");
 }
 
 /// Adds the defaults that take runs of the subject to choose, and returns the trial with them.

@@ -106,12 +106,6 @@ impl Swarm {
             self.choose_steady_load(&mut test, base, rng);
         }
         self.choose_variation(&mut test);
-        // A node need not recover on a network that is slower than its timeouts, unless the user chose that.
-        let delays = |test: &Test| {
-            (test.network.latency.mean_ms, test.scheduling_jitter_ns, test.sync_latency.mean_ms)
-        };
-        test.variation.has_transient_delays |=
-            test.is_search() && self.is_free(Dimension::Latency) && delays(&test) != delays(base);
         test
     }
 

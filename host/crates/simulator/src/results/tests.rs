@@ -94,7 +94,7 @@ fn a_node_has_stopped_only_if_it_ignores_further_requests() {
     for seconds in [4, 30] {
         let mut test = test_of("g-counter", 3, seconds);
         (test.faults, test.nemesis_interval_ns) = ("partition".parse().unwrap(), SECOND_NS);
-        test.options.concurrency = 6;
+        (test.options.concurrency, test.liveness.recovery_time_ns) = (6, 300 * SECOND_NS);
         let run = ring::run(&test, stops_after_two_seconds).0;
         assert!(!run.faults.is_empty() && unresponsive_node(&run).is_some(), "{seconds} s");
         assert_eq!(unresponsive_node(&ring::run(&test, recovers_late).0), None, "{seconds} s");
@@ -103,7 +103,7 @@ fn a_node_has_stopped_only_if_it_ignores_further_requests() {
 
 #[test]
 fn a_node_that_is_silent_for_a_whole_short_load_has_not_stopped() {
-    let (run, results) = ring::run(&test_of("g-counter", 3, 1), |node, message| {
+    let (run, results) = ring::run(&test_of("g-counter", 9, 1), |node, message| {
         if node.now_ns > 2 * SECOND_NS {
             counter(node, message);
         }

@@ -88,6 +88,9 @@ pub fn of_test(test: &Test) -> Result<Box<dyn Workload>, String> {
     let workload = test.workload.begin(&test.options)?;
     match test.workload.descriptor().and_then(|descriptor| descriptor.awkward_values) {
         _ if !test.variation.scatters_values => Ok(workload),
+        _ if !test.options.flags.awkward_values.is_empty() => {
+            Err("--scattered-values cannot be used with --awkward-values; remove one".to_owned())
+        }
         Some(layout) => Ok(Box::new(AwkwardWorkload::new(workload, layout, &[]))),
         None => Err(format!("--scattered-values does not apply to {}; remove the flag", test.workload)),
     }

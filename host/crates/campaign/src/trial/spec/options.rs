@@ -301,15 +301,16 @@ pub struct TestOptions {
     #[arg(long, value_name = "NODE=FACTOR", value_parser = slow_timers, help_heading = "Faults")]
     pub slow_timers: Vec<(String, u32)>,
 
-    /// End latency, scheduling jitter and sync latency with the faults. A hunt does so if it chose them, and
-    /// its schedules record that.
-    #[arg(long, hide = true)]
+    /// End all delays together with the faults.
+    ///
+    /// Latency, scheduling jitter and sync latency then drop to 1 ms. A hunt sets this flag unless you pass --latency.
+    #[arg(long, help_heading = "Faults")]
     pub(crate) transient_delays: bool,
 
     /// Send scattered integers as keys and values.
     ///
     /// With Maelstrom's 0, 1, 2 and so on, a node can pass although it confuses values with list positions.
-    #[arg(long, conflicts_with = "awkward_values", help_heading = "Load")]
+    #[arg(long, help_heading = "Load")]
     pub(crate) scattered_values: bool,
 
     /// Swap even if the state cannot be migrated.

@@ -49,7 +49,6 @@ impl TestSpec {
             env: [&self.env[..], &test.variation.environment].concat(),
             keep_in_flight: test.variation.keeps_in_flight,
             slow_timers: test.variation.slow_timers.clone(),
-            transient_delays: test.variation.has_transient_delays,
             start_timers: test.variation.starts_timers,
             actions: test.variation.actions.clone(),
             sync_latency: test.sync_latency.mean_ms,

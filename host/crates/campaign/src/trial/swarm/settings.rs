@@ -52,7 +52,8 @@ mod tests {
     #[test]
     fn only_a_chosen_latency_is_shown_and_ends_with_the_faults() {
         for (flags, is_chosen) in [("", true), ("--latency 100", false)] {
-            let spec: TestSpec = format!("-w echo --strategies rounds {flags}").parse().unwrap();
+            let mut spec: TestSpec = format!("-w echo {flags}").parse().unwrap();
+            crate::hunt_defaults::add_flags(&mut spec);
             let base = spec.test(Definition::named("echo").unwrap(), Seed(0)).unwrap();
             let mut tests = (1..1000).map(|seed| Swarm::of(Parts::ALL, &spec, &base).test(&base, Seed(seed)));
             let slow = tests.find(|test| test.network.latency.mean_ms == 100).unwrap();
