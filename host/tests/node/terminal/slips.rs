@@ -13,7 +13,7 @@ fn a_mistyped_name_gets_a_suggestion() {
         ("cluster staus", "status"),
         ("--plugin brodcast", "did you mean broadcast?"),
         ("--plugin paxos", "run: host new paxos"),
-        ("new mine --lang rust && cd mine && host --plugin mine", "run: host build ."),
+        ("new unbuilt --lang rust && cd unbuilt && host --plugin unbuilt", "run: host build ."),
     ] {
         assert_ne!(terminal.run(&format!("host {arguments}")).assert_shows(&[hint]).status, Some(0));
     }
