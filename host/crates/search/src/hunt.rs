@@ -1,5 +1,6 @@
-//! A search for runs that go wrong. Each seed gives a run with a configuration of its own, or continues an earlier run from a
-//! rare situation. Runs are planned in batches and counted in order, so the same seeds find the same on any number of cores.
+//! Searches for failing runs. Each seed gives a run with its own configuration, or continues an earlier run
+//! from a rare situation. Runs are planned in batches and counted in order, so the same seeds give the same
+//! findings on any number of cores.
 
 mod combinations;
 mod frontier;
@@ -32,13 +33,13 @@ use self::volume::Volume;
 use super::shrink::{Candidate, Size};
 use super::{MAX_EVENTS, Outcome, Runner};
 
-/// Runs that are tried before anything is learnt from them.
-const ROUND: u64 = 16;
+/// The number of runs that are planned together, before any of their results is known.
+const BATCH_RUNS: u64 = 16;
 
-/// A hunt only continues runs once it has seen this many, and so knows what is rare.
+/// A hunt starts continuations only after this many runs, which show it which situations are rare.
 const FRESH_RUNS: u64 = 32;
 
-/// Runs that are kept because they may become smaller than the first: which of them does, only trying tells.
+/// The most alternative runs to keep for a problem. Any of them may shrink further than the first one did.
 const MAX_OTHERS: usize = 4;
 
 /// A function that sees each test and its outcome, on the thread that ran it.
@@ -49,102 +50,103 @@ pub struct Hunt<'a> {
     runner: &'a dyn Runner,
     observer: Observer<'a>,
     shard: Shard,
-    /// Once it is set, runs in progress stop and are not counted.
+    /// Once this flag is set, runs in progress stop and are not counted.
     pub cancelled: Arc<AtomicBool>,
-    /// What has been done so far.
+    /// The hunt's progress and statistics.
     pub tally: Tally,
-    /// Of what a smaller run would be welcome.
+    /// The known problems for which a smaller counterexample is wanted.
     pub wanted: Vec<Wanted>,
-    /// The combinations of faults that none of its runs has had. A resumed hunt does not know those of earlier ones.
+    /// The combinations of faults that no run has had yet. A resumed hunt starts again with all of them.
     pub unreached: BTreeSet<Combination>,
     order: Order,
     frontier: Frontier,
     volume: Volume,
 }
 
-/// What determines a run of a hunt.
+/// The seeds that determine one run of a hunt.
 #[derive(Clone)]
 struct Attempt {
     seed: Seed,
     branches: Vec<Branch>,
 }
 
-/// Something that is known to be wrong, and runs that have shown it since.
+/// A known problem, with later runs that may shrink to a smaller counterexample.
 pub struct Wanted {
-    /// What is wrong.
+    /// The problem that the runs must show.
     pub problem: Problem,
-    /// What the first run with it was made into.
+    /// The size of the first counterexample after shrinking.
     pub known: Size,
-    /// The smallest of them, the smallest first.
+    /// The smallest later runs with the problem, in order of size.
     pub others: Vec<Candidate>,
 }
 
 impl Wanted {
-    fn look_at(&mut self, wrong: &[Problem], candidate: &Candidate) {
+    fn consider(&mut self, problems: &[Problem], candidate: &Candidate) {
         let size = candidate.size().entries();
         let place = self.others.partition_point(|other| other.size().entries() <= size);
-        if place < MAX_OTHERS && wrong.contains(&self.problem) {
+        if place < MAX_OTHERS && problems.contains(&self.problem) {
             self.others.insert(place, candidate.clone());
             self.others.truncate(MAX_OTHERS);
         }
     }
 }
 
-/// What a hunt has done, and what it has met.
+/// A hunt's progress and statistics. A corpus stores them, so that the hunt can resume.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct Tally {
-    /// The next seed.
+    /// The next seed to try.
     pub next: u64,
-    /// Runs.
+    /// The number of completed runs.
     pub runs: u64,
-    /// Events in all of them.
+    /// The total number of events in all runs.
     pub events: u64,
-    /// Operations of clients in all of them.
+    /// The total number of client operations in all runs.
     pub operations: u64,
-    /// Runs in which something is wrong.
+    /// The number of runs with a violation.
     pub invalid: u64,
-    /// Runs that say nothing, because they could not be judged.
+    /// The number of runs for which the checkers reached no verdict.
     pub undecided: u64,
-    /// The seed of the first of them, and the reason.
+    /// The seed of the first undecided run, and the reason.
     pub example_undecided: Option<(u64, String)>,
-    /// Runs that prove nothing, good or bad: too little succeeded, or they could not begin, or had no end.
+    /// The number of runs that prove nothing, because too few operations succeeded, or the run did not start
+    /// or end.
     pub futile: u64,
-    /// Why the first of those was one.
+    /// Why the first futile run proved nothing.
     pub why_futile: Option<String>,
-    /// Runs that were ended because they would have had no end.
+    /// The number of runs that were stopped at the event limit.
     pub endless: u64,
-    /// The seed of the first of them.
+    /// The seed of the first run that reached the event limit.
     pub example_endless: Option<u64>,
-    /// Runs by the faults that there were.
+    /// For each family of faults, the number of runs that had it.
     pub faults: BTreeMap<String, u64>,
-    /// Everything that has ever happened, by the numbers of [`Coverage`](glomers_simulator::inspection::coverage::Coverage).
+    /// The [`Coverage`](glomers_simulator::inspection::coverage::Coverage) features that any run has reached.
     pub features: FxHashSet<u64>,
-    /// The run in which something happened for the first time last.
+    /// The number of the last run that reached a new coverage feature.
     pub last_new: u64,
-    /// What is wrong and known, as text, with the number of runs that show it: none, if only a run that was kept does.
+    /// For each known problem, the number of runs that showed it. It is 0 if only a stored scenario does.
     pub known: BTreeMap<String, u64>,
 }
 
-/// Something that was not wrong in any run before.
+/// A run with a problem that no earlier run had.
 pub struct Found {
-    /// The gravest of what is wrong.
+    /// The most severe of the run's new problems.
     pub problem: Problem,
-    /// What else is wrong in this run and was not before.
+    /// The run's other new problems.
     pub others: Vec<Problem>,
-    /// The run.
+    /// The failing run, ready to replay or shrink.
     pub candidate: Candidate,
-    /// Which run of the hunt it is, from 1.
+    /// The run's number within the hunt, from 1.
     pub run: u64,
-    /// How many events there had been by the end of it.
+    /// The hunt's total number of events at the end of this run.
     pub events: u64,
 }
 
-/// What is to be remembered of a run.
-struct Lesson {
+/// The parts of a run's outcome that the hunt keeps.
+struct RunSummary {
     events: u64,
     operations: u64,
-    /// The situations from which it can be continued.
+    /// The situations from which the run can be continued.
     visits: Vec<Visit>,
     /// Whether the workload's checker and the invariants have come to a verdict.
     is_judged: bool,
@@ -152,17 +154,17 @@ struct Lesson {
     combinations: Vec<Combination>,
     features: FxHashSet<u64>,
     assertions: Assertions,
-    /// Of a run in which nothing is wrong.
+    /// The checkers' warnings, if the run is valid.
     warnings: Vec<Finding>,
-    /// The gravest first.
-    wrong: Vec<Problem>,
-    /// Why the run proves nothing, if it does not.
+    /// The run's problems, the most severe first.
+    problems: Vec<Problem>,
+    /// The reason, if the run proves nothing.
     futile: Option<String>,
     candidate: Option<Candidate>,
 }
 
 impl<'a> Hunt<'a> {
-    /// A hunt that goes on from there.
+    /// Creates a hunt that resumes from the progress in `tally`.
     pub fn new(runner: &'a dyn Runner, tally: Tally) -> Hunt<'a> {
         let cancelled = runner.test().given_up.clone();
         let (wanted, order, frontier, volume) = Default::default();
@@ -180,14 +182,15 @@ impl<'a> Hunt<'a> {
         }
     }
 
-    /// The same hunt on the seeds of one shard.
+    /// Restricts the hunt to the seeds of one shard.
     pub fn sharded(mut self, shard: Shard) -> Hunt<'a> {
         self.tally.next = shard.first_from(self.tally.next);
         Hunt { shard, ..self }
     }
 
-    /// Moves these seeds behind the first batches, in the given order. `first` is the seed at which the hunt began, even if it has been
-    /// resumed since. The seeds must lie within those batches, and the shard must already be set.
+    /// Moves these seeds behind the first batches, in the given order. `first` is the seed at which the hunt
+    /// began, even if it has been resumed since. The seeds must lie within those batches, and the shard must
+    /// already be set.
     pub fn postpone(&mut self, expensive: &[Seed], first: u64) {
         self.order = Order::postponing(expensive, first, self.shard);
     }
@@ -197,9 +200,9 @@ impl<'a> Hunt<'a> {
         self.observer = observer;
     }
 
-    /// Tries some more runs, `most` at the most, and returns what they show that is new. `each` hears of what every run
-    /// asserted, and of what is suspicious in it if it is valid; `is_over` ends it early, and so does, if `is_first_enough`,
-    /// something that is new.
+    /// Runs one batch of at most `most` runs, and returns the new findings. Calls `each` with every run's
+    /// assertions and warnings. Stops early if `is_over` returns true, or at the first finding if
+    /// `is_first_enough`.
     pub fn go_on(
         &mut self,
         most: u64,
@@ -207,9 +210,9 @@ impl<'a> Hunt<'a> {
         is_over: &(dyn Fn() -> bool + Sync),
         mut each: impl FnMut(Seed, &Assertions, &[Finding]),
     ) -> Vec<Found> {
-        let attempts: Vec<Attempt> = (0..ROUND.min(most)).map(|place| self.plan(place)).collect();
+        let attempts: Vec<Attempt> = (0..BATCH_RUNS.min(most)).map(|place| self.plan(place)).collect();
         let (runner, known, wanted) = (self.runner, &self.tally.known, &self.wanted);
-        let is_welcome = |problem: &Problem| {
+        let is_wanted = |problem: &Problem| {
             !known.contains_key(&problem.to_string())
                 || wanted.iter().any(|wanted| wanted.problem == *problem)
         };
@@ -218,22 +221,28 @@ impl<'a> Hunt<'a> {
             if is_over() || place > last_needed.load(Relaxed) {
                 return None;
             }
-            let lesson =
-                Lesson::of(runner, &attempts[place as usize], self.observer, &self.cancelled, &is_welcome)?;
+            let summary = RunSummary::of(
+                runner,
+                &attempts[place as usize],
+                self.observer,
+                &self.cancelled,
+                &is_wanted,
+            )?;
             let is_new = |problem: &Problem| !known.contains_key(&problem.to_string());
-            if is_first_enough && lesson.events < MAX_EVENTS && lesson.wrong.iter().any(is_new) {
+            if is_first_enough && summary.events < MAX_EVENTS && summary.problems.iter().any(is_new) {
                 last_needed.fetch_min(place, Relaxed);
             }
-            Some(lesson)
+            Some(summary)
         };
-        let lessons: Vec<_> = (0..ROUND.min(most)).into_par_iter().map(attempt).collect();
+        let summaries: Vec<_> = (0..BATCH_RUNS.min(most)).into_par_iter().map(attempt).collect();
         let mut found = Vec::new();
-        // What comes after a run that was not done is done again another time.
-        for (lesson, attempt) in lessons.into_iter().map_while(|lesson| lesson).zip(&attempts) {
-            // A warning names a seed, which does not repeat a continuation.
-            let warnings = if attempt.branches.is_empty() { &lesson.warnings[..] } else { &[] };
-            each(attempt.seed, &lesson.assertions, warnings);
-            found.extend(self.learn(attempt, lesson));
+        // Discard the results after a skipped run, so that seeds are counted in order. A later batch repeats
+        // them.
+        for (summary, attempt) in summaries.into_iter().map_while(|summary| summary).zip(&attempts) {
+            // A warning is reported with its seed, which is not enough to replay a continuation.
+            let warnings = if attempt.branches.is_empty() { &summary.warnings[..] } else { &[] };
+            each(attempt.seed, &summary.assertions, warnings);
+            found.extend(self.record(attempt, summary));
             if is_first_enough && !found.is_empty() {
                 break;
             }
@@ -259,46 +268,46 @@ impl<'a> Hunt<'a> {
         continues.then(|| self.frontier.continuation(seed)).flatten().unwrap_or_else(|| fresh(seed))
     }
 
-    fn learn(&mut self, attempt: &Attempt, lesson: Lesson) -> Option<Found> {
+    fn record(&mut self, attempt: &Attempt, summary: RunSummary) -> Option<Found> {
         let tally = &mut self.tally;
         let is_fresh = attempt.branches.is_empty();
         let seed = is_fresh.then_some(attempt.seed.0);
         let has_high_volume = is_fresh && attempt.seed != self.order.seed_at(tally.next);
-        self.volume.add(has_high_volume, &lesson.assertions, lesson.events);
-        if lesson.wrong.is_empty() && lesson.is_judged && lesson.events < MAX_EVENTS {
-            self.frontier.add(attempt, &lesson.visits);
+        self.volume.add(has_high_volume, &summary.assertions, summary.events);
+        if summary.problems.is_empty() && summary.is_judged && summary.events < MAX_EVENTS {
+            self.frontier.add(attempt, &summary.visits);
         }
         (tally.next, tally.runs) = (tally.next.wrapping_add(self.shard.count()), tally.runs + 1);
-        tally.events += lesson.events;
-        tally.operations += lesson.operations;
-        lesson.faults.into_iter().for_each(|fault| *tally.faults.entry(fault).or_default() += 1);
-        self.unreached.retain(|combination| !lesson.combinations.contains(combination));
+        tally.events += summary.events;
+        tally.operations += summary.operations;
+        summary.faults.into_iter().for_each(|fault| *tally.faults.entry(fault).or_default() += 1);
+        self.unreached.retain(|combination| !summary.combinations.contains(combination));
         let before = tally.features.len();
-        tally.features.extend(lesson.features);
+        tally.features.extend(summary.features);
         if tally.features.len() > before {
             tally.last_new = tally.runs;
         }
-        if lesson.events >= MAX_EVENTS {
+        if summary.events >= MAX_EVENTS {
             (tally.endless, tally.futile) = (tally.endless + 1, tally.futile + 1);
             tally.example_endless = tally.example_endless.or(seed);
             tally.why_futile.get_or_insert_with(|| "nodes never stop sending messages".to_owned());
             return None;
         }
-        tally.invalid += u64::from(!lesson.wrong.is_empty());
-        if lesson.wrong.is_empty() && !lesson.is_judged {
+        tally.invalid += u64::from(!summary.problems.is_empty());
+        if summary.problems.is_empty() && !summary.is_judged {
             tally.undecided += 1;
-            let reason = lesson.futile.clone().unwrap_or_default();
+            let reason = summary.futile.clone().unwrap_or_default();
             tally.example_undecided = tally.example_undecided.take().or(seed.map(|seed| (seed, reason)));
         }
-        if let Some(reason) = lesson.futile {
+        if let Some(reason) = summary.futile {
             tally.futile += 1;
             tally.why_futile.get_or_insert(reason);
         }
-        if let Some(candidate) = &lesson.candidate {
-            self.wanted.iter_mut().for_each(|wanted| wanted.look_at(&lesson.wrong, candidate));
+        if let Some(candidate) = &summary.candidate {
+            self.wanted.iter_mut().for_each(|wanted| wanted.consider(&summary.problems, candidate));
         }
         let mut new = Vec::new();
-        for problem in lesson.wrong {
+        for problem in summary.problems {
             let name = problem.to_string();
             if !tally.known.contains_key(&name) {
                 new.push(problem);
@@ -309,19 +318,19 @@ impl<'a> Hunt<'a> {
             return None;
         }
         let problem = new.remove(0);
-        let candidate = lesson.candidate.expect("a run that shows something new is kept");
+        let candidate = summary.candidate.expect("a run that shows something new is kept");
         Some(Found { problem, others: new, candidate, run: tally.runs, events: tally.events })
     }
 }
 
-impl Lesson {
+impl RunSummary {
     fn of(
         runner: &dyn Runner,
         Attempt { seed, branches }: &Attempt,
         observer: Observer<'_>,
         cancelled: &Arc<AtomicBool>,
-        is_welcome: &(dyn Fn(&Problem) -> bool + Sync),
-    ) -> Option<Lesson> {
+        is_wanted: &(dyn Fn(&Problem) -> bool + Sync),
+    ) -> Option<RunSummary> {
         let original = || runner.continuation_of(*seed, branches);
         let mut test = original();
         (test.inspection.covers, test.max_events, test.given_up) = (true, MAX_EVENTS, cancelled.clone());
@@ -330,19 +339,20 @@ impl Lesson {
             return None;
         }
         observer(&test, &outcome);
-        let wrong = wrong(&outcome);
-        let candidate = wrong.iter().any(is_welcome).then(|| Candidate::of(&original(), &outcome));
+        let problems = problems(&outcome);
+        let candidate = problems.iter().any(is_wanted).then(|| Candidate::of(&original(), &outcome));
         let Outcome { run, results, .. } = outcome;
-        // Some of so many runs are too short for faults, and what was cut off is not over.
-        let is_news = |doubt: &&Finding| doubt.kind != Anomaly::NothingJudged && run.events < MAX_EVENTS;
+        // Ignore the warnings that a hunt causes itself, with runs that are very short or reach the event
+        // limit.
+        let is_relevant = |doubt: &&Finding| doubt.kind != Anomaly::NothingJudged && run.events < MAX_EVENTS;
         // Under the sparse load of rounds, it means nothing that some operation did not succeed.
         let is_sparse =
             |doubt: &&Finding| test.variation.rounds.is_some() && doubt.kind.is_mere_unavailability();
-        let doubts = results.doubts().filter(is_news).filter(|doubt| !is_sparse(doubt));
+        let doubts = results.doubts().filter(is_relevant).filter(|doubt| !is_sparse(doubt));
         let has_invariants_judged = run.breaches.iter().all(|breach| breach.undecided.is_none());
-        let futile =
-            (wrong.is_empty() && !(results.is_telling() && has_invariants_judged)).then(|| results.reason());
-        Some(Lesson {
+        let futile = (problems.is_empty() && !(results.is_telling() && has_invariants_judged))
+            .then(|| results.reason());
+        Some(RunSummary {
             events: run.events,
             operations: run.history.requests().count() as u64,
             visits: run.journal.visits,
@@ -354,16 +364,16 @@ impl Lesson {
             features: run.coverage.features,
             assertions: run.assertions,
             warnings: doubts.cloned().collect(),
-            wrong,
+            problems,
             futile,
             candidate,
         })
     }
 }
 
-/// What is wrong in a run, the gravest first. That nothing succeeded under too many faults is no bug, unless
-/// `--availability` asks for more.
-fn wrong(outcome: &Outcome) -> Vec<Problem> {
+/// A run's problems, the most severe first. Operations that fail under faults are not a problem, unless
+/// `--availability` requires them to succeed.
+fn problems(outcome: &Outcome) -> Vec<Problem> {
     if Verdict::of(&outcome.results) != Verdict::Invalid {
         return Vec::new();
     }

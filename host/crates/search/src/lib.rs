@@ -1,8 +1,8 @@
-//! The algorithms that find, shrink and explain failing runs. They reach the code under test only through a [`Runner`], so this
-//! crate depends on neither wasmtime nor tokio.
+//! The algorithms that find, shrink and explain failing runs. They reach the code under test only through a
+//! [`Runner`], so this crate depends on neither wasmtime nor tokio.
 
-/// Events of one run of a search; most take some ten thousand. Nodes that talk on and on without any time passing would never
-/// end, and fill the memory.
+/// The event limit for one run of a search; most runs take tens of thousands. Without it, nodes that exchange
+/// messages while no time passes would run until memory is full.
 pub const MAX_EVENTS: u64 = 2_000_000;
 
 pub mod hunt;

@@ -12,13 +12,14 @@ pub trait Runner: Sync {
     /// The test before any seed has varied it.
     fn test(&self) -> &Test;
 
-    /// The test of a seed.
+    /// The test with the configuration that `seed` chooses.
     fn test_of(&self, seed: Seed) -> Test;
 
-    /// The test of a seed, continued by other seeds.
+    /// The test of `seed`, in which another seed takes over at each of `branches`.
     fn continuation_of(&self, seed: Seed, branches: &[Branch]) -> Test;
 
-    /// A seed that stands for `seed` and gives a test with a high volume of operations, if the load is free to vary.
+    /// Derives from `seed` a seed whose test has a high volume of operations. Returns `None` if the load is
+    /// fixed.
     fn high_volume_seed(&self, seed: Seed) -> Option<Seed>;
 
     /// Runs a variant of the test and checks it.
@@ -33,10 +34,10 @@ pub trait Runner: Sync {
 
 /// A run and its verdict.
 pub struct Outcome {
-    /// What happened.
+    /// The record of the run, including its history and journal.
     pub run: Run,
-    /// What it amounts to.
+    /// The checkers' results.
     pub results: Results,
-    /// How long it took, on the real clock.
+    /// The wall-clock time that the run took.
     pub wall: Duration,
 }

@@ -1,7 +1,7 @@
-//! The smallest run that shows the same anomaly. It works by the schedule alone, so it serves every workload, plugin and
-//! language: take something out, run it, and keep what is left if the anomaly is still there. First large pieces, then
-//! small ones (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002), until no single entry can
-//! go.
+//! Shrinks a failing run to a minimal one with the same anomaly. The shrinker only edits the schedule, so it
+//! serves every workload and language. It removes entries, replays the rest, and keeps the result if the
+//! anomaly remains. It removes large chunks first, then single entries (Zeller and Hildebrandt, "Simplifying
+//! and Isolating Failure-Inducing Input", 2002).
 
 mod aim;
 mod drops;
@@ -20,72 +20,76 @@ use glomers_simulator::random::Seed;
 use glomers_simulator::schedule::{Entry, Schedule, Scripted};
 use rayon::iter::{IndexedParallelIterator, IntoParallelIterator, ParallelIterator};
 
-use self::aim::{Counted, Letter};
+use self::aim::{Fingerprint, Numbering};
 use super::{MAX_EVENTS, Outcome, Runner};
 
-/// A load is not cut more finely than this: 1 ms.
-const LEAST_NS: u64 = 1_000_000;
+/// The resolution of the binary search for the shortest load: 1 ms.
+const RESOLUTION_NS: u64 = 1_000_000;
 
-/// Seeds with which nodes may do with less.
+/// The number of other seeds to try, in case different random numbers let a run fail with fewer operations.
 const OTHER_SEEDS: u64 = 32;
 
-/// How often a candidate's messages are aimed before it is given up. Each hit changes the messages that follow it.
+/// The most times that a candidate's message faults are retargeted. One pass may not suffice, because each
+/// fault changes the messages that follow it.
 const MAX_AIMS: usize = 4;
 
-/// A run with more entries than this is tried in random variants, so many per entry.
+/// The shrinker tries random variants of a run with more entries than this, `VARIANTS_PER_ENTRY` for each
+/// entry.
 const LONG_RUN: usize = 12;
 const VARIANTS_PER_ENTRY: usize = 100;
 
-/// A smaller run is abandoned after this many times the events of the best one, and some more. Its nodes are in a livelock.
+/// A candidate is abandoned as a livelock after this many times the events of the best run, plus
+/// `SPARE_EVENTS`.
 const EVENT_FACTOR: u64 = 3;
 const SPARE_EVENTS: u64 = 10_000;
 
 /// The recovery time while a liveness failure is shrunk, since each attempt has to wait it out.
 const SHORT_RECOVERY_NS: u64 = 20_000_000_000;
 
-/// A run that can be done again: a test, and what is decided in it.
+/// A replayable run: a test and its schedule.
 #[derive(Clone, Debug)]
 pub struct Candidate {
-    /// The test. What a schedule says is not drawn in it.
+    /// The test's configuration. The schedule overrides the choices of its seed.
     pub test: Test,
-    /// The decisions.
+    /// The entries of the schedule.
     pub entries: Vec<Entry>,
 }
 
-/// How large a run is.
+/// The measures of a run that shrinking reduces.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Size {
-    /// Operations of the load.
+    /// The number of client operations in the load.
     pub operations: usize,
-    /// Faults.
+    /// The number of injected faults.
     pub faults: usize,
-    /// Messages that are lost, late, sent twice or answered with something old, nodes that are late, links that are flawed.
+    /// The number of other schedule entries, such as message faults, late starts, flawed links and slow
+    /// syncs.
     pub disturbances: usize,
-    /// Nodes.
+    /// The number of nodes.
     pub nodes: usize,
     /// Length of the load in nanoseconds.
     pub load_ns: u64,
 }
 
 impl Size {
-    /// How much there is to read.
+    /// The total number of schedule entries.
     pub fn entries(&self) -> usize {
         self.operations + self.faults + self.disturbances
     }
 
-    /// Whether a person sees at a glance what happens, so that nobody needs a smaller one.
+    /// Whether the run is short enough to read at a glance, so that expensive reductions are not worthwhile.
     pub fn is_small(&self) -> bool {
         self.entries() <= 5
     }
 }
 
-/// What has come of shrinking.
+/// The result of shrinking.
 pub struct Shrunk {
     /// The smallest run found.
     pub candidate: Candidate,
-    /// How many runs it took.
+    /// The number of runs that shrinking took.
     pub runs: usize,
-    /// Whether no single entry can be taken out any more. Not so if the search was ended before.
+    /// Whether no single entry can be removed. False if shrinking was interrupted.
     pub is_minimal: bool,
 }
 
@@ -95,51 +99,53 @@ pub struct Shrinker<'a> {
     problem: Problem,
     /// Whether to end the search.
     is_over: &'a (dyn Fn() -> bool + Sync),
-    /// Is told of every smaller run.
+    /// Called with the size of each new best candidate.
     progress: &'a (dyn Fn(Size) + Sync),
     runs: AtomicUsize,
     attempts: Attempts,
     best: Candidate,
-    /// What its schedule names by counting.
-    counted: Counted,
+    /// The messages, turns, syncs and crashes that the schedule of `best` refers to by number.
+    numbering: Numbering,
 }
 
-/// How often a run is tried: a program in real time does not do the same twice.
+/// How often a candidate is run. A program that runs in real time is not deterministic, so it needs several
+/// attempts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Attempts {
-    /// In how many of them the anomaly must appear.
+    /// The number of attempts in which the anomaly must appear.
     pub needed: usize,
-    /// How many there are.
+    /// The maximum number of attempts.
     pub of: usize,
 }
 
 impl Attempts {
-    /// What a subject needs, depending on whether its runs repeat exactly.
+    /// One attempt for deterministic runs, and two out of three for others.
     pub fn new(is_deterministic: bool) -> Attempts {
         if is_deterministic { Attempts { needed: 1, of: 1 } } else { Attempts { needed: 2, of: 3 } }
     }
 
-    /// Whether runs may be tried side by side. In real time they would take the processor from each other.
+    /// Whether candidates may run in parallel. Real-time runs would compete for the CPU, which changes their
+    /// timing.
     fn are_parallel(self) -> bool {
         self.of == 1
     }
 }
 
 impl Candidate {
-    /// The run of this test that an outcome tells of.
+    /// Extracts the schedule from a finished run of `test`.
     pub fn of(test: &Test, outcome: &Outcome) -> Candidate {
         let workload = test.workload.begin(&test.options).expect("it has just been run");
         let entries = outcome.run.decisions(&test.options, &*workload).collect();
         Candidate { test: livelock::for_replay(test, &outcome.run), entries }
     }
 
-    /// The same as a test that can be run.
+    /// A test that replays this candidate's schedule.
     pub fn scripted(&self) -> Test {
         let schedule = Schedule { entries: self.entries.clone() };
         Test { script: Some(Arc::new(Scripted { schedule, fork: None })), ..self.test.clone() }
     }
 
-    /// Whether both are the same run.
+    /// Whether two candidates have the same schedule, size, concurrency, network and variation.
     fn is(&self, other: &Candidate) -> bool {
         let (ours, theirs) = (&self.test, &other.test);
         self.entries == other.entries
@@ -149,7 +155,7 @@ impl Candidate {
             && ours.variation == theirs.variation
     }
 
-    /// How large it is.
+    /// Counts the candidate's nodes and its entries of each kind.
     pub fn size(&self) -> Size {
         let mut size = Size {
             nodes: self.test.options.nodes.len(),
@@ -184,7 +190,7 @@ impl Candidate {
 }
 
 impl<'a> Shrinker<'a> {
-    /// A search that begins with a run that shows the anomaly.
+    /// Creates a shrinker for the run `first`, which must show `problem`.
     pub fn new(
         runner: &'a dyn Runner,
         first: Candidate,
@@ -201,11 +207,11 @@ impl<'a> Shrinker<'a> {
             runs,
             attempts,
             best: first,
-            counted: Counted::default(),
+            numbering: Numbering::default(),
         }
     }
 
-    /// Shrinks until nothing can be taken out, or until the search is ended.
+    /// Shrinks until no entry can be removed, or until `is_over` returns true.
     pub fn shrink(mut self) -> Shrunk {
         let first = self.best.clone();
         // Invariants slow every run down.
@@ -215,19 +221,20 @@ impl<'a> Shrinker<'a> {
             self.best.test.inspection.invariants = Arc::default();
         }
         if matches!(self.problem.kind, Anomaly::NoProgress | Anomaly::NotConverged) {
-            self.reduce_impatiently();
+            self.reduce_with_short_recovery();
         }
         let mut is_minimal = self.reduce_without_liveness();
         self.best.test.inspection = first.test.inspection.clone();
-        // `inspect` may have a side effect.
+        // Check again with the invariants, because they call `inspect`, which may have a side effect.
         if skips_invariants && !self.is_shown_by_best() {
             (self.best, is_minimal) = (first, false);
         }
         Shrunk { candidate: self.best, runs: self.runs.into_inner(), is_minimal }
     }
 
-    /// Shrinks with a short recovery time. The result only counts if it also fails with the full one: it may be merely slow.
-    fn reduce_impatiently(&mut self) {
+    /// Shrinks with a short recovery time. The result only counts if it also fails with the full one: it may
+    /// be merely slow.
+    fn reduce_with_short_recovery(&mut self) {
         let first = self.best.clone();
         let recovery_time_ns = first.test.liveness.recovery_time_ns;
         if recovery_time_ns <= SHORT_RECOVERY_NS {
@@ -236,7 +243,7 @@ impl<'a> Shrinker<'a> {
         self.best.test.liveness.recovery_time_ns = SHORT_RECOVERY_NS;
         self.reduce_without_liveness();
         self.best.test.liveness.recovery_time_ns = recovery_time_ns;
-        self.counted = Counted::default();
+        self.numbering = Numbering::default();
         if self.best.is(&first) || !self.is_shown_by_best() {
             self.best = first;
         }
@@ -261,7 +268,7 @@ impl<'a> Shrinker<'a> {
             self.best.test.liveness.scope = None;
             return is_minimal;
         }
-        (self.best, self.counted) = (first.clone(), Counted::default());
+        (self.best, self.numbering) = (first.clone(), Numbering::default());
         self.take(first);
         self.reduce()
     }
@@ -276,17 +283,17 @@ impl<'a> Shrinker<'a> {
     /// Applies every reduction until none helps. Returns whether no single entry can be taken out.
     fn reduce(&mut self) -> bool {
         self.shorten();
-        self.plain_network();
+        self.remove_whole_kinds();
         loop {
             let before = self.best.clone();
-            self.take_out();
+            self.remove_entries();
             // Merely listing the simpler forms of a long run takes a long time.
             if (self.is_over)() {
                 return false;
             }
             self.simplify();
             self.shorten();
-            self.neaten();
+            self.round_times();
             let is_stuck = self.best.is(&before)
                 && !self.try_variants()
                 && !self.replace_faults()
@@ -295,35 +302,36 @@ impl<'a> Shrinker<'a> {
                 break;
             }
         }
-        // What was made neat last may have made something needless.
-        self.take_out_singly()
+        // Rounding the times may have made more entries unnecessary.
+        self.remove_single_entries()
     }
 
-    /// The run as it shows the anomaly, if it does: as it is, or aimed at the same messages and writes as before.
-    fn shown(&self, candidate: Candidate) -> Option<(Candidate, Counted)> {
-        let letters = self.counted.letters(&candidate);
-        self.shown_aiming(&candidate, &letters)
+    /// Returns the candidate if it reproduces the anomaly, either unchanged or after its entries are
+    /// retargeted at the messages and writes that they affected in the best run.
+    fn reproduce(&self, candidate: Candidate) -> Option<(Candidate, Numbering)> {
+        let fingerprints = self.numbering.fingerprints(&candidate);
+        self.reproduce_with_targets(&candidate, &fingerprints)
     }
 
-    /// The same, for entries that are meant to disturb the messages `letters`.
-    fn shown_aiming(
+    /// Like [`Self::reproduce`], but `fingerprints` identifies the message that each entry should affect.
+    fn reproduce_with_targets(
         &self,
         candidate: &Candidate,
-        letters: &[Option<Letter>],
-    ) -> Option<(Candidate, Counted)> {
-        let aims = match letters.iter().flatten().count() {
+        fingerprints: &[Option<Fingerprint>],
+    ) -> Option<(Candidate, Numbering)> {
+        let aims = match fingerprints.iter().flatten().count() {
             _ if !self.attempts.are_parallel() => 0,
-            // So many will not all be hit.
+            // With this many targets, further passes are unlikely to hit them all.
             count if count > 2 * MAX_AIMS => 1,
             count => count.clamp(1, MAX_AIMS),
         };
         let mut aimed = candidate.clone();
         for _ in 0..=aims {
-            let (is_shown, counted) = self.try_out(&aimed)?;
+            let (is_shown, numbering) = self.evaluate(&aimed)?;
             if is_shown {
-                return Some((aimed, counted));
+                return Some((aimed, numbering));
             }
-            let next = self.counted.aim(candidate, letters, &counted);
+            let next = self.numbering.aim(candidate, fingerprints, &numbering);
             aimed = (next.entries != aimed.entries).then_some(next)?;
         }
         None
@@ -334,17 +342,18 @@ impl<'a> Shrinker<'a> {
         self.runner.outcome_of(&Test { max_events, ..candidate.scripted() })
     }
 
-    /// Whether a run shows the anomaly, and what its schedule names by counting. `None` if the search is over.
-    fn try_out(&self, candidate: &Candidate) -> Option<(bool, Counted)> {
+    /// Runs a candidate. Returns whether it shows the anomaly, and the numbering of its messages, or `None`
+    /// if shrinking was interrupted.
+    fn evaluate(&self, candidate: &Candidate) -> Option<(bool, Numbering)> {
         if (self.is_over)() {
             return None;
         }
         let Attempts { needed, of } = self.attempts;
-        let max_events = match self.counted.events {
+        let max_events = match self.numbering.events {
             0 => MAX_EVENTS,
             events => MAX_EVENTS.min(EVENT_FACTOR * events + SPARE_EVENTS),
         };
-        let (mut shown, mut missed, mut counted) = (0, 0, Counted::default());
+        let (mut shown, mut missed, mut numbering) = (0, 0, Numbering::default());
         while shown < needed && missed <= of - needed {
             let outcome = self.run(candidate, max_events);
             if candidate.test.given_up.load(Ordering::Relaxed) {
@@ -354,19 +363,19 @@ impl<'a> Shrinker<'a> {
             let is_shown = is_whole && outcome.results.problems().contains(&self.problem);
             shown += usize::from(is_shown);
             missed += usize::from(!is_shown);
-            counted = Counted::of(candidate, &outcome.run);
+            numbering = Numbering::of(candidate, &outcome.run);
         }
-        Some((shown == needed, counted))
+        Some((shown == needed, numbering))
     }
 
-    /// Takes the first of these runs that shows the anomaly, if one does: its place.
+    /// Makes the first candidate that reproduces the anomaly the best one, and returns its index.
     fn take_first(&mut self, candidates: Vec<Candidate>) -> Option<usize> {
-        let shown = |(place, candidate)| Some((place, self.shown(candidate)?));
-        let (place, (best, counted)) = match self.attempts.are_parallel() {
+        let shown = |(place, candidate)| Some((place, self.reproduce(candidate)?));
+        let (place, (best, numbering)) = match self.attempts.are_parallel() {
             true => candidates.into_par_iter().enumerate().find_map_first(shown)?,
             false => candidates.into_iter().enumerate().find_map(shown)?,
         };
-        (self.best, self.counted) = (best, counted);
+        (self.best, self.numbering) = (best, numbering);
         (self.progress)(self.best.size());
         Some(place)
     }
@@ -375,18 +384,18 @@ impl<'a> Shrinker<'a> {
         self.take_first(vec![candidate]).is_some()
     }
 
-    /// Ends the load as early as the anomaly allows: what comes after it is needless.
+    /// Finds the shortest load that still shows the anomaly, by binary search.
     fn shorten(&mut self) {
         let (mut least_ns, mut most_ns) = (0, self.best.test.time_limit_ns);
-        while most_ns - least_ns > (most_ns / 16).max(LEAST_NS) && !(self.is_over)() {
+        while most_ns - least_ns > (most_ns / 16).max(RESOLUTION_NS) && !(self.is_over)() {
             let middle_ns = least_ns + (most_ns - least_ns) / 2;
             let shorter = self.best.ending_at(middle_ns);
             if self.take(shorter) { most_ns = middle_ns } else { least_ns = middle_ns }
         }
     }
 
-    /// Leaves out whole kinds of disturbances, of which there may be thousands.
-    fn plain_network(&mut self) {
+    /// Tries to remove all entries of a kind at once, because a run may have thousands.
+    fn remove_whole_kinds(&mut self) {
         self.take(self.best.keeping(|entry| matches!(entry, Entry::Operation(_) | Entry::Fault(_))));
         for is_needless in [
             (|entry| matches!(entry, Entry::Turn { .. })) as fn(&Entry) -> bool,
@@ -405,27 +414,29 @@ impl<'a> Shrinker<'a> {
         self.take(self.best.without_jitter());
     }
 
-    /// Takes out pieces, ever smaller ones.
-    fn take_out(&mut self) {
+    /// Removes chunks of entries, and halves the chunk length after each pass.
+    fn remove_entries(&mut self) {
         let mut length = self.best.entries.len().div_ceil(2);
         while length > 1 && !(self.is_over)() {
-            self.take_out_pieces(length);
+            self.remove_chunks(length);
             length = length.div_ceil(2);
         }
-        self.take_out_singly();
+        self.remove_single_entries();
     }
 
-    /// Takes out every entry that can be missed; says whether it came to an end.
-    fn take_out_singly(&mut self) -> bool {
-        while self.take_out_pieces(1) {}
+    /// Removes single entries until all the others are needed. Returns false if it was interrupted.
+    fn remove_single_entries(&mut self) -> bool {
+        while self.remove_chunks(1) {}
         !(self.is_over)()
     }
 
-    /// Takes out pieces of this length, from the end, where most is needless. Says whether one could go.
-    fn take_out_pieces(&mut self, length: usize) -> bool {
+    /// Removes chunks of `length` entries, starting at the end, where most are unnecessary. Returns whether
+    /// any was removed.
+    fn remove_chunks(&mut self, length: usize) -> bool {
         let (mut end, mut is_smaller) = (self.best.entries.len(), false);
         while end > 0 && !(self.is_over)() {
-            // As many at a time as there are processors. The first that can go does; those behind it stay.
+            // Try one chunk per core, and remove the first that is not needed. The chunks tried before it
+            // stay.
             let at_once = if self.attempts.are_parallel() { rayon::current_num_threads() } else { 1 };
             let count = at_once.min(end.div_ceil(length));
             let start_of = |nth: usize| end.saturating_sub(nth * length);
@@ -438,8 +449,9 @@ impl<'a> Shrinker<'a> {
         is_smaller
     }
 
-    /// What nodes draw, such as how long they wait before they try again, depends on what was before. So operations may stay only to
-    /// hold that in place, and go with another seed. Says whether some could.
+    /// Tries to drop early operations under other seeds, and returns whether that worked. A node's random
+    /// numbers, such as its retry delays, depend on its earlier draws, so an operation may be needed only to
+    /// advance its generator.
     fn try_other_seeds(&mut self) -> bool {
         if self.best.size().is_small() || !self.attempts.are_parallel() {
             return false;
@@ -460,7 +472,7 @@ impl<'a> Shrinker<'a> {
         if entries <= LONG_RUN || !self.attempts.are_parallel() {
             return false;
         }
-        let letters = self.counted.letters(&self.best);
+        let fingerprints = self.numbering.fingerprints(&self.best);
         let can_start_timers = self.runner.can_start_timers();
         // `Some(None)` ends the search without a result.
         let variant = |nth: usize| {
@@ -468,16 +480,17 @@ impl<'a> Shrinker<'a> {
                 return Some(None);
             }
             let rng = &mut Seed(entries as u64).stream("variant", nth as u64);
-            let (variant, letters) = self.best.variant(&letters, can_start_timers, rng)?;
-            self.shown_aiming(&variant, &letters).map(Some)
+            let (variant, fingerprints) = self.best.variant(&fingerprints, can_start_timers, rng)?;
+            self.reproduce_with_targets(&variant, &fingerprints).map(Some)
         };
         let variants = (0..entries * VARIANTS_PER_ENTRY).into_par_iter().by_uniform_blocks(64);
-        let Some((best, counted)) = variants.find_map_first(variant).flatten() else { return false };
-        (self.best, self.counted) = (best, counted);
+        let Some((best, numbering)) = variants.find_map_first(variant).flatten() else { return false };
+        (self.best, self.numbering) = (best, numbering);
         true
     }
 
-    /// Replaces a fault with the losses that it caused, if the run then gets by with no more entries. Returns whether it did.
+    /// Replaces a fault with the losses that it caused, if the run then gets by with no more entries. Returns
+    /// whether it did.
     fn replace_faults(&mut self) -> bool {
         if self.best.size().is_small() || !self.attempts.are_parallel() {
             return false;
@@ -486,20 +499,20 @@ impl<'a> Shrinker<'a> {
         let run = self.run(&before, MAX_EVENTS).run;
         let places = (0..before.entries.len()).rev().take_while(|_| !(self.is_over)());
         for replaced in places.filter_map(|place| before.with_drops_for(place, &run)) {
-            // The new entries name messages that the current aim does not know.
-            let Some((true, counted)) = self.try_out(&replaced) else { continue };
-            let known = mem::replace(&mut self.counted, counted);
+            // Do not retarget: the current numbering lacks the messages that the new entries name.
+            let Some((true, numbering)) = self.evaluate(&replaced) else { continue };
+            let known = mem::replace(&mut self.numbering, numbering);
             self.best = replaced;
-            self.take_out();
+            self.remove_entries();
             if self.best.entries.len() <= before.entries.len() {
                 return true;
             }
-            (self.best, self.counted) = (before.clone(), known);
+            (self.best, self.numbering) = (before.clone(), known);
         }
         false
     }
 
-    /// Fewer nodes, workers, targets of faults, steps of transactions.
+    /// Tries fewer nodes, workers, fault targets and transaction steps.
     fn simplify(&mut self) {
         for node in (0..self.best.test.options.nodes.len()).rev() {
             self.take_if_possible(self.best.without_node(node));
@@ -510,12 +523,13 @@ impl<'a> Shrinker<'a> {
         for place in (0..self.best.entries.len()).rev().take_while(|_| !(self.is_over)()) {
             self.take_first(self.best.with_longer_fault(place));
             self.take_first(self.best.with_simpler_fate(place));
-            // What has become smaller may become smaller still.
+            // Repeat each reduction until it no longer helps.
             while self.take_first(self.best.with_smaller_fault(place)).is_some() {}
             while self.take_first(self.best.with_shorter_transaction(place)).is_some() {}
             while self.take_first(self.best.with_less_kept(place)).is_some() {}
         }
-        // A fault that is there all the time needs no message on its way when it begins.
+        // A fault that now starts with the run needs no message in flight, so latency may have become
+        // unnecessary.
         let plain = self.best.without_latency();
         for simpler in [plain.keeping(|entry| !matches!(entry, Entry::Message(_))), plain] {
             if !simpler.is(&self.best) {
@@ -524,8 +538,8 @@ impl<'a> Shrinker<'a> {
         }
     }
 
-    /// Moments that a person likes to read.
-    fn neaten(&mut self) {
+    /// Moves operations and faults to round times, which are easier to read.
+    fn round_times(&mut self) {
         self.take_if_possible(self.best.starting_at_once());
         let in_steps = [100, 500, 1_000, 2_000].map(|step_ms| self.best.in_steps(step_ms));
         if self.take_first(in_steps.into()).is_none() {

@@ -1,7 +1,7 @@
-//! From when on a failing run was bound to go wrong. The run is done again up to a moment, and another seed decides what
-//! follows: the share of such futures that go wrong in the same way is a probability, and over all moments a curve. Where it
-//! jumps, something decisive happened. Futures are spent where the curve has steps: first on a few moments, then between
-//! neighbours that differ, down to a single one.
+//! Finds the moment from which a run's failure was inevitable. A continuation replays the run up to some
+//! moment, and lets another seed decide the rest. The share of continuations with the same anomaly estimates
+//! its probability at that moment, and a jump in that probability marks a decisive event. The search samples
+//! a few moments first, and then subdivides the intervals whose ends differ.
 
 mod steps;
 
@@ -17,70 +17,76 @@ use glomers_simulator::{Run, Test};
 use rand::Rng;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
-use self::steps::{Tally, stretches};
+use self::steps::{Tally, segments};
 use super::shrink::Candidate;
 use super::{Outcome, Runner};
 
 const NS_PER_S: u64 = 1_000_000_000;
 
-/// Stretches between the moments that are looked at first.
-const STRETCHES: usize = 16;
+/// The number of intervals into which the first samples divide the run.
+const INITIAL_INTERVALS: usize = 16;
 
-/// Futures of one moment that are tried at a time, and of the beginning, with which all is compared.
+/// The number of continuations that are run from a moment at a time. The start of the run is the baseline,
+/// and gets `BASELINE_TRIALS`.
 const BATCH: usize = 8;
-const FIRST: usize = 32;
+const BASELINE_TRIALS: usize = 32;
 
-/// Moments that are looked at side by side. What is looked at next depends on it, so it is no number of processors.
-const AT_ONCE: usize = 9;
+/// The number of moments that are sampled in parallel. It affects the result, so it must not depend on the
+/// number of cores.
+const PARALLEL_MOMENTS: usize = 9;
 
 /// The least difference in probability that is worth looking into.
 const LEAST_STEP: f64 = 0.15;
 
-/// Futures on each side of a step that tell whether it is one at this very moment, at most.
-const BESIDE: usize = 128;
+/// The most continuations to run on each side of a step, to decide whether it is a jump.
+const MAX_STEP_TRIALS: usize = 128;
 
-/// Standard deviations of the band that is told, 95 %; and of those that must not overlap where there is a jump, 99 %.
-const TOLD: f64 = 1.96;
-const APART: f64 = 2.576;
+/// The z-scores of the reported confidence interval (95%), and of the intervals that must be disjoint at a
+/// jump (99%).
+const REPORTED_Z: f64 = 1.96;
+const JUMP_Z: f64 = 2.576;
 
-/// The longest stretch in which no moment is looked at, as a share of all.
-const FINEST: f64 = 1.0 / 32.0;
+/// The longest interval that may remain unsampled, as a share of the time until the anomaly.
+const MAX_GAP: f64 = 1.0 / 32.0;
 
-/// What the load of a future does at least after the anomaly showed, so that the same has time to show.
+/// A continuation's load outlasts the original anomaly by at least this many operations and `MORE_NS`, so
+/// that the anomaly has time to recur.
 const MORE_OPERATIONS: f64 = 50.0;
 const MORE_NS: u64 = 2 * NS_PER_S;
 
-/// A failing run, and its futures so far.
+/// A failing run, and the results of its continuations so far.
 pub struct Prospects<'a> {
     runner: &'a dyn Runner,
-    /// The load and the faults of the futures.
+    /// The test that configures the load and the faults of continuations.
     test: Test,
     entries: Vec<Entry>,
     problem: Problem,
     shown_ns: u64,
-    /// When something happened, in nanoseconds since the load began. The first is the beginning, with nothing behind it.
+    /// The times of the run's events, in nanoseconds since the load began. The first stands for the start,
+    /// before any event.
     moments: Vec<u64>,
-    /// What came of futures, by the places of their moments.
+    /// The results of continuations, by index into `moments`.
     tallies: BTreeMap<usize, Tally>,
 }
 
-/// A moment that has been looked at.
+/// A moment from which continuations have been run.
 #[derive(Clone, Copy)]
-struct Looked {
+struct Sample {
     place: usize,
     tally: Tally,
-    /// All futures of the stretch around it in which the probability is the same, as far as is known.
-    stretch: Tally,
+    /// The pooled results of the neighbouring moments that appear to have the same probability.
+    segment: Tally,
 }
 
-/// The faults that a schedule has and its test does not: without them the future would be better than the past.
+/// The schedule's kinds of faults, if the test itself configures none. Continuations need them, or they would
+/// fail less often than the original run.
 pub fn faults_of(test: &Test, entries: &[Entry]) -> Option<Faults> {
     let faults = schedule::faults(entries);
     (test.faults == Faults::default() && faults != test.faults).then_some(faults)
 }
 
 impl<'a> Prospects<'a> {
-    /// The prospects of a run that shows a problem. `outcome` is that run, with what its nodes did.
+    /// Prepares the analysis of `outcome`, a run that shows `problem` and has recorded its nodes' turns.
     pub fn new(runner: &'a dyn Runner, outcome: &Outcome, problem: Problem) -> Prospects<'a> {
         let run = Candidate::of(runner.test(), outcome);
         let load_ns = runner.test().time_limit_ns;
@@ -98,45 +104,46 @@ impl<'a> Prospects<'a> {
         Prospects { runner, test, entries: run.entries, problem, shown_ns, moments, tallies: BTreeMap::new() }
     }
 
-    /// Tries as many futures as wanted, or fewer if nothing is left to be found out, or until it `is_over`. `progress` is
-    /// told how many there have been.
+    /// Runs about `futures` continuations. Stops early if the curve is resolved, or if `is_over` returns
+    /// true. Calls `progress` with the number so far.
     pub fn explore(&mut self, futures: usize, is_over: &(dyn Fn() -> bool + Sync), progress: &dyn Fn(usize)) {
-        // If nothing could have saved the run from the beginning, there is no moment to look for.
-        while self.tallies.get(&0).is_none_or(|tally| tally.trials < FIRST)
+        // Sample the start first. If every continuation from there fails, no moment is decisive.
+        while self.tallies.get(&0).is_none_or(|tally| tally.trials < BASELINE_TRIALS)
             && self.futures() < futures
             && !is_over()
         {
-            self.try_out(&[0], is_over);
+            self.run_batches(&[0], is_over);
             progress(self.futures());
         }
         if self.tallies.get(&0).is_none_or(|tally| tally.hits == tally.trials) {
             return;
         }
         let last = self.moments.len() - 1;
-        let mut next: Vec<usize> = (1..=STRETCHES).map(|nth| last * nth / STRETCHES).collect();
+        let mut next: Vec<usize> =
+            (1..=INITIAL_INTERVALS).map(|nth| last * nth / INITIAL_INTERVALS).collect();
         next.dedup();
         while !next.is_empty() && self.futures() < futures && !is_over() {
             next.truncate((futures - self.futures()).div_ceil(BATCH));
-            self.try_out(&next, is_over);
+            self.run_batches(&next, is_over);
             progress(self.futures());
             next = self.next();
         }
     }
 
-    /// How many futures there have been.
+    /// The number of continuations that have been run.
     pub fn futures(&self) -> usize {
         self.tallies.values().map(|tally| tally.trials).sum()
     }
 
-    /// A batch of futures of each of these moments.
-    fn try_out(&mut self, places: &[usize], is_over: &(dyn Fn() -> bool + Sync)) {
+    /// Runs a batch of continuations from each of these moments.
+    fn run_batches(&mut self, places: &[usize], is_over: &(dyn Fn() -> bool + Sync)) {
         let done = |place: &usize| self.tallies.get(place).map_or(0, |tally| tally.trials);
         let all: Vec<_> = places
             .iter()
             .flat_map(|place| (0..BATCH).map(move |nth| (*place, nth)))
             .map(|(place, nth)| (place, done(&place) + nth))
             .collect();
-        let is_wrong = |(place, nth)| (!is_over()).then(|| (place, self.goes_wrong(place, nth)));
+        let is_wrong = |(place, nth)| (!is_over()).then(|| (place, self.reproduces(place, nth)));
         let outcomes: Vec<_> = all.into_par_iter().filter_map(is_wrong).collect();
         for (place, is_wrong) in outcomes {
             let tally = self.tallies.entry(place).or_default();
@@ -145,10 +152,10 @@ impl<'a> Prospects<'a> {
         }
     }
 
-    /// Whether the how manyth future of a moment shows the problem.
-    fn goes_wrong(&self, place: usize, nth: usize) -> bool {
+    /// Whether the `nth` continuation from the moment at `place` shows the problem.
+    fn reproduces(&self, place: usize, nth: usize) -> bool {
         let seed = Seed(self.test.seed.stream(&format!("future/{place}"), nth as u64).next_u64());
-        // Right after what happened then; the load begins with nothing behind it.
+        // Fork right after the moment's events, except at the start, which precedes all events.
         let from_ns = self.moments[place] + u64::from(place > 0);
         let schedule = Schedule { entries: self.entries.clone() };
         let script = Some(Arc::new(Scripted { schedule, fork: Some((from_ns, seed)) }));
@@ -156,86 +163,87 @@ impl<'a> Prospects<'a> {
         outcome.results.problems().contains(&self.problem)
     }
 
-    /// What is known of the moments that have been looked at, in order of time.
-    fn looked(&self) -> Vec<Looked> {
+    /// The sampled moments with their results, in order of time.
+    fn samples(&self) -> Vec<Sample> {
         let tallies: Vec<Tally> = self.tallies.values().copied().collect();
-        let mut begins = stretches(&tallies);
+        let mut begins = segments(&tallies);
         begins.push(tallies.len());
-        let stretch = |pair: &[usize]| {
+        let segment = |pair: &[usize]| {
             let together = tallies[pair[0]..pair[1]].iter().fold(Tally::default(), |all, one| all.and(*one));
             std::iter::repeat_n(together, pair[1] - pair[0])
         };
-        let stretches: Vec<Tally> = begins.windows(2).flat_map(stretch).collect();
-        let looked = self.tallies.iter().zip(stretches);
-        looked.map(|((place, tally), stretch)| Looked { place: *place, tally: *tally, stretch }).collect()
+        let segments: Vec<Tally> = begins.windows(2).flat_map(segment).collect();
+        let samples = self.tallies.iter().zip(segments);
+        samples.map(|((place, tally), segment)| Sample { place: *place, tally: *tally, segment }).collect()
     }
 
-    /// The moments to look at next, the most telling first.
+    /// The moments to sample next, those at the largest changes in probability first.
     fn next(&self) -> Vec<usize> {
-        let looked = self.looked();
+        let samples = self.samples();
         let mut steps: Vec<_> =
-            (1..looked.len()).filter(|step| height(&looked, *step) > LEAST_STEP).collect();
-        steps.sort_by(|one, other| height(&looked, *other).total_cmp(&height(&looked, *one)));
-        let is_first_vague = self.tallies.get(&0).is_some_and(|tally| tally.trials < FIRST);
+            (1..samples.len()).filter(|step| height(&samples, *step) > LEAST_STEP).collect();
+        steps.sort_by(|one, other| height(&samples, *other).total_cmp(&height(&samples, *one)));
+        let is_first_vague = self.tallies.get(&0).is_some_and(|tally| tally.trials < BASELINE_TRIALS);
         let mut next: Vec<usize> = is_first_vague.then_some(0).into_iter().collect();
-        next.extend(steps.into_iter().flat_map(|step| self.within_step(&looked, step)));
+        next.extend(steps.into_iter().flat_map(|step| self.within_step(&samples, step)));
         if next.is_empty() {
-            next = self.gaps(&looked);
+            next = self.gaps(&samples);
         }
         let mut seen = BTreeSet::new();
         next.retain(|place| seen.insert(*place));
-        next.truncate(AT_ONCE);
+        next.truncate(PARALLEL_MOMENTS);
         next
     }
 
-    /// Where to look for the moment of a step: between its neighbours, or at both if nothing is between them.
-    fn within_step(&self, looked: &[Looked], step: usize) -> Vec<usize> {
-        let [left, right] = [looked[step - 1], looked[step]];
+    /// The moments that locate a step more precisely: some between its two samples, or those two if they are
+    /// adjacent.
+    fn within_step(&self, samples: &[Sample], step: usize) -> Vec<usize> {
+        let [left, right] = [samples[step - 1], samples[step]];
         let length = right.place - left.place;
         if length > 1 {
             let quarters = (1..4).map(|nth| left.place + (length * nth).div_ceil(4));
             return quarters.filter(|place| *place < right.place).collect();
         }
-        let vague = [left, right].into_iter().filter(|one| one.tally.trials < BESIDE);
-        let is_known = is_jump(looked, step);
+        let vague = [left, right].into_iter().filter(|one| one.tally.trials < MAX_STEP_TRIALS);
+        let is_known = is_jump(samples, step);
         vague.filter(|_| !is_known).map(|one| one.place).collect()
     }
 
-    /// The middles of stretches in which nobody has looked, the longest first.
-    fn gaps(&self, looked: &[Looked]) -> Vec<usize> {
-        let gap = |pair: &[Looked]| {
+    /// The midpoints of long unsampled intervals, the longest first.
+    fn gaps(&self, samples: &[Sample]) -> Vec<usize> {
+        let gap = |pair: &[Sample]| {
             let [from, to] = [pair[0].place, pair[1].place];
             let length_ns = self.moments[to] - self.moments[from];
-            let is_long = length_ns as f64 > self.shown_ns as f64 * FINEST && to > from + 1;
+            let is_long = length_ns as f64 > self.shown_ns as f64 * MAX_GAP && to > from + 1;
             is_long.then_some((length_ns, from + (to - from) / 2))
         };
-        let mut gaps: Vec<_> = looked.windows(2).filter_map(gap).collect();
+        let mut gaps: Vec<_> = samples.windows(2).filter_map(gap).collect();
         gaps.sort_by_key(|(length_ns, _)| std::cmp::Reverse(*length_ns));
         gaps.into_iter().map(|(_, middle)| middle).collect()
     }
 
-    /// What has been found. `run` is the run that went wrong.
+    /// Reports the probability curve and its jumps. `run` is the original failing run.
     pub fn told(&self, run: &Run) -> Why {
-        let looked = self.looked();
-        let time_ns = |one: &Looked| self.moments[one.place];
-        let point = |one: &Looked| Point {
+        let samples = self.samples();
+        let time_ns = |one: &Sample| self.moments[one.place];
+        let point = |one: &Sample| Point {
             time_ns: time_ns(one),
             futures: one.tally.trials,
             wrong: one.tally.hits,
-            share: one.stretch.share(),
-            between: one.stretch.within(TOLD),
+            share: one.segment.share(),
+            between: one.segment.confidence_interval(REPORTED_Z),
         };
-        let turn_after = |one: &Looked| {
+        let turn_after = |one: &Sample| {
             let end_ns = run.load_began_ns + time_ns(one) + u64::from(one.place > 0);
             run.turns.partition_point(|turn| turn.time_ns < end_ns)
         };
         let jump = |step: usize| {
-            let neighbours = [looked[step - 1], looked[step]];
+            let neighbours = [samples[step - 1], samples[step]];
             let [after_ns, time_ns] = [0, 1].map(|side| time_ns(&neighbours[side]));
             Jump {
                 time_ns,
                 after_ns,
-                shares: neighbours.map(|one| one.stretch.share()),
+                shares: neighbours.map(|one| one.segment.share()),
                 turns: [0, 1].map(|side| turn_after(&neighbours[side])),
             }
         };
@@ -245,30 +253,31 @@ impl<'a> Prospects<'a> {
             until_ns: self.test.time_limit_ns,
             futures: self.futures(),
             complete: self.next().is_empty(),
-            points: looked.iter().map(point).collect(),
-            jumps: (1..looked.len()).filter(|step| is_jump(&looked, *step)).map(jump).collect(),
+            points: samples.iter().map(point).collect(),
+            jumps: (1..samples.len()).filter(|step| is_jump(&samples, *step)).map(jump).collect(),
         }
     }
 }
 
-/// How much the probability changes from one moment that was looked at to the next.
-fn height(looked: &[Looked], step: usize) -> f64 {
-    (looked[step].stretch.share() - looked[step - 1].stretch.share()).abs()
+/// The absolute change in probability between the sample at `step` and the one before it.
+fn height(samples: &[Sample], step: usize) -> f64 {
+    (samples[step].segment.share() - samples[step - 1].segment.share()).abs()
 }
 
-/// Whether the probability changes at this very moment and not bit by bit around it: so say the futures of both sides alone.
-fn is_jump(looked: &[Looked], step: usize) -> bool {
-    let sides = [looked[step - 1], looked[step]].map(|one| one.tally.within(APART));
+/// Whether the probability changes abruptly at `step`: the confidence intervals of the two samples are
+/// disjoint even without pooling.
+fn is_jump(samples: &[Sample], step: usize) -> bool {
+    let sides = [samples[step - 1], samples[step]].map(|one| one.tally.confidence_interval(JUMP_Z));
     let [[low, high], [next_low, next_high]] = sides;
-    height(looked, step) > LEAST_STEP && (next_low > high || next_high < low)
+    height(samples, step) > LEAST_STEP && (next_low > high || next_high < low)
 }
 
-/// When a problem shows during the load, if it does not take the final operations to show it.
+/// The time at which a problem first shows during the load, or `None` if only the final operations show it.
 fn shown_ns(outcome: &Outcome, problem: &Problem) -> Option<u64> {
     let Outcome { run, results, .. } = outcome;
     let found = results.violations.iter().filter(|finding| finding.problem() == *problem);
     let shown = found.filter_map(|finding| match finding.shown_by(&run.history) {
-        // The first read without it may only be too early. That it is lost for good the last ones show.
+        // An early read may merely be stale. Only the final reads prove that an element is lost.
         Some(_) if finding.kind == Anomaly::LostElement => None,
         Some(end) => (!end.is_final).then_some(end.time_ns),
         None => finding.time_ns,
@@ -276,7 +285,7 @@ fn shown_ns(outcome: &Outcome, problem: &Problem) -> Option<u64> {
     Some(shown.min()?.min(run.load_ended_ns))
 }
 
-/// When something happened during the load, up to a time.
+/// The distinct times of the load's turns, messages and faults, up to `until_ns`.
 fn moments(run: &Run, until_ns: u64) -> Vec<u64> {
     let turns = run.turns.iter().map(|turn| turn.time_ns);
     let messages = run.journal.moments().map(|moment| moment.time_ns);
@@ -285,12 +294,12 @@ fn moments(run: &Run, until_ns: u64) -> Vec<u64> {
     let mut moments: Vec<u64> = since_load.chain(faults).filter(|time_ns| *time_ns <= until_ns).collect();
     moments.sort_unstable();
     moments.dedup();
-    // Before anything happened. Some things happen at 0, too.
+    // Add a moment for the start, which precedes even the events at time 0.
     moments.insert(0, 0);
     moments
 }
 
-/// The mean time between two actions of a nemesis that does about as much as there is in a schedule.
+/// The nemesis interval that gives about as many fault actions as the schedule has.
 fn interval_ns(entries: &[Entry], load_ns: u64) -> u64 {
     let actions = entries.iter().map(|entry| match entry {
         Entry::Fault(fault) => 1 + usize::from(fault.until_ns.is_some()),

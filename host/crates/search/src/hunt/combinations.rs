@@ -32,7 +32,8 @@ pub(super) fn reached(spans: &[Span]) -> Vec<Combination> {
     all().map(|pair| pair.map(Fault::as_str)).filter(is_reached).collect()
 }
 
-/// One round's faults begin just before the last one's end, which is no combination. An instant restart within a slowdown is one.
+/// Whether two faults overlap on different nodes. The handover between two rounds does not count, but an
+/// instant restart within a slowdown does.
 fn overlap(slow: &Span, down: &Span) -> bool {
     const MARGIN_NS: u64 = 1_000_000;
     let end_ns = |span: &Span| span.to_ns.unwrap_or(u64::MAX);
@@ -41,7 +42,8 @@ fn overlap(slow: &Span, down: &Span) -> bool {
         && victims(down).iter().any(|victim| slow.nodes.iter().any(|node| node != victim))
 }
 
-/// The nodes that an outage takes out. A partition's span names both sides; its victims are the nodes that lose the most links.
+/// The nodes that an outage takes out. A partition's span names both sides; its victims are the nodes that
+/// lose the most links.
 fn victims(outage: &Span) -> Vec<String> {
     let Ok((_, cut)) = serde_json::from_str::<(String, BTreeMap<String, Vec<String>>)>(&outage.effect) else {
         return outage.nodes.clone();

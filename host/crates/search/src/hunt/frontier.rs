@@ -1,5 +1,6 @@
-//! Remembers how to reach each situation that a hunt has seen, and chooses rare ones to continue from (Ecoffet et al., "First
-//! return, then explore", 2021). A run is reached again by its seed and its branches, so no state is stored.
+//! Remembers how to reach each situation that a hunt has seen, and chooses rare ones to continue from
+//! (Ecoffet et al., "First return, then explore", 2021). A run is reached again by its seed and its branches,
+//! so no state is stored.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,13 +15,14 @@ use rustc_hash::FxHashMap;
 
 use super::Attempt;
 
-/// The situations that are remembered of each class. A plugin whose messages have random keys would fill the memory.
+/// The most situations to remember per class. Without a limit, a plugin whose messages have random keys would
+/// fill the memory.
 const MAX_SITUATIONS: usize = 50_000;
 
-/// The branches of one run. Each makes it longer.
+/// The most branches in one run. Each branch makes the run longer.
 const MAX_BRANCHES: usize = 6;
 
-/// About the events that a run takes after its branch.
+/// The approximate number of events that a run takes after its last branch.
 const CONTINUATION_EVENTS: u64 = 600;
 
 /// The situations that runs have reached.
@@ -36,7 +38,7 @@ struct Situations {
 }
 
 struct Situation {
-    /// The runs that have reached it, or were continued from it.
+    /// The number of runs that have reached this situation, or were continued from it.
     runs: u32,
     example: Example,
     /// The lowest cost of any example so far.
@@ -47,7 +49,7 @@ struct Situation {
 struct Example {
     attempt: Arc<Attempt>,
     time_ns: u64,
-    /// The events that a continuation from there takes.
+    /// The estimated events of a continuation, including the replay up to the situation.
     cost: u64,
 }
 
@@ -76,7 +78,8 @@ impl Frontier {
         }
     }
 
-    /// A run that `seed` continues from a situation. The rarer and the cheaper a situation is, the likelier it is chosen.
+    /// A run that `seed` continues from a situation. The rarer and the cheaper a situation is, the likelier
+    /// it is chosen.
     pub fn continuation(&mut self, seed: Seed) -> Option<Attempt> {
         let rng = &mut seed.stream("continuation", 0);
         let class = *self.classes.keys().copied().collect::<Vec<_>>().choose(rng)?;

@@ -1,14 +1,16 @@
-//! The order in which a hunt tries its seeds. A few expensive early seeds would take most of a hunt's first seconds, so each of
-//! them changes places with a later seed. The order depends only on the seeds, so a resumed hunt continues it.
+//! The order in which a hunt tries its seeds. A few expensive early seeds would take most of a hunt's first
+//! seconds, so each of them changes places with a later seed. The order depends only on the seeds, so a
+//! resumed hunt continues it.
 
 use std::collections::BTreeMap;
 
 use glomers_simulator::random::Seed;
 
-use super::{ROUND, Shard};
+use super::{BATCH_RUNS, Shard};
 
-/// The runs before the first postponed one. That one is second in its batch, because the first place is for high volume.
-const CHEAP_RUNS: u64 = 6 * ROUND + 1;
+/// The number of runs before the first postponed seed. That seed is second in its batch, because the first
+/// place is reserved for a high-volume run.
+const CHEAP_RUNS: u64 = 6 * BATCH_RUNS + 1;
 
 /// Maps each position of a hunt to a seed. Unless they were exchanged, the seed equals the position.
 #[derive(Default)]
@@ -17,13 +19,14 @@ pub(super) struct Order {
 }
 
 impl Order {
-    /// The order of a hunt that began at `first`, in which the shard's `expensive` seeds come later, one in each batch.
+    /// The order of a hunt that began at `first`, in which the shard's `expensive` seeds come later, one in
+    /// each batch.
     pub fn postponing(expensive: &[Seed], first: u64, shard: Shard) -> Order {
         let first = shard.first_from(first);
         let is_own = |seed: &u64| *seed >= first && shard.first_from(*seed) == *seed;
         let mut exchanged = BTreeMap::new();
         for (batch, early) in (0..).zip(expensive.iter().map(|seed| seed.0).filter(is_own)) {
-            let late = first + (CHEAP_RUNS + batch * ROUND) * shard.count();
+            let late = first + (CHEAP_RUNS + batch * BATCH_RUNS) * shard.count();
             exchanged.extend([(early, late), (late, early)]);
         }
         Order { exchanged }

@@ -11,10 +11,10 @@ pub struct Shard {
 }
 
 impl Shard {
-    /// All seeds.
+    /// The shard that has all seeds.
     pub const WHOLE: Shard = Shard { index: 1, count: 1 };
 
-    /// Its number, from 1.
+    /// The shard's number, from 1.
     pub fn index(self) -> u64 {
         self.index
     }
@@ -24,7 +24,7 @@ impl Shard {
         self.count
     }
 
-    /// Its first seed that is not below `seed`.
+    /// The shard's first seed that is not below `seed`.
     pub fn first_from(self, seed: u64) -> u64 {
         seed.wrapping_add((self.index + self.count - seed % self.count) % self.count)
     }

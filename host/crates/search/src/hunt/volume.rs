@@ -1,21 +1,24 @@
-//! Decides when a hunt tries a high volume of operations, to reach code behind a threshold that has no setting.
+//! Decides when a hunt tries a high volume of operations, to reach code behind a threshold that has no
+//! setting.
 
 use std::collections::BTreeMap;
 
 use glomers_protocol::interface::Claim;
 use glomers_simulator::inspection::assertions::{Assertions, Name};
 
-/// About the events of a run with a high volume.
+/// The approximate number of events in a high-volume run.
 const USUAL_EVENTS: u64 = 50_000;
 
-/// High volume gets one in this many events, while it reaches an assertion that ordinary runs miss, or has had few tries.
+/// High-volume runs get one in this many events, as long as few have been tried or they reach an assertion
+/// that ordinary runs miss.
 const SHARE: u64 = 5;
 const TRIES: u64 = 6;
 
-/// The same after that. The code may be unreachable, or need something else.
+/// Unproductive high-volume runs get one in this many events. The missed assertions may be unreachable, or
+/// need something other than volume.
 const FRUITLESS_SHARE: u64 = 32;
 
-/// What ordinary runs and runs with a high volume have reached and cost.
+/// The assertions reached and the events spent, by ordinary and by high-volume runs.
 #[derive(Default)]
 pub(super) struct Volume {
     /// For each assertion, whether an ordinary run and a high-volume run have reached it.

@@ -1,4 +1,5 @@
-//! Replaces a partition or a crash with the loss of the messages that it dropped. Often only one of them matters.
+//! Replaces a partition or a crash with the loss of the messages that it dropped. Often only one of them
+//! matters.
 
 use std::collections::HashMap;
 
@@ -14,7 +15,8 @@ use super::Candidate;
 const MAX_DROPS: usize = 48;
 
 impl Candidate {
-    /// With losses in place of the fault at `place`. `run` is this candidate's run.
+    /// Replaces the fault at `place` with the loss of each message that it dropped in `run`, this candidate's
+    /// run.
     pub(super) fn with_drops_for(&self, place: usize, run: &Run) -> Option<Candidate> {
         let Entry::Fault(fault) = self.entries.get(place)? else { return None };
         let dropped = self.dropped_by(fault, run);

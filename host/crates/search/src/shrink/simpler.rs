@@ -1,4 +1,5 @@
-//! Simpler variants of a run: each says the same with less. Whether it still shows the anomaly, only running it tells.
+//! Builds simpler variants of a candidate. The shrinker runs each one to see whether it still shows the
+//! anomaly.
 
 use glomers_simulator::disks::Kept;
 use glomers_simulator::nemesis::{Action, Episode, Targets};
@@ -11,11 +12,11 @@ use super::Candidate;
 
 const NS_PER_MS: u64 = 1_000_000;
 
-/// Writes kept by a crash of which each is tried alone.
-const MOST_KEPT: usize = 16;
+/// If a crash keeps more writes than this, they are removed in chunks instead of one at a time.
+const MAX_WRITE_CHUNKS: usize = 16;
 
 impl Candidate {
-    /// Without what begins at that time or later.
+    /// Ends the load at `end_ns`, and drops the operations and faults that begin then or later.
     pub(super) fn ending_at(&self, end_ns: u64) -> Candidate {
         let mut shorter = self.keeping(|entry| match entry {
             Entry::Operation(operation) => operation.at_ns < end_ns,
@@ -26,7 +27,7 @@ impl Candidate {
         shorter
     }
 
-    /// With the last operation only, with the last two, and so on; of many, not every number.
+    /// Up to 16 variants that keep only the last operations, the shortest first.
     pub(super) fn with_later_operations(&self) -> Vec<Candidate> {
         let operations = self.size().operations;
         let with = |count: usize| {
@@ -42,7 +43,8 @@ impl Candidate {
         (1..operations).step_by(operations.div_ceil(16).max(1)).map(with).collect()
     }
 
-    /// With a message that suffers only one of its two fates, in each way.
+    /// If the message at `place` has several faults, the variants without its delay and without its
+    /// duplicate.
     pub(super) fn with_simpler_fate(&self, place: usize) -> Vec<Candidate> {
         let Some(Entry::Message(Message { name, fate })) = self.entries.get(place) else { return Vec::new() };
         let with = |fate: Fate| {
@@ -54,27 +56,27 @@ impl Candidate {
         fates.into_iter().filter(|simpler| simpler != fate && *simpler != Fate::default()).map(with).collect()
     }
 
-    /// With messages that arrive at once.
+    /// The candidate with a network latency of zero.
     pub(super) fn without_latency(&self) -> Candidate {
         let mut faster = self.clone();
         faster.test.network.latency = Latency { mean_ms: 0, distribution: Distribution::Constant };
         faster
     }
 
-    /// With nodes that run whenever they want.
+    /// The candidate without scheduling jitter.
     pub(super) fn without_jitter(&self) -> Candidate {
         let mut faster = self.clone();
         faster.test.scheduling_jitter_ns = 0;
         faster
     }
 
-    /// Without the liveness check, if there is one.
+    /// The candidate without its liveness check, or `None` if it has none.
     pub(super) fn without_liveness(&self) -> Option<Candidate> {
         let mut shorter = self.clone();
         shorter.test.liveness.scope.take().map(|_| shorter)
     }
 
-    /// Without one of the things that a strategy has varied, in each way.
+    /// The variants that each undo one choice of a strategy, such as a varied setting or slow timers.
     pub(super) fn with_less_variation(&self) -> Vec<Candidate> {
         let with = |change: &dyn Fn(&mut Variation)| {
             let mut simpler = self.clone();
@@ -89,7 +91,8 @@ impl Candidate {
         settings.chain(environment).chain(others).filter(|simpler| !simpler.is(self)).collect()
     }
 
-    /// Without a node, its workers and all that concerns it; `None` if the workload cannot do without.
+    /// Removes a node, its workers and its entries. Returns `None` if the workload rejects the smaller
+    /// cluster.
     pub(super) fn without_node(&self, gone: usize) -> Option<Candidate> {
         let count = self.test.options.nodes.len();
         let left = count.checked_sub(1).filter(|left| *left > 0)?;
@@ -125,7 +128,7 @@ impl Candidate {
         smaller.if_possible()
     }
 
-    /// With all operations of a node by one worker, so that they follow each other.
+    /// Gives all operations of a node to one worker, which makes them sequential.
     pub(super) fn with_one_worker_a_node(&self) -> Option<Candidate> {
         let (mut simpler, nodes) = (self.clone(), self.test.options.nodes.len());
         for entry in &mut simpler.entries {
@@ -136,14 +139,14 @@ impl Candidate {
         (simpler.entries != self.entries).then_some(simpler)
     }
 
-    /// Without workers that nothing is asked of.
+    /// Lowers the concurrency to drop the last workers, if they have no operations.
     pub(super) fn without_idle_workers(&self) -> Option<Candidate> {
         let workers = self.entries.iter().filter_map(|entry| match entry {
             Entry::Operation(operation) => Some(operation.worker),
             _ => None,
         });
         let (nodes, last) = (self.test.options.nodes.len(), workers.max()?);
-        // Some workloads want so many for each node.
+        // Some workloads require a particular number of workers per node.
         let enough = (last / nodes + 1..).map(|each| each * nodes);
         let mut smaller = self.clone();
         for concurrency in enough.take_while(|count| *count < self.test.options.concurrency) {
@@ -155,11 +158,12 @@ impl Candidate {
         None
     }
 
-    /// With a fault that is there from the first moment on: a cut also in one direction, for what came through before.
+    /// The variants in which the fault at `place` starts with the run. A partition is also tried one-way,
+    /// because the anomaly may need a message that crossed before the cut.
     pub(super) fn with_longer_fault(&self, place: usize) -> Vec<Candidate> {
         let Some(Entry::Fault(fault)) = self.entries.get(place) else { return Vec::new() };
         let first_ns = self.moments().min().unwrap_or_default();
-        // What has no length, such as a swap, cannot begin earlier and end when it did.
+        // An instantaneous action, such as a swap, cannot be extended.
         if fault.from_ns == first_ns || fault.until_ns == Some(fault.from_ns) {
             return Vec::new();
         }
@@ -181,7 +185,7 @@ impl Candidate {
         actions.into_iter().map(with).collect()
     }
 
-    /// With a fault that hits fewer nodes or links, in each way.
+    /// The variants in which the fault at `place` spares one of its nodes or links.
     pub(super) fn with_smaller_fault(&self, place: usize) -> Vec<Candidate> {
         let Some(Entry::Fault(fault)) = self.entries.get(place) else { return Vec::new() };
         let with = |action: Action| {
@@ -192,7 +196,7 @@ impl Candidate {
         smaller_actions(&fault.action).into_iter().map(with).collect()
     }
 
-    /// With a transaction that has a step less, in each way.
+    /// The variants in which the transaction at `place` lacks one of its steps.
     pub(super) fn with_shorter_transaction(&self, place: usize) -> Vec<Candidate> {
         let Some(Entry::Operation(operation)) = self.entries.get(place) else { return Vec::new() };
         let steps = operation.invocation.value.as_list().unwrap_or_default();
@@ -209,7 +213,7 @@ impl Candidate {
         (0..steps.len()).map(without).collect()
     }
 
-    /// With a crash that keeps fewer writes, in each way; of many a piece at a time.
+    /// The variants in which the crash at `place` keeps fewer unsynced writes, or tears none.
     pub(super) fn with_less_kept(&self, place: usize) -> Vec<Candidate> {
         let Some(Entry::Crash { node, nth, kept }) = self.entries.get(place) else { return Vec::new() };
         let with = |kept: Kept| {
@@ -217,12 +221,12 @@ impl Candidate {
             simpler.entries[place] = Entry::Crash { node: *node, nth: *nth, kept };
             simpler
         };
-        let length = kept.writes.len().div_ceil(MOST_KEPT).max(1);
+        let length = kept.writes.len().div_ceil(MAX_WRITE_CHUNKS).max(1);
         let without = |gone: usize| {
             let (before, after) = (kept.writes[..gone].iter(), kept.writes[gone..].iter().skip(length));
             Kept { writes: before.chain(after).copied().collect(), ..kept.clone() }
         };
-        // A write that is torn may as well be there, or not.
+        // Try a torn write both as complete and as lost.
         let all = kept.writes.len();
         let whole = [all, all.saturating_sub(1)]
             .map(|count| Kept { writes: kept.writes[..count].to_vec(), torn_after: None });
@@ -230,13 +234,13 @@ impl Candidate {
         whole.into_iter().filter(|_| kept.torn_after.is_some()).chain(fewer).map(with).collect()
     }
 
-    /// With the first thing at the very beginning, and all the rest as long after it as before.
+    /// Shifts all operations and faults so that the first occurs at time zero.
     pub(super) fn starting_at_once(&self) -> Option<Candidate> {
         let first_ns = self.moments().min().filter(|first_ns| *first_ns > 0)?;
         Some(self.at_other_times(|time_ns| time_ns - first_ns))
     }
 
-    /// With so many milliseconds between one thing and the next.
+    /// Spaces the operations and the starts and ends of faults `step_ms` apart, in their original order.
     pub(super) fn in_steps(&self, step_ms: u64) -> Candidate {
         let mut moments: Vec<u64> = self.moments().collect();
         moments.sort_unstable();
@@ -247,7 +251,7 @@ impl Candidate {
         })
     }
 
-    /// With moments in multiples of so many milliseconds.
+    /// Rounds the times of operations and faults to multiples of `unit_ms`.
     pub(super) fn rounded_to(&self, unit_ms: u64) -> Candidate {
         let unit_ns = unit_ms * NS_PER_MS;
         self.at_other_times(|time_ns| (time_ns + unit_ns / 2) / unit_ns * unit_ns)
@@ -276,7 +280,7 @@ impl Candidate {
                 _ => {}
             }
         }
-        // The load lasts until the last thing has begun.
+        // End the load shortly after the last operation or fault.
         let last_ns = moved.moments().max().unwrap_or_default();
         moved.test.time_limit_ns = last_ns + 100 * NS_PER_MS;
         moved
@@ -287,7 +291,7 @@ impl Candidate {
     }
 }
 
-/// The same fault in a cluster without this node; `None` if it hits nobody else.
+/// Adapts a fault to a cluster without the node `gone`. Returns `None` if it affects no other node.
 fn without_target(action: &Action, gone: usize, left: usize) -> Option<Action> {
     let place = |place: usize| (place != gone).then(|| place - usize::from(place > gone));
     let targets = |targets: &Targets| {
@@ -313,7 +317,7 @@ fn without_target(action: &Action, gone: usize, left: usize) -> Option<Action> {
     })
 }
 
-/// The same fault on one node less, or with one pair of nodes less that is cut off from each other.
+/// The variants of a fault that each spare one node, or reconnect one pair of nodes.
 fn smaller_actions(action: &Action) -> Vec<Action> {
     if let Some(targets) = action.hit() {
         let all = (0..targets.nodes.len()).filter(|_| targets.nodes.len() > 1);

@@ -1,6 +1,6 @@
-//! Random smaller variants of a run from which no single entry can be removed. Such a run is often a local minimum: an entry
-//! only puts a node into its role, or only makes a message go out at the right time. With other nodes in the roles, or with
-//! another operation in its place, it is not needed.
+//! Random smaller variants of a run from which no single entry can be removed. Such a run is often a local
+//! minimum: an entry only puts a node into its role, or only makes a message go out at the right time. With
+//! other nodes in the roles, or with another operation in its place, it is not needed.
 
 use glomers_simulator::nemesis::{Action, Episode, Targets};
 use glomers_simulator::network::Links;
@@ -10,39 +10,40 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 
 use super::Candidate;
-use super::aim::Letter;
+use super::aim::Fingerprint;
 
 const NS_PER_MS: u64 = 1_000_000;
 
-/// The longest time that a fresh cluster gets before the end of the run begins.
+/// When the start of a run is cut off, the longest time that the cluster gets to form before the remaining
+/// entries.
 const MAX_LEAD_NS: u64 = 1_500 * NS_PER_MS;
 
 impl Candidate {
-    /// A random variant with fewer entries. `letters` describe the message of each entry; those of the variant are returned
-    /// with it. Its messages still have to be aimed.
+    /// A random variant with fewer entries. `fingerprints` identifies the message of each entry, and the
+    /// variant is returned with its own. The caller must still retarget its message faults.
     pub(super) fn variant(
         &self,
-        letters: &[Option<Letter>],
+        fingerprints: &[Option<Fingerprint>],
         can_start_timers: bool,
         rng: &mut Stream,
-    ) -> Option<(Candidate, Vec<Option<Letter>>)> {
-        let (mut variant, mut letters) = (self.clone(), letters.to_vec());
-        // Operations that only start the timers are then not needed.
+    ) -> Option<(Candidate, Vec<Option<Fingerprint>>)> {
+        let (mut variant, mut fingerprints) = (self.clone(), fingerprints.to_vec());
+        // If timers start with the load, no operation is needed merely to wake a node.
         variant.test.variation.starts_timers |= can_start_timers && rng.random();
         if rng.random_ratio(1, 4) {
-            return variant.without_prelude(&letters, rng);
+            return variant.without_prelude(&fingerprints, rng);
         }
         for _ in 0..rng.random_range(1..=2) {
             let place = rng.random_range(0..variant.entries.len());
-            letters.remove(place);
+            fingerprints.remove(place);
             let removed = variant.entries.remove(place);
             variant.make_up_for(removed, rng);
         }
-        Some((variant, letters))
+        Some((variant, fingerprints))
     }
 
-    /// Changes something at random that may have the effect of a removed entry. No invocation is copied, because workloads rely
-    /// on unique values.
+    /// Changes something at random that may have the effect of a removed entry. No invocation is copied,
+    /// because workloads rely on unique values.
     fn make_up_for(&mut self, removed: Entry, rng: &mut Stream) {
         let (nodes, workers) = (self.test.options.nodes.len(), self.test.options.concurrency);
         let Entry::Operation(removed) = removed else {
@@ -62,19 +63,20 @@ impl Candidate {
         }
     }
 
-    /// Without the entries before some moment: a fresh cluster often reaches the same state by itself.
+    /// Removes the entries before a random time, because a fresh cluster often reaches the same state by
+    /// itself.
     fn without_prelude(
         &self,
-        letters: &[Option<Letter>],
+        fingerprints: &[Option<Fingerprint>],
         rng: &mut Stream,
-    ) -> Option<(Candidate, Vec<Option<Letter>>)> {
-        let timed = self.entries.iter().zip(letters).filter_map(|(entry, letter)| {
+    ) -> Option<(Candidate, Vec<Option<Fingerprint>>)> {
+        let timed = self.entries.iter().zip(fingerprints).filter_map(|(entry, fingerprint)| {
             let time_ns = match entry {
                 Entry::Operation(operation) => operation.at_ns,
                 Entry::Fault(fault) => fault.from_ns,
-                _ => u64::try_from(letter.as_ref()?.time_ns).ok()?,
+                _ => u64::try_from(fingerprint.as_ref()?.time_ns).ok()?,
             };
-            Some((time_ns, entry.clone(), letter.clone()))
+            Some((time_ns, entry.clone(), fingerprint.clone()))
         });
         let mut timed: Vec<_> = timed.collect();
         timed.sort_by_key(|(time_ns, ..)| *time_ns);
@@ -91,16 +93,16 @@ impl Candidate {
             .into_iter()
             .enumerate()
             .filter(|(place, (time_ns, ..))| *time_ns >= cut_ns || Some(*place) == first);
-        let moved = kept.map(|(_, (_, mut entry, mut letter))| {
+        let moved = kept.map(|(_, (_, mut entry, mut fingerprint))| {
             shift(&mut entry, shift_ns);
             exchange(&mut entry, pair, nodes);
-            letter.iter_mut().for_each(|letter| letter.time_ns -= shift_ns as i64);
-            (entry, letter)
+            fingerprint.iter_mut().for_each(|fingerprint| fingerprint.time_ns -= shift_ns as i64);
+            (entry, fingerprint)
         });
-        let (entries, letters): (Vec<Entry>, _) = moved.unzip();
+        let (entries, fingerprints): (Vec<Entry>, _) = moved.unzip();
         let mut variant = Candidate { entries, test: self.test.clone() };
         variant.test.time_limit_ns = self.test.time_limit_ns.saturating_sub(shift_ns).max(1);
-        (variant.entries.len() < self.entries.len()).then_some((variant, letters))
+        (variant.entries.len() < self.entries.len()).then_some((variant, fingerprints))
     }
 }
 
@@ -115,7 +117,7 @@ fn shift(entry: &mut Entry, earlier_ns: u64) {
     }
 }
 
-/// Lets two of `count` nodes trade places.
+/// Swaps the roles of two nodes in an entry. The cluster has `count` nodes.
 fn exchange(entry: &mut Entry, [one, other]: [usize; 2], count: usize) {
     let partner = |node: usize| match node {
         _ if node == one => other,
