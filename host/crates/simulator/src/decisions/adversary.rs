@@ -1,7 +1,7 @@
-//! An adversary beside blind chance. Some links are slow for a while, which keeps an order of events up that no draw message
-//! by message would (Burckhardt et al., "A Randomized Scheduler with Probabilistic Guarantees of Finding Bugs", 2010). And
-//! faults hit who matters when it matters: the node that most messages pass through, or one that says something it has not
-//! said for a while, such as a vote.
+//! Adds targeted faults to runs under steady load. Some links stay slow for a while, which sustains orders of
+//! events that independent delays would not (Burckhardt et al., "A Randomized Scheduler with Probabilistic
+//! Guarantees of Finding Bugs", 2010). An ambush is a fault aimed at the busiest node, or at one that has
+//! just sent a rare message, such as a vote.
 
 use rand::RngExt;
 use rustc_hash::FxHashMap;
@@ -15,69 +15,70 @@ use crate::random::{Probability, Seed, Stream};
 
 const NS_PER_MS: u64 = 1_000_000;
 
-/// How long a link stays as it is.
-const SPELL_MS: Range = Range { least: 30, most: 4_000 };
+/// How long a link keeps its delay before another is drawn.
+const LINK_PERIOD_MS: Range = Range { least: 30, most: 4_000 };
 
-/// By how much a slow link delays.
+/// The extra latency of a slow link.
 const DELAY_MS: Range = Range { least: 5, most: 4_000 };
 
-/// How long clients do the same.
+/// How long clients keep to one [`Load`] pattern.
 const BURST_MS: Range = Range { least: 50, most: 2_000 };
 
-/// How long a fault lasts, and how long there is none of its family after it.
+/// The duration of a fault, and of the cooldown before the next fault of its family.
 const FAULT_MS: Range = Range { least: 30, most: 1_500 };
-const PEACE_MS: Range = Range { least: 2, most: 1_000 };
+const COOLDOWN_MS: Range = Range { least: 2, most: 1_000 };
 
-/// How long a node is down: often so short that the others have not noticed.
+/// How long a killed node stays down. It often returns before its peers notice.
 const DOWN_MS: Range = Range { least: 1, most: 1_500 };
 
-/// How long after its moment a fault begins, if not at once.
+/// The delay between a trigger and its fault, unless the fault is immediate.
 const LATE_MS: Range = Range { least: 1, most: 64 };
 
-/// So many other messages of a node since the last of its kind make one rare.
-const LONG_UNSAID: u64 = 30;
+/// A message is rare if its node has sent this many others since the last one of its shape.
+const RARE_AFTER: u64 = 30;
 
-/// How seldom a message that is not rare is taken for a moment that matters: once in so many.
-const COMMON: u32 = 16;
+/// One in this many messages triggers an ambush even if it is not rare.
+const TRIGGER_ONE_IN: u32 = 16;
 
-/// After so many messages the older ones count half.
-const LATELY: u32 = 64;
+/// The traffic counts are halved after this many messages, so that they reflect recent traffic.
+const DECAY_MESSAGES: u32 = 64;
 
-/// Faults whose ambushes are skipped outside a search, because injecting them would change the runs of released seeds.
+/// Faults whose ambushes are skipped outside a search, because injecting them would change the runs of
+/// released seeds.
 const SKIPPED: [Fault; 5] = [Fault::Wipe, Fault::Corrupt, Fault::Skew, Fault::KillServer, Fault::PauseServer];
 
-/// What an adversary does; by default nothing.
+/// The adversary's settings. The default disables it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Options {
-    /// How likely a link is slow, each time that it changes.
+    /// The probability that a link is slow, each time that its delay is drawn.
     pub delays: Probability,
-    /// Whether clients speak to one node only for a while, or to none.
+    /// Whether there are periods in which clients use only one node, or send nothing.
     pub bursts: bool,
-    /// How likely a fault begins when something rare is said.
+    /// The probability that a rare message triggers a fault.
     pub ambushes: Probability,
-    /// Which faults begin so. They must not be among those that come at random times, nor of their families.
+    /// The faults that ambushes inject. The nemesis must not inject faults of the same families.
     pub faults: Faults,
 }
 
 /// A fault that the adversary has chosen.
 #[derive(Debug)]
 pub(crate) struct Ambush {
-    /// When it begins, in nanoseconds from now.
+    /// The delay until the fault begins, in nanoseconds.
     pub after_ns: u64,
-    /// What.
+    /// The action that starts the fault.
     pub action: FaultAction,
-    /// How long it lasts.
+    /// The duration of the fault, in nanoseconds.
     pub lasts_ns: u64,
 }
 
-/// What an adversary knows.
+/// The adversary's state during one run.
 #[derive(Debug)]
 pub(super) struct Adversary {
     options: Options,
     skipped: &'static [Fault],
     rng: Stream,
-    /// By how much each link delays, and until when.
-    links: FxHashMap<(u32, u32), Spell>,
+    /// The current extra latency of each link, and when it expires.
+    links: FxHashMap<(u32, u32), LinkDelay>,
     load: Load,
     load_until_ns: u64,
     /// How many messages each node has sent, which is its clock in `shapes`.
@@ -86,28 +87,28 @@ pub(super) struct Adversary {
     /// Recent messages between nodes, counted for the sender and the receiver.
     traffic: Traffic,
     messages: u32,
-    /// When there may be a fault of a family again.
-    peace_until_ns: FxHashMap<&'static str, u64>,
+    /// For each family of faults, the earliest time of its next ambush.
+    cooldown_until_ns: FxHashMap<&'static str, u64>,
 }
 
-/// Whom clients speak to.
+/// The nodes to which clients send requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Load {
-    /// Everybody.
+    /// Clients use all nodes.
     Even,
-    /// This node only.
+    /// Clients use only this node.
     Only(usize),
-    /// Nobody.
+    /// Clients send no requests.
     None,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Spell {
+struct LinkDelay {
     until_ns: u64,
     delay_ms: u64,
 }
 
-/// Times that are drawn uniformly in their order of magnitude, in milliseconds.
+/// A range of milliseconds, from which durations are drawn about log-uniformly.
 #[derive(Clone, Copy)]
 struct Range {
     least: u64,
@@ -120,7 +121,8 @@ impl Range {
         rng.random_range(base..base * 2).min(self.most)
     }
 
-    /// With a fraction of a millisecond, so that nothing else happens at that very moment and a replay knows the order.
+    /// Draws a duration and adds a fraction of a millisecond. That avoids ties with other events, whose order
+    /// a replay could not know.
     fn draw_ns(self, rng: &mut Stream) -> u64 {
         self.draw(rng) * NS_PER_MS + rng.random_range(1..NS_PER_MS)
     }
@@ -141,33 +143,33 @@ impl Adversary {
             load: Load::Even,
             load_until_ns: 0,
             sent: vec![0; nodes],
-            shapes: Shapes::new(LONG_UNSAID + 1),
+            shapes: Shapes::new(RARE_AFTER + 1),
             traffic: Traffic::new(nodes),
             messages: 0,
-            peace_until_ns: FxHashMap::default(),
+            cooldown_until_ns: FxHashMap::default(),
         }
     }
 
-    /// Leaves the world alone from now on.
-    pub fn give_up(&mut self) {
+    /// Disables all further delays, bursts and ambushes.
+    pub fn disable(&mut self) {
         self.options = Options::default();
     }
 
-    /// By how much a message between servers is late, in milliseconds.
+    /// The extra latency of a message between these servers, in milliseconds.
     pub fn delay_ms(&mut self, now_ns: u64, ends: (u32, u32)) -> u64 {
         if self.options.delays == Probability::NEVER {
             return 0;
         }
-        let spell = self.links.entry(ends).or_default();
-        if spell.until_ns <= now_ns {
-            let until_ns = now_ns + SPELL_MS.draw_ns(&mut self.rng);
+        let link = self.links.entry(ends).or_default();
+        if link.until_ns <= now_ns {
+            let until_ns = now_ns + LINK_PERIOD_MS.draw_ns(&mut self.rng);
             let is_slow = self.options.delays.happens(&mut self.rng);
-            *spell = Spell { until_ns, delay_ms: if is_slow { DELAY_MS.draw(&mut self.rng) } else { 0 } };
+            *link = LinkDelay { until_ns, delay_ms: if is_slow { DELAY_MS.draw(&mut self.rng) } else { 0 } };
         }
-        spell.delay_ms
+        link.delay_ms
     }
 
-    /// Whom clients speak to now.
+    /// The current load pattern. Draws another one if the last has expired.
     pub fn load(&mut self, now_ns: u64) -> Load {
         if self.options.bursts && self.load_until_ns <= now_ns {
             self.load_until_ns = now_ns + BURST_MS.draw_ns(&mut self.rng);
@@ -181,8 +183,8 @@ impl Adversary {
         self.load
     }
 
-    /// Hears what a node says to another one, or to a client. May answer with a fault.
-    pub(super) fn hear(
+    /// Observes a message from `src` to a node or a client. Returns the fault that it triggers, if any.
+    pub(super) fn observe_message(
         &mut self,
         now_ns: u64,
         src: usize,
@@ -191,14 +193,14 @@ impl Adversary {
     ) -> Option<Ambush> {
         let is_rare = self.note(src, dest, shape);
         let rng = &mut self.rng;
-        let is_moment = is_rare && self.options.ambushes.happens(rng) || rng.random_ratio(1, COMMON);
+        let is_trigger = is_rare && self.options.ambushes.happens(rng) || rng.random_ratio(1, TRIGGER_ONE_IN);
         let faults = self.options.faults.kinds();
-        if !is_moment || faults.is_empty() {
+        if !is_trigger || faults.is_empty() {
             return None;
         }
         let (fault, lot) = (faults[rng.random_range(0..faults.len())], rng.random_range(0..4));
         let victim = match (fault, lot) {
-            // What it has just said may be a promise that only its memory keeps.
+            // Prefer to kill the sender, because its message may promise something that is not durable yet.
             (Fault::Kill, 0..3) => src,
             (_, 0..2) => self.traffic.busiest(),
             (_, 2) if is_rare => src,
@@ -206,22 +208,22 @@ impl Adversary {
             _ => dest.unwrap_or(src),
         };
         let action = self.action(fault, victim)?;
-        let peace_until_ns = self.peace_until_ns.entry(describe(fault).stop.family()).or_default();
-        if *peace_until_ns > now_ns {
+        let cooldown_until_ns = self.cooldown_until_ns.entry(describe(fault).stop.family()).or_default();
+        if *cooldown_until_ns > now_ns {
             return None;
         }
         let rng = &mut self.rng;
         let is_at_once = fault == Fault::Kill || rng.random();
         let after_ns = if is_at_once { rng.random_range(1..NS_PER_MS) } else { LATE_MS.draw_ns(rng) };
         let lasts_ns = if fault == Fault::Kill { DOWN_MS } else { FAULT_MS }.draw_ns(rng);
-        *peace_until_ns = now_ns + after_ns + lasts_ns + PEACE_MS.draw_ns(rng);
+        *cooldown_until_ns = now_ns + after_ns + lasts_ns + COOLDOWN_MS.draw_ns(rng);
         Some(Ambush { after_ns, action, lasts_ns })
     }
 
-    /// Notes a message; says whether it is a rare one.
+    /// Counts a message, and returns whether it is rare.
     fn note(&mut self, src: usize, dest: Option<usize>, shape: u64) -> bool {
         self.messages += 1;
-        if self.messages.is_multiple_of(LATELY) {
+        if self.messages.is_multiple_of(DECAY_MESSAGES) {
             self.traffic.decay();
         }
         if let Some(dest) = dest {
@@ -256,7 +258,8 @@ impl Planner for Adversary {
     fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps) {
         if self.options.ambushes != Probability::NEVER
             && let Observation::Message { node, dest, shape, .. } = observation
-            && let Some(Ambush { after_ns, action, lasts_ns }) = self.hear(now_ns, node, dest, shape)
+            && let Some(Ambush { after_ns, action, lasts_ns }) =
+                self.observe_message(now_ns, node, dest, shape)
         {
             let (from_ns, stop) = (now_ns + after_ns, action.end().expect("every fault has a stop action"));
             steps.extend([(from_ns, Step::Act(action)), (from_ns + lasts_ns, Step::Act(stop))]);

@@ -1,5 +1,5 @@
-//! The seed's answers, from a random stream of its own for each question, so that one more draw here reshuffles nothing
-//! there.
+//! Draws a run's decisions from its seed. Each kind of decision has its own random stream, so that an extra
+//! draw of one kind does not change the others.
 
 use std::ops::RangeInclusive;
 
@@ -22,7 +22,7 @@ use crate::workload::{Draws, Invocation};
 pub(super) struct Drawn {
     streams: Streams,
     nemesis: Nemesis,
-    /// They replace the nemesis and the steady load, until the load ends.
+    /// The rounds, if they replace the nemesis and the steady load. Cleared when the load ends.
     pub rounds: Option<Rounds>,
     pub adversary: Adversary,
     swaps: Option<Swaps>,
@@ -35,16 +35,16 @@ struct Streams {
     gaps: Stream,
     workers: Stream,
     generator: Stream,
-    /// Of each node.
+    /// For each node, the stream of its scheduling delays.
     turns: Vec<Stream>,
     latencies: Stream,
     losses: Stream,
     duplications: Stream,
-    /// Of each node: how long its syncs take, and what its crashes keep.
+    /// For each node, the stream of its sync latencies and of the writes that survive its crashes.
     disks: Vec<Stream>,
-    /// Of each node: where a crash cuts a value off.
+    /// For each node, the stream of the positions at which crashes tear writes.
     tears: Vec<Stream>,
-    /// Of each service, in the order of [`services::NAMES`].
+    /// One stream for each service, in the order of [`services::NAMES`].
     services: Vec<Stream>,
     call_failures: Stream,
 }
@@ -69,7 +69,7 @@ impl Streams {
     }
 }
 
-/// The planners of a seed, as one.
+/// Forwards each observation and fork to all of the seed's planners.
 impl Planner for Drawn {
     fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps) {
         self.adversary.observe(now_ns, observation, steps);
@@ -117,7 +117,7 @@ impl Drawn {
         self.rounds.iter_mut().for_each(|rounds| rounds.reseed(test, seed));
     }
 
-    /// Whether it draws from this seed.
+    /// Whether the random streams derive from `seed`.
     pub fn is_of(&self, seed: Seed) -> bool {
         seed == self.streams.seed
     }
@@ -171,7 +171,8 @@ impl Drawn {
         latency.draw_ms(&mut self.streams.disks[node])
     }
 
-    /// Nothing, everything, a beginning, any part, or a beginning whose end is torn: each as likely.
+    /// Draws the unsynced writes that survive a crash. Five cases are equally likely: none, all, a random
+    /// subset, a prefix, and a prefix whose last write is torn.
     pub fn kept(&mut self, node: usize, unsynced: u32) -> Kept {
         let rng = &mut self.streams.disks[node];
         let (way, length) = (rng.random_range(0..5), rng.random_range(0..=unsynced));
@@ -182,7 +183,7 @@ impl Drawn {
             _ => (0..length).collect(),
         };
         let is_torn = way == 4 && !writes.is_empty();
-        // In thousandths, which a schedule tells in few digits.
+        // Draw thousandths, which keep the number short in a schedule.
         let torn_after =
             is_torn.then(|| f64::from(self.streams.tears[node].random_range(0..1000_u32)) / 1000.0);
         Kept { writes, torn_after }
@@ -228,7 +229,7 @@ impl Drawn {
         Links::such_that(nodes, |_, _| probability.happens(&mut rng))
     }
 
-    /// Of each pair of nodes with this probability one direction.
+    /// Cuts one random direction between each pair of nodes, with the given probability.
     pub fn one_way_cuts(&self, nodes: usize, probability: Probability) -> Links {
         let mut rng = self.streams.seed.stream("one-way-cuts", 0);
         let mut cut = Links::none(nodes);

@@ -1,6 +1,6 @@
-//! The choices of a run that its schedule records: when nodes start, which operations begin, which faults occur, the fate of
-//! each message, the replies of services and the behaviour of disks. They come from the seed, from a schedule, or from a
-//! schedule up to a fork and a seed after it. Faults come from a `planner`.
+//! The choices of a run that its schedule records: when nodes start, which operations begin, which faults
+//! occur, the fate of each message, the replies of services and the behaviour of disks. They come from the
+//! seed, from a schedule, or from a schedule up to a fork and a seed after it. Faults come from a `planner`.
 //!
 //! Other modules draw directly from the seed where no schedule entry is needed: the guests' random numbers
 //! ([`super::simulated`]), the interleaving of threads, and the liveness probes.
@@ -31,23 +31,24 @@ use super::random::{Probability, Seed};
 use super::schedule::{self, Entry, Flaw, Message, MessageFate, MessageName};
 use crate::workload::{Draws, Invocation};
 
-/// Who answers the questions of a run, and what has been decided so far.
+/// Makes the choices of a run, and records them for its schedule.
 #[derive(Debug)]
 pub struct Decisions {
-    /// What the run began with.
+    /// The run's original seed, which a fork does not change.
     seed: Seed,
     drawn: Drawn,
-    /// What answers instead of the seed, as long as it does.
+    /// The schedule that decides instead of the seed, up to the fork if there is one.
     script: Option<Script>,
-    /// Who takes over from the script, and when, in nanoseconds since the load began.
+    /// The time of the fork in nanoseconds since the load began, and the seed that takes over from the
+    /// schedule.
     fork: Option<(u64, Seed)>,
-    /// What makes everything work again.
+    /// The actions that end all faults.
     healing: Vec<FaultAction>,
-    /// How many messages there have been from one server to another.
+    /// The number of messages sent so far, by source and destination server.
     sent: FxHashMap<(u32, u32), u32>,
     /// How many turns each node has waited for.
     turns: Vec<u32>,
-    /// How often each node's disk has synced, and lost what was not synced.
+    /// For each node, the number of syncs, and of crashes with unsynced writes.
     disks: Vec<(u32, u32)>,
     /// The reply that a service is about to give.
     reply: Reply,
@@ -76,7 +77,7 @@ impl Noted {
 /// A reply of a service, and what the service has chosen for it so far.
 #[derive(Debug, Default)]
 struct Reply {
-    /// The service's place among the servers' random streams.
+    /// The index of the service in [`services::NAMES`], which selects its random stream.
     service: usize,
     name: Option<MessageName>,
     choices: usize,
@@ -86,20 +87,20 @@ struct Reply {
 /// A message that rounds will deliver late, or may deliver a second time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Deferral {
-    /// Whether the first delivery waits too.
+    /// Whether the message itself is held. Otherwise only a copy may arrive late.
     pub is_held: bool,
-    /// The index of its entry among the noted decisions.
+    /// The index of the message's entry in [`Decisions::noted`].
     entry: usize,
 }
 
 /// The next operation, and when to ask for another.
 #[derive(Debug, PartialEq)]
 pub struct Next {
-    /// Who does what now, if anybody does anything.
+    /// The worker and the operation that begins now, if any.
     pub begins: Option<(usize, Invocation)>,
-    /// When the next one is due, in nanoseconds from now; none if that is known already or if there is none.
+    /// The nanoseconds until the next operation is due. `None` if it is already scheduled, or there is none.
     pub after_ns: Option<u64>,
-    /// An operation waits for a worker.
+    /// Whether an operation is due but has no free worker.
     pub is_behind: bool,
 }
 
@@ -117,7 +118,7 @@ impl Decisions {
         Decisions { script, fork, healing, ..Decisions::of(test.seed, drawn, nodes) }
     }
 
-    /// The decisions of a seed for so many nodes, to which the nemesis does nothing.
+    /// The decisions of a seed for a cluster of `nodes` nodes without faults.
     #[cfg(test)]
     pub fn without_faults(seed: Seed, nodes: usize) -> Decisions {
         Decisions::of(seed, Drawn::without_faults(seed, nodes), nodes)
@@ -143,9 +144,9 @@ impl Decisions {
         self.fork.map(|(at_ns, _)| at_ns)
     }
 
-    /// Lets the fork's seed take over from the schedule. The original seed continues the run unchanged, unless the run has
-    /// rounds. Otherwise this cancels the `planned` action and returns true, and the caller must ask for the next action again.
-    /// `lasting` holds the faults in progress, which still end.
+    /// Lets the fork's seed take over from the schedule. The original seed continues the run unchanged,
+    /// unless the run has rounds. Otherwise this cancels the `planned` action and returns true, and the
+    /// caller must ask for the next action again. `lasting` holds the faults in progress, which still end.
     pub(crate) fn leave_schedule(
         &mut self,
         now_ns: u64,
@@ -160,8 +161,8 @@ impl Decisions {
         true
     }
 
-    /// Lets the seed take over from the schedule. Returns whether the planned steps are cancelled, in which case the planners
-    /// must be started again.
+    /// Lets the seed take over from the schedule. Returns whether the planned steps are cancelled, in which
+    /// case the planners must be started again.
     pub(crate) fn fork(&mut self, now_ns: u64, lasting: &[FaultAction]) -> bool {
         let planned = self.script.as_ref().and_then(Script::awaited_fault);
         self.leave_schedule(now_ns, lasting, planned)
@@ -183,7 +184,8 @@ impl Decisions {
         steps
     }
 
-    /// Asks the seed or the schedule. A seed that will take over is asked too: its streams must go on beside the schedule.
+    /// Gets a decision from the schedule if there is one, and otherwise from the seed. Before a fork it also
+    /// draws from the seed, so that its random streams keep pace.
     fn ask<T>(&mut self, seed: impl FnOnce(&mut Drawn) -> T, schedule: impl FnOnce(&mut Script) -> T) -> T {
         let Some(script) = &mut self.script else { return seed(&mut self.drawn) };
         if self.fork.is_some() {
@@ -192,14 +194,14 @@ impl Decisions {
         schedule(script)
     }
 
-    /// What was decided and is not plain, but for operations and faults; and the entries of the schedule that decided
-    /// nothing, by their places.
+    /// Returns the recorded decisions that differ from the defaults, except operations and faults. Also
+    /// returns the indexes of the schedule's unused entries.
     pub fn into_noted(self) -> (Vec<Entry>, Vec<usize>) {
         let entries = self.noted.into_iter().filter_map(Noted::into_entry).collect();
-        (entries, self.script.map(Script::into_idle).unwrap_or_default())
+        (entries, self.script.map(Script::into_unused).unwrap_or_default())
     }
 
-    /// The recorded fate of the message that was sent last. It is then the last of the noted decisions.
+    /// The recorded fate of the message that was just sent. Appends an entry for it if there is none.
     fn noted_fate(&mut self, name: MessageName) -> &mut MessageFate {
         if !matches!(self.noted.last(), Some(Noted::Message(last, _)) if *last == name) {
             self.noted.push(Noted::Message(name, MessageFate::default()));
@@ -248,9 +250,9 @@ impl Decisions {
         *latency = Some(latency_ms);
     }
 
-    // Questions
+    // Individual decisions
 
-    /// How long after the beginning a node is started.
+    /// The delay between the start of the run and the start of a node.
     pub fn start_after_ns(&mut self, node: usize, mean_ns: u64) -> u64 {
         let after_ns = match &mut self.script {
             Some(script) => script.start_after_ns(node),
@@ -262,7 +264,7 @@ impl Decisions {
         after_ns
     }
 
-    /// The links that are cut for good, and those that are slow for good, each with this probability.
+    /// Chooses the links that are cut, and those that are slow, for the whole run.
     pub fn flawed_links(&mut self, cut: Probability, slow: Probability) -> (Links, Links) {
         let nodes = self.turns.len();
         let (cut, slow) = match &mut self.script {
@@ -275,8 +277,8 @@ impl Decisions {
         (cut, slow)
     }
 
-    /// The next operation, which one of the free workers does. `generate` makes one for a worker, if there is something
-    /// for it; `mean_gap_ns` is the mean time between two.
+    /// Chooses the next operation and one of the `free` workers for it. `generate` returns a worker's next
+    /// operation, if it has one. `mean_gap_ns` is the mean time between operations.
     pub fn operation(
         &mut self,
         now_ns: u64,
@@ -291,39 +293,40 @@ impl Decisions {
         if self.fork.is_some() && next.begins.is_some() {
             let drawn = self.drawn.operation(now_ns, free, mean_gap_ns, generate);
             if script.has_no_operation() {
-                // The next one is the seed's.
+                // The schedule has no operations left, so the seed times the next one.
                 next.after_ns = drawn.after_ns;
             }
         }
         next
     }
 
-    /// What the nemesis does next, and when, in nanoseconds since the load began.
+    /// The nemesis's next action, with its time in nanoseconds since the load began.
     pub(crate) fn next_action(&mut self) -> Option<(u64, FaultAction)> {
         self.ask(Drawn::next_fault, Script::next_fault)
     }
 
     /// Stops the adversary from delaying messages.
     pub(crate) fn end_adversary(&mut self) {
-        self.drawn.adversary.give_up();
+        self.drawn.adversary.disable();
     }
 
-    /// What makes everything work again.
+    /// Stops the adversary, and returns the actions that end all faults.
     pub(crate) fn take_healing(&mut self) -> Vec<FaultAction> {
         self.end_adversary();
         std::mem::take(&mut self.healing)
     }
 
-    /// In which order workers look for their first final operation: in none, as in Maelstrom, for of a set the read that begins last
-    /// decides (spec §12.1). No schedule holds it, so it is the first seed's, whoever has taken over since; and without one of the workers
-    /// the others keep theirs.
+    /// The order in which workers begin their final operations. It is random, as in Maelstrom, because the
+    /// read that begins last decides a set's verdict (spec §12.1). Schedules do not record it, so it derives
+    /// from the original seed. Removing a worker keeps the order of the others.
     pub fn final_order(&self, workers: usize) -> Vec<usize> {
         let mut order: Vec<usize> = (0..workers).collect();
         order.sort_by_cached_key(|worker| self.seed.stream("final", *worker as u64).next_u64());
         order
     }
 
-    /// What a node provokes that says something to another one, or to a client, if anything. `shape` tells messages apart.
+    /// Shows the adversary a message from `src` to a node or a client. Returns the fault that it triggers, if
+    /// any.
     pub(crate) fn ambush(
         &mut self,
         now_ns: u64,
@@ -331,10 +334,10 @@ impl Decisions {
         dest: Option<usize>,
         shape: u64,
     ) -> Option<Ambush> {
-        self.drawn.adversary.hear(now_ns, src, dest, shape)
+        self.drawn.adversary.observe_message(now_ns, src, dest, shape)
     }
 
-    /// Until when a schedule has all faults, in nanoseconds since the load began.
+    /// The time until which the schedule decides all faults, in nanoseconds since the load began.
     pub fn scripted_until_ns(&self) -> u64 {
         match (&self.script, self.fork) {
             (None, _) => 0,
@@ -342,7 +345,7 @@ impl Decisions {
         }
     }
 
-    /// How long a node that has something to do waits for its turn.
+    /// The scheduling delay before a runnable node's next turn.
     pub fn turn_after_ns(&mut self, node: usize, mean_ns: u64) -> u64 {
         self.turns[node] += 1;
         let nth = self.turns[node];
@@ -354,21 +357,21 @@ impl Decisions {
         after_ns
     }
 
-    /// How many milliseconds a node's disk takes to sync. A slow one takes as many times as long.
+    /// The duration of a node's next sync in milliseconds. `slowness` is the factor of a slow disk.
     pub fn sync_after_ms(&mut self, node: usize, latency: Latency, slowness: u64) -> u64 {
         self.disks[node].0 += 1;
-        let (nth, plain_ms) = (self.disks[node].0, latency.mean_ms * slowness);
+        let (nth, default_ms) = (self.disks[node].0, latency.mean_ms * slowness);
         let after_ms = self.ask(
             |drawn| drawn.sync_after_ms(node, latency) * slowness,
-            |script| script.sync_after_ms(node, nth).unwrap_or(plain_ms),
+            |script| script.sync_after_ms(node, nth).unwrap_or(default_ms),
         );
-        if after_ms != plain_ms {
+        if after_ms != default_ms {
             self.noted.push(Noted::Other(Entry::Sync { node, nth, after_ms }));
         }
         after_ms
     }
 
-    /// What a crash keeps of so many writes that were not synced. Plain is nothing.
+    /// Chooses which of a node's `unsynced` writes survive its crash. A schedule's default is none.
     pub fn kept(&mut self, node: usize, unsynced: u32) -> Kept {
         self.disks[node].1 += 1;
         let nth = self.disks[node].1;
@@ -379,7 +382,8 @@ impl Decisions {
         kept
     }
 
-    /// How the request that was sent last from this node to this service fails, if it does. `outage` is the node's.
+    /// Chooses whether and how the latest call from a node to a service fails, given the node's current
+    /// `outage`.
     pub(crate) fn call_failure(
         &mut self,
         (src, dest): (u32, u32),
@@ -397,7 +401,7 @@ impl Decisions {
         Some(failure)
     }
 
-    /// A service is about to reply to a server: what it chooses now belongs to that reply.
+    /// Attributes a service's next choices to the reply that it is about to send.
     pub fn prepare_reply(&mut self, service: &str, ends: Option<(u32, u32)>) {
         let name = ends.map(|(src, dest)| {
             let sent = self.sent.get(&(src, dest)).copied().unwrap_or_default();
@@ -408,13 +412,14 @@ impl Decisions {
     }
 }
 
-/// What becomes of messages.
+/// Decides the loss, latency and duplication of messages.
 impl Chance for Decisions {
     fn sent(&mut self, ends: (u32, u32)) {
         let nth = self.sent.entry(ends).or_default();
         *nth += 1;
         let name = MessageName { src: ends.0, dest: ends.1, nth: *nth };
-        // Noted here, for a reply to a node that is down has no passage, and the service has chosen all the same.
+        // Record the service's choices here, because `passage` is not called for a reply to a node that is
+        // down.
         if self.reply.name == Some(name) {
             let fate = std::mem::take(&mut self.reply).fate;
             if fate != MessageFate::default() {
@@ -426,16 +431,16 @@ impl Chance for Decisions {
     fn passage(&mut self, now_ns: u64, ends: Option<(u32, u32)>, odds: Odds) -> Passage {
         let name =
             ends.and_then(|(src, dest)| Some(MessageName { src, dest, nth: *self.sent.get(&(src, dest))? }));
-        let plain_ms = odds.latency_ms(odds.latency.mean_ms);
+        let default_ms = odds.latency_ms(odds.latency.mean_ms);
         let passage =
-            self.ask(|drawn| drawn.passage(now_ns, ends, odds), |script| script.passage(name, plain_ms));
-        let plain = Passage::Arrives { after_ms: plain_ms, again_after_ms: None };
+            self.ask(|drawn| drawn.passage(now_ns, ends, odds), |script| script.passage(name, default_ms));
+        let plain = Passage::Arrives { after_ms: default_ms, again_after_ms: None };
         let Some(name) = name.filter(|_| passage != plain) else { return passage };
         let fate = self.noted_fate(name);
         match passage {
             Passage::Lost => fate.is_lost = true,
             Passage::Arrives { after_ms, again_after_ms } => {
-                fate.latency_ms = (after_ms != plain_ms).then_some(after_ms);
+                fate.latency_ms = (after_ms != default_ms).then_some(after_ms);
                 fate.again_ms = again_after_ms;
             }
         }
@@ -463,7 +468,7 @@ impl Choices for Decisions {
         );
         self.reply.choices += 1;
         let Reply { choices, fate, .. } = &mut self.reply;
-        // The first replica is the plain choice, and needs no mention at the end.
+        // Replica 0 is the default, so trailing zeros are not recorded.
         if replica > 0 {
             fate.replicas.resize(*choices - 1, 0);
             fate.replicas.push(replica);
@@ -489,7 +494,7 @@ mod tests {
         let seq_kv = (2, 0);
         decisions.prepare_reply("seq-kv", Some(seq_kv));
         let version = decisions.version(0..=1000);
-        // It is sent, and never comes to its passage.
+        // The reply is sent, but `passage` is never called for it.
         decisions.sent(seq_kv);
         let (noted, _) = decisions.into_noted();
         let [Entry::Message(Message { name, fate })] = &noted[..] else { panic!("{noted:?}") };

@@ -1,4 +1,5 @@
-//! A schedule's answers. What it does not say gets the plain answer.
+//! Reads a run's decisions from a schedule. A decision without an entry takes its default, such as delivery
+//! after the mean latency.
 
 use std::collections::VecDeque;
 use std::iter;
@@ -12,33 +13,35 @@ use crate::nemesis::{CallFailure, FaultAction, FaultEpisode, Faults};
 use crate::network::Links;
 use crate::schedule::{Entry, Flaw, MessageFate, MessageName, Operation, Schedule};
 
-/// A schedule made ready to be asked.
+/// A schedule, indexed for lookup during a run.
 #[derive(Debug)]
 pub(super) struct Script {
-    /// How many there are. Worker `w` talks to node `w` mod `n`.
+    /// The number of nodes. Worker `w` talks to node `w % nodes`.
     nodes: usize,
     starts: FxHashMap<usize, Decided<u64>>,
     links: Vec<Decided<(usize, usize, Flaw)>>,
-    /// In order of time.
+    /// The operations that have not begun, in order of time.
     operations: VecDeque<Decided<Operation>>,
-    /// Until when it is known that an operation is due.
+    /// The latest time at which the run loop has been told to ask for an operation.
     announced_ns: Option<u64>,
-    /// Beginnings and ends, in order of time; at the same time what began first.
+    /// The remaining starts and ends of faults, in order of time. In a tie, the fault that began earlier
+    /// comes first.
     faults: VecDeque<(Moment, Decided<FaultAction>)>,
-    /// The beginning or end that the run loop is waiting for, with its time.
+    /// The fault action that the run loop is waiting for, with its time.
     awaited_fault: Option<Decided<(u64, FaultAction)>>,
     messages: FxHashMap<MessageName, Decided<MessageFate>>,
     turns: FxHashMap<(usize, u32), Decided<u64>>,
     syncs: FxHashMap<(usize, u32), Decided<u64>>,
     crashes: FxHashMap<(usize, u32), Decided<Kept>>,
-    /// Which entries have decided something.
-    has_decided: Vec<bool>,
+    /// For each entry of the schedule, whether the run has used it.
+    is_used: Vec<bool>,
 }
 
-/// When an action of a fault happens, and when that fault began. A run is recorded in the order in which its faults began.
+/// When an action of a fault happens, and when that fault began. A run is recorded in the order in which its
+/// faults began.
 type Moment = (u64, u64);
 
-/// An answer, and the place of its entry in the schedule.
+/// A decision, and the index of its entry in the schedule.
 #[derive(Debug)]
 struct Decided<T> {
     entry: usize,
@@ -46,7 +49,7 @@ struct Decided<T> {
 }
 
 impl Script {
-    /// The answers of a schedule for so many nodes. `faults` name the plugins for swaps and upgrades.
+    /// Indexes a schedule for a cluster of `nodes` nodes. `faults` names the plugins for swaps and upgrades.
     pub fn new(schedule: &Schedule, nodes: usize, faults: &Faults) -> Script {
         let mut script = Script {
             nodes,
@@ -60,7 +63,7 @@ impl Script {
             turns: FxHashMap::default(),
             syncs: FxHashMap::default(),
             crashes: FxHashMap::default(),
-            has_decided: vec![false; schedule.entries.len()],
+            is_used: vec![false; schedule.entries.len()],
         };
         for (entry, decision) in schedule.entries.iter().enumerate() {
             match decision.clone() {
@@ -105,14 +108,15 @@ impl Script {
                 }
             }
         }
-        // Stable sorts: what happens at the same time happens in the order of the schedule.
+        // The sorts are stable, so simultaneous entries keep the order of the schedule.
         script.operations.make_contiguous().sort_by_key(|operation| operation.answer.at_ns);
         script.faults.make_contiguous().sort_by_key(|(moment, _)| *moment);
         script.end_singly(schedule);
         script
     }
 
-    /// What ends a fault ends all of its kind, as a nemesis has it. Where others are to last longer, it ends alone.
+    /// A stop action ends all faults of its kind. Where another such fault must last longer, this replaces
+    /// the action with one that ends only its own fault.
     fn end_singly(&mut self, schedule: &Schedule) {
         let mut lasting: Vec<(usize, FaultEpisode)> = Vec::new();
         for ((at_ns, _), Decided { entry, answer }) in &mut self.faults {
@@ -130,26 +134,27 @@ impl Script {
         }
     }
 
-    /// The entries that have decided nothing, by their places.
-    pub fn into_idle(self) -> Vec<usize> {
-        (0..self.has_decided.len()).filter(|entry| !self.has_decided[*entry]).collect()
+    /// The indexes of the entries that the run did not use.
+    pub fn into_unused(self) -> Vec<usize> {
+        (0..self.is_used.len()).filter(|entry| !self.is_used[*entry]).collect()
     }
 
     pub fn start_after_ns(&mut self, node: usize) -> u64 {
-        take(&mut self.has_decided, self.starts.get(&node)).copied().unwrap_or_default()
+        take(&mut self.is_used, self.starts.get(&node)).copied().unwrap_or_default()
     }
 
     pub fn flawed_links(&mut self, nodes: usize) -> (Links, Links) {
         let (mut cut, mut slow) = (Links::none(nodes), Links::none(nodes));
         for Decided { entry, answer: (src, dest, flaw) } in &self.links {
-            self.has_decided[*entry] = true;
+            self.is_used[*entry] = true;
             let links = if *flaw == Flaw::Cut { &mut cut } else { &mut slow };
             links.insert(*src, *dest);
         }
         (cut, slow)
     }
 
-    /// The first operation that is due and whose worker is free. Others do not wait for one whose worker is busy.
+    /// Takes the first operation that is due and whose worker is free. An operation with a busy worker does
+    /// not block later ones.
     pub fn operation(&mut self, now_ns: u64, free: &[usize]) -> Next {
         let due = self.operations.partition_point(|operation| operation.answer.at_ns <= now_ns);
         let nodes = self.nodes;
@@ -163,7 +168,7 @@ impl Script {
         let first = able.find_map(|(place, operation)| Some((place, who(&operation.answer, None)?)));
         let begins = first.and_then(|(place, worker)| {
             let begun = self.operations.remove(place)?;
-            self.has_decided[begun.entry] = true;
+            self.is_used[begun.entry] = true;
             Some((worker, begun.answer.invocation))
         });
         let waiting = due - usize::from(begins.is_some());
@@ -185,10 +190,11 @@ impl Script {
         self.operations.is_empty()
     }
 
-    /// What the nemesis does next. The one before has happened when the next is asked for, and the last may come too late.
+    /// Takes the next fault action, with its time. Only now does the previous action count as used, because
+    /// the load might have ended before it.
     pub fn next_fault(&mut self) -> Option<(u64, FaultAction)> {
         if let Some(Decided { entry, .. }) = self.awaited_fault.take() {
-            self.has_decided[entry] = true;
+            self.is_used[entry] = true;
         }
         let ((at_ns, _), Decided { entry, answer }) = self.faults.pop_front()?;
         self.awaited_fault = Some(Decided { entry, answer: (at_ns, answer.clone()) });
@@ -200,18 +206,18 @@ impl Script {
         self.awaited_fault.as_ref().map(|decided| decided.answer.clone())
     }
 
-    /// Beginnings and ends of faults that nobody has asked for yet, in order of time.
+    /// The starts and ends of faults that have not been taken yet, in order of time.
     pub fn into_faults(self) -> impl Iterator<Item = (u64, FaultAction)> {
         self.faults.into_iter().map(|((at_ns, _), decided)| (at_ns, decided.answer))
     }
 
-    pub fn passage(&mut self, name: Option<MessageName>, plain_ms: u64) -> Passage {
+    pub fn passage(&mut self, name: Option<MessageName>, default_ms: u64) -> Passage {
         match self.fate(name) {
             Some(MessageFate { is_lost: true, .. }) => Passage::Lost,
             Some(MessageFate { latency_ms, again_ms, .. }) => {
-                Passage::Arrives { after_ms: latency_ms.unwrap_or(plain_ms), again_after_ms: *again_ms }
+                Passage::Arrives { after_ms: latency_ms.unwrap_or(default_ms), again_after_ms: *again_ms }
             }
-            None => Passage::Arrives { after_ms: plain_ms, again_after_ms: None },
+            None => Passage::Arrives { after_ms: default_ms, again_after_ms: None },
         }
     }
 
@@ -223,28 +229,29 @@ impl Script {
         self.fate(name).map(|fate| fate.versions_back).unwrap_or_default()
     }
 
-    /// The how manyth choice, from 0.
+    /// The replica that a service picks for a reply. `choice` numbers the reply's choices, from 0.
     pub fn replica(&mut self, name: Option<MessageName>, choice: usize) -> usize {
         self.fate(name).and_then(|fate| fate.replicas.get(choice).copied()).unwrap_or_default()
     }
 
     pub fn turn_after_ns(&mut self, node: usize, nth: u32) -> u64 {
-        take(&mut self.has_decided, self.turns.get(&(node, nth))).copied().unwrap_or_default()
+        take(&mut self.is_used, self.turns.get(&(node, nth))).copied().unwrap_or_default()
     }
 
     pub fn sync_after_ms(&mut self, node: usize, nth: u32) -> Option<u64> {
-        take(&mut self.has_decided, self.syncs.get(&(node, nth))).copied()
+        take(&mut self.is_used, self.syncs.get(&(node, nth))).copied()
     }
 
-    /// What a crash keeps of so many writes. An entry that names others has not decided all that it says.
+    /// The writes that survive a node's `nth` crash. An entry counts as unused if it names a write beyond the
+    /// `unsynced` ones.
     pub fn kept(&mut self, node: usize, nth: u32, unsynced: u32) -> Kept {
         let Some(Decided { entry, answer }) = self.crashes.get(&(node, nth)) else { return Kept::default() };
-        self.has_decided[*entry] = answer.writes.iter().all(|place| *place < unsynced);
+        self.is_used[*entry] = answer.writes.iter().all(|place| *place < unsynced);
         answer.clone()
     }
 
     fn fate(&mut self, name: Option<MessageName>) -> Option<&MessageFate> {
-        take(&mut self.has_decided, self.messages.get(&name?))
+        take(&mut self.is_used, self.messages.get(&name?))
     }
 }
 
@@ -257,10 +264,10 @@ impl Planner for Script {
     fn fork(&mut self, _: &Fork) {}
 }
 
-/// An answer, which now has decided something.
-fn take<'a, T>(has_decided: &mut [bool], decided: Option<&'a Decided<T>>) -> Option<&'a T> {
+/// Returns an entry's decision, and marks the entry as used.
+fn take<'a, T>(is_used: &mut [bool], decided: Option<&'a Decided<T>>) -> Option<&'a T> {
     let Decided { entry, answer } = decided?;
-    has_decided[*entry] = true;
+    is_used[*entry] = true;
     Some(answer)
 }
 

@@ -1,4 +1,5 @@
-//! Plans the swaps that a rolling upgrade lacks: during an open call, of all nodes at once, and back to the first plugin.
+//! Plans the swaps that a rolling upgrade lacks: during an open call, of all nodes at once, and back to the
+//! first plugin.
 //!
 //! They come on top of those of the nemesis or the rounds, and only in swap model 3.
 
@@ -11,10 +12,10 @@ use crate::random::{Stream, uniform};
 
 const STREAM: &str = "swaps";
 
-/// A run has about this many of these swaps, or more if the nemesis is faster.
+/// The approximate number of extra swaps in a run. A short nemesis interval gives more.
 const MIN_PER_RUN: u64 = 8;
 
-/// The shortest mean gap, so that the number of swaps in a run is bounded.
+/// The shortest mean time between swaps, which bounds their number in a run.
 const MIN_GAP_NS: u64 = 10_000_000;
 
 #[derive(Debug)]

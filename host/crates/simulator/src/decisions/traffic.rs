@@ -1,4 +1,5 @@
-//! What planners learn from messages without knowing the protocol: which node is busiest, and which messages are rare.
+//! What planners learn from messages without knowing the protocol: which node is busiest, and which messages
+//! are rare.
 
 use rustc_hash::FxHashMap;
 
@@ -36,10 +37,11 @@ pub(super) enum Rarity {
     RareAgain,
 }
 
-/// Remembers when each node last sent each shape of message. The caller chooses the clock: time, or a count of messages.
+/// Remembers when each node last sent each shape of message. The caller chooses the clock: time, or a count
+/// of messages.
 #[derive(Debug)]
 pub(super) struct Shapes {
-    /// A shape is rare after this long.
+    /// A shape becomes rare again after this long without use, on the caller's clock.
     memory: u64,
     last: FxHashMap<(usize, u64), (u64, Rarity)>,
 }
