@@ -55,6 +55,7 @@ mod swap;
 mod sweep;
 mod targets;
 mod tiers;
+mod timed_requests;
 mod timelines;
 mod user_files;
 mod verdicts;

@@ -4,12 +4,17 @@
 use std::fmt;
 use std::str::FromStr;
 
+use rand::RngExt;
+
 use super::network::LinkMode;
 use super::random::Seed;
 use super::rejection::ProtocolViolations;
 use super::run_model::RunModel;
 #[cfg(feature = "wasm")]
 use super::versions::Versions;
+
+/// One in this many seeds times its requests.
+const TIMED_ONE_IN: u32 = 3;
 
 /// A way to steer runs towards bugs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,6 +34,8 @@ pub enum Strategy {
     Continuations,
     /// A round slows down the disk or the links of one node while it disrupts others.
     Overlaps,
+    /// Clients send requests during a sync, and right after an acknowledgement, a rare message or a fault.
+    Requests,
 }
 
 impl Strategy {
@@ -39,7 +46,7 @@ impl Strategy {
     /// Every strategy, including those of a whole hunt.
     #[doc(hidden)]
     pub fn all() -> impl Iterator<Item = Strategy> {
-        Strategy::ALL.into_iter().chain([Strategy::Continuations, Strategy::Overlaps])
+        Strategy::ALL.into_iter().chain([Strategy::Continuations, Strategy::Overlaps, Strategy::Requests])
     }
 
     /// Its name on the command line.
@@ -52,6 +59,7 @@ impl Strategy {
             Strategy::Timers => "timers",
             Strategy::Continuations => "continuations",
             Strategy::Overlaps => "overlaps",
+            Strategy::Requests => "requests",
         }
     }
 }
@@ -77,6 +85,12 @@ impl Strategies {
     pub fn contain(&self, strategy: Strategy) -> bool {
         self.enabled.contains(&strategy)
     }
+
+    /// Whether the rounds of this seed use [`Strategy::Requests`].
+    #[doc(hidden)]
+    pub fn time_requests(&self, seed: Seed) -> bool {
+        self.contain(Strategy::Requests) && seed.stream("rounds/requests", 0).random_ratio(1, TIMED_ONE_IN)
+    }
 }
 
 impl FromStr for Strategies {
@@ -90,9 +104,15 @@ impl FromStr for Strategies {
         }
         let enabled = Strategy::all().filter(|strategy| names.contains(&strategy.as_str())).collect();
         let strategies = Strategies { enabled, ..Strategies::default() };
-        match [Strategy::Triggers, Strategy::Holds, Strategy::Continuations, Strategy::Overlaps]
-            .into_iter()
-            .find(|strategy| strategies.contain(*strategy))
+        match [
+            Strategy::Triggers,
+            Strategy::Holds,
+            Strategy::Continuations,
+            Strategy::Overlaps,
+            Strategy::Requests,
+        ]
+        .into_iter()
+        .find(|strategy| strategies.contain(*strategy))
         {
             Some(strategy) if !strategies.contain(Strategy::Rounds) => {
                 Err(format!("`{}` needs the strategy `rounds`; add it", strategy.as_str()))

@@ -31,6 +31,8 @@ pub(crate) enum Observation {
     Output { node: usize, is_call: bool },
     /// A node syncs its disk, so its durable state has changed.
     Sync { node: usize },
+    /// A client begins a write that rounds have planned.
+    Write,
     /// A node acknowledges a client's write.
     Acknowledgement { node: usize },
     /// A node reaches a state that its code marks with a `sometimes` or `reachable` assertion.
@@ -50,6 +52,8 @@ pub(crate) enum Step {
     End(FaultAction),
     /// A client of this node reads or writes.
     Operation { node: usize, is_write: bool },
+    /// A client of this node reads or writes the keys that the node has touched last.
+    TimedOperation { node: usize, is_write: bool },
     /// Delivers the held messages.
     Release,
     /// Delivers copies of the last `count` messages that this node received before `before_ns`.

@@ -7,6 +7,7 @@ mod branch;
 mod faults;
 mod overlaps;
 mod repeats;
+mod requests;
 mod style;
 mod triggers;
 
@@ -17,6 +18,7 @@ use rand::seq::IndexedRandom;
 
 use self::faults::Disruption;
 use self::repeats::Episodes;
+use self::requests::{PerWindow, Window};
 use self::style::Style;
 use self::triggers::{Cue, Trigger};
 use super::planner::{Fork, Observation, Planner, Step, Steps};
@@ -26,6 +28,9 @@ use crate::nemesis::{Fault, FaultAction, Operator, Outage, Targets};
 use crate::random::{Seed, Stream, heavy_tail};
 
 const NS_PER_MS: u64 = 1_000_000;
+
+/// A delayed step is late by up to this much more, so that no two steps have the same time.
+const MAX_JITTER_NS: u64 = 100_000;
 
 /// The round in progress.
 #[derive(Debug)]
@@ -43,6 +48,12 @@ struct Round {
     actor: Option<usize>,
     /// Messages sent by each node.
     traffic: Traffic,
+    /// The bursts of timed requests so far.
+    bursts: PerWindow,
+    /// The time of the request that the next round's fault will interrupt, once it is planned.
+    last_request_ns: Option<u64>,
+    /// A node that will restart during its next sync.
+    crashes_in_sync: Option<usize>,
 }
 
 impl Round {
@@ -58,6 +69,9 @@ impl Round {
             trigger: None,
             actor: None,
             traffic: Traffic::new(nodes),
+            bursts: PerWindow::default(),
+            last_request_ns: None,
+            crashes_in_sync: None,
         }
     }
 }
@@ -81,6 +95,8 @@ pub(super) struct Rounds {
     steps: Steps,
     /// The time of the last step that was planned to happen at once.
     cursor_ns: u64,
+    /// When a client last began a write.
+    last_write_ns: u64,
 }
 
 /// A seed's values for [`Rounds::rng`] and [`Rounds::tails`].
@@ -104,6 +120,7 @@ impl Planner for Rounds {
             Observation::Start => self.start(now_ns),
             Observation::Timer(round) => self.finish(now_ns, round),
             Observation::Branch { node } => self.disturb(now_ns, node),
+            Observation::Write => self.last_write_ns = now_ns,
             _ if self.has_started => self.notice(now_ns, observation),
             _ => {}
         }
@@ -122,7 +139,9 @@ impl Rounds {
     pub fn new(test: &Test, scale_ms: u64) -> Rounds {
         let (mut rng, mut tails) = streams(test.seed);
         let nodes = test.options.nodes.len();
-        let style = Style::draw(test, scale_ms, &mut rng, &mut tails).with_overlaps(test, test.seed);
+        let style = Style::draw(test, scale_ms, &mut rng, &mut tails)
+            .with_overlaps(test, test.seed)
+            .with_timing(test, test.seed);
         Rounds {
             rng,
             tails,
@@ -136,6 +155,7 @@ impl Rounds {
             has_started: false,
             steps: Vec::new(),
             cursor_ns: 0,
+            last_write_ns: 0,
         }
     }
 
@@ -165,11 +185,15 @@ impl Rounds {
         if let (Observation::Message { shape, .. }, Some(Cue::RareMessage)) = (observation, cue) {
             self.episodes.begin(node, shape, now_ns);
         }
+        if let Some(cue) = cue {
+            self.open_window(now_ns, cue.into(), node);
+        }
         if self.round.victims.contains(&node) && !self.round.disruption.lets_speak() {
             return;
         }
         if matches!(observation, Observation::Message { .. }) {
             self.round.traffic.count(node);
+            self.interrupt_sender(now_ns, node);
         }
         let Some(cue) = cue else { return };
         self.cursor_ns = self.cursor_ns.max(now_ns);
@@ -193,7 +217,7 @@ impl Rounds {
     /// Whether to hold a message between these servers until a round ends.
     pub fn holds(&mut self, src: usize, dest: usize) -> bool {
         let Round { disruption, victims, .. } = &self.round;
-        let is_cut_off = *disruption == Disruption::Hold && victims.contains(&src) != victims.contains(&dest);
+        let is_cut_off = disruption.holds_messages() && victims.contains(&src) != victims.contains(&dest);
         is_cut_off || self.style.holds > 0 && self.percent(self.style.holds)
     }
 
@@ -208,6 +232,9 @@ impl Rounds {
             return;
         }
         self.cursor_ns = self.cursor_ns.max(now_ns);
+        if self.plan_interruption() {
+            return;
+        }
         let (victims, disruption) = (self.choose_victims(), self.choose_disruption());
         let faults = disruption.actions(&victims, self.nodes, &mut self.rng);
         let next = Round { disruption, victims, faults, ..Round::new(round + 1, now_ns, self.nodes) };
@@ -257,6 +284,7 @@ impl Rounds {
         }
         self.round.faults.clone().into_iter().for_each(|fault| self.at_once(Step::Act(fault)));
         last.faults.into_iter().for_each(|fault| self.at_once(Step::End(fault)));
+        last.victims.iter().for_each(|&node| self.open_window(self.cursor_ns, Window::Recovery, node));
         self.restart_straggler(last.straggler);
         if self.percent(self.style.restarts) {
             let is_all = self.percent(30);
@@ -264,7 +292,7 @@ impl Rounds {
                 (0..self.nodes).filter(|node| is_all || !self.round.victims.contains(node)).collect(),
             );
         }
-        let is_due = last.disruption == Disruption::Hold || self.percent(60);
+        let is_due = last.disruption.holds_messages() || self.percent(60);
         if is_due && self.tails.random_ratio(1, self.style.patience) {
             let late_ns =
                 if self.percent(50) { 0 } else { self.rng.random_range(0..self.style.scale_ns / 2) };
@@ -378,9 +406,10 @@ impl Rounds {
 
     fn restart(&mut self, nodes: Vec<usize>) {
         if !nodes.is_empty() {
-            let kill = FaultAction::Kill(Targets { share: None, nodes });
+            let kill = FaultAction::Kill(Targets { share: None, nodes: nodes.clone() });
             self.at_once(Step::Act(kill.clone()));
             self.at_once(Step::End(kill));
+            nodes.into_iter().for_each(|node| self.open_window(self.cursor_ns, Window::Recovery, node));
         }
     }
 
@@ -391,7 +420,7 @@ impl Rounds {
     }
 
     fn after(&mut self, after_ns: u64, step: Step) {
-        self.steps.push((self.cursor_ns + after_ns + self.rng.random_range(1..100_000), step));
+        self.steps.push((self.cursor_ns + after_ns + self.rng.random_range(1..MAX_JITTER_NS), step));
     }
 
     fn percent(&mut self, percent: u32) -> bool {

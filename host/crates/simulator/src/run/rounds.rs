@@ -2,8 +2,8 @@
 
 use std::mem;
 
-use glomers_checker::history::Op;
-use rand::seq::SliceRandom;
+use glomers_checker::history::{Op, Value};
+use rand::seq::{IndexedRandom, SliceRandom};
 
 use super::{Event, Loop, NS_PER_MS, World};
 use crate::Test;
@@ -14,10 +14,12 @@ use crate::network::Transit;
 use crate::random::Seed;
 use crate::workload::Draws;
 use crate::workload::probes::{Data, SparseLoad};
+use crate::workload::recent_keys::RecentKeys;
 
 /// The load and the deferred messages of rounds, while they last.
 pub(super) struct Director {
     load: SparseLoad,
+    recent_keys: RecentKeys,
     draws: Draws,
     held: Vec<Sent>,
     /// Messages between nodes that can be repeated, the oldest first.
@@ -42,6 +44,7 @@ impl World {
     pub(super) fn begin_rounds(&mut self) {
         self.director = self.decisions.has_rounds().then(|| Director {
             load: SparseLoad::default(),
+            recent_keys: RecentKeys::default(),
             draws: self.decisions.rounds_load(),
             held: Vec::new(),
             repeatable: Vec::new(),
@@ -111,15 +114,47 @@ impl World {
 impl Loop<'_> {
     /// Begins an operation at a node, unless all its workers are busy.
     pub(super) fn operate(&mut self, node: usize, is_write: bool) {
+        self.begin_generated(node, is_write, None);
+    }
+
+    /// Begins an operation on the keys that a node has touched last. A node that is down gets none, because
+    /// the worker would be busy until its timeout. Nor does one that has yet to answer `init`.
+    pub(super) fn operate_on_recent_keys(&mut self, node: usize, is_write: bool) {
+        if !self.nodes.all[node].is_alive() || !self.nodes.all[node].is_ready {
+            return;
+        }
+        let workers = self.free_workers(node);
+        let Some(Director { recent_keys, draws, .. }) = &mut self.world.director else { return };
+        let keys = recent_keys.of(node, draws);
+        if is_write {
+            return self.begin_generated(node, true, keys.last());
+        }
+        let read = Data::of(self.test).immediate_read(&keys);
+        if read.is_empty() {
+            self.operate(node, false);
+        } else if let Some(&worker) = workers.choose(draws) {
+            read.into_iter().for_each(|invocation| self.begin(worker, invocation, false));
+        }
+    }
+
+    fn begin_generated(&mut self, node: usize, is_write: bool, key: Option<&Value>) {
         let elapsed_ms = self.world.since_load_ns() / NS_PER_MS;
-        let free = self.operations.free.iter().copied();
-        let mut workers: Vec<usize> = free.filter(|worker| self.node_of(*worker) == node).collect();
-        let Some(Director { load, draws, .. }) = &mut self.world.director else { return };
+        let (data, mut workers) = (Data::of(self.test), self.free_workers(node));
+        let Some(Director { load, recent_keys, draws, .. }) = &mut self.world.director else { return };
         workers.shuffle(draws);
-        let workload = (Data::of(self.test), &mut *self.operations.workload as _);
-        if let Some((worker, invocation)) = load.next(workload, is_write, &workers, elapsed_ms, draws) {
+        let workload = (data, &mut *self.operations.workload as _);
+        if let Some((worker, invocation)) = load.next(workload, (is_write, key), &workers, elapsed_ms, draws)
+        {
+            recent_keys.note(data, node, &invocation);
+            if is_write {
+                self.world.notice(Observation::Write);
+            }
             self.begin(worker, invocation, false);
         }
+    }
+
+    fn free_workers(&self, node: usize) -> Vec<usize> {
+        self.operations.free.iter().copied().filter(|worker| self.node_of(*worker) == node).collect()
     }
 
     pub(super) fn is_write(&self, op: &Op) -> bool {

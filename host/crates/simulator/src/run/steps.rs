@@ -37,6 +37,7 @@ impl Loop<'_> {
             }
             Step::End(fault) => self.end_fault(fault),
             Step::Operation { node, is_write } => self.operate(node, is_write),
+            Step::TimedOperation { node, is_write } => self.operate_on_recent_keys(node, is_write),
             Step::Release => self.world.release(),
             Step::Repeat { node, before_ns, count } => self.world.repeat(node, before_ns, count),
             Step::Timer(number) => self.world.notice(Observation::Timer(number)),

@@ -92,6 +92,20 @@ impl Probes for LogProbes {
         true
     }
 
+    fn changed_keys<'v>(&self, invocation: &'v Invocation) -> Vec<&'v Value> {
+        let steps = invocation.value.as_list().filter(|_| invocation.f == "send").unwrap_or_default();
+        steps.iter().filter_map(|step| step.as_list()?.get(1)).collect()
+    }
+
+    /// A new client polls from the beginning, as in the final phase. Any other `assign` waits for the node.
+    fn immediate_read(&self, keys: &[Value]) -> Vec<Invocation> {
+        if keys.is_empty() {
+            return Vec::new();
+        }
+        let seek = Invocation { seek_to_beginning: true, ..Invocation::new("assign", keys.to_vec()) };
+        vec![Invocation::new("crash", Value::Null), seek, poll()]
+    }
+
     /// The result of a poll depends on the client's offsets, so no read is comparable between nodes.
     fn reads(&self, _: &[Value]) -> Vec<Invocation> {
         Vec::new()

@@ -21,6 +21,7 @@ pub mod monitor;
 mod operation;
 mod options;
 pub(crate) mod probes;
+pub(crate) mod recent_keys;
 mod reply;
 #[cfg(test)]
 mod simulation;

@@ -46,6 +46,17 @@ pub(crate) trait Probes: Sync {
         vec![Invocation::new("read", Value::Null)]
     }
 
+    /// The keys that an operation changes, including those that [`reads`](Probes::reads) cannot observe.
+    fn changed_keys<'v>(&self, invocation: &'v Invocation) -> Vec<&'v Value> {
+        self.written_keys(&invocation.f, &invocation.value)
+    }
+
+    /// The operations with which one client reads these keys, or at least the last key. All but the last
+    /// operation must complete without a request.
+    fn immediate_read(&self, keys: &[Value]) -> Vec<Invocation> {
+        Vec::from_iter(self.reads(keys).pop())
+    }
+
     /// The read whose result must eventually be the same on every node.
     fn convergent_read(&self, keys: &[Value]) -> Option<Invocation> {
         self.reads(keys).pop()
@@ -170,11 +181,12 @@ pub(crate) struct SparseLoad {
 }
 
 impl SparseLoad {
-    /// A write or a read for one of these workers, if the workload has an operation for any.
+    /// A write or a read for one of these workers, if the workload has an operation for any. A write
+    /// changes `key` if one of the first draws does.
     pub fn next(
         &mut self,
         (data, workload): (Data, &mut dyn Workload),
-        is_write: bool,
+        (is_write, key): (bool, Option<&Value>),
         workers: &[usize],
         elapsed_ms: u64,
         draws: &mut Draws,
@@ -184,10 +196,13 @@ impl SparseLoad {
             return Some((first, read));
         }
         let is_wanted = |op: &Invocation| !data.may_discard() || data.is_write(&op.f, &op.value) == is_write;
-        let mut drawn = workers.iter().cycle().take(MAX_DRAWS);
-        let (worker, mut invocation) = drawn.find_map(|worker| {
+        let mut drawn = workers.iter().cycle().take(MAX_DRAWS).filter_map(|worker| {
             Some((*worker, workload.next(*worker, elapsed_ms, draws).filter(is_wanted)?))
-        })?;
+        });
+        let has_key =
+            |(_, op): &(usize, Invocation)| key.is_none_or(|key| data.changed_keys(op).contains(&key));
+        let any = drawn.next()?;
+        let (worker, mut invocation) = if has_key(&any) { any } else { drawn.find(has_key).unwrap_or(any) };
         if is_write {
             invocation = data.sparse_write(invocation, &mut self.last_value)?;
         }

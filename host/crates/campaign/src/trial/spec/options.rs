@@ -270,8 +270,10 @@ pub struct TestOptions {
     /// `continuations` lets a hunt continue runs from their rare situations with other seeds.
     ///
     /// `overlaps` slows down one node's disk or links while others are crashed or cut off.
+    ///
+    /// `requests` sends requests during a disk sync, and right after an acknowledgement or a fault.
     #[arg(long, value_name = "LIST", num_args = 0..=1, require_equals = true,
-        default_missing_value = "rounds,triggers,restarts,holds,timers,continuations,overlaps", help_heading = "Faults")]
+        default_missing_value = "rounds,triggers,restarts,holds,timers,continuations,overlaps,requests", help_heading = "Faults")]
     #[serde(with = "notation")]
     pub strategies: Option<Strategies>,
 

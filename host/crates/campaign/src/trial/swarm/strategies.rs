@@ -29,8 +29,11 @@ impl Swarm {
 
     /// Whether a seed's run consists of rounds. Most do, because they cost a fraction of a run under steady load.
     pub(super) fn has_rounds(&self, test: &Test, seed: Seed) -> bool {
-        let steady_one_in = if seed.0 <= LAST_EARLY_SEED { 4 } else { 32 };
-        self.allows_rounds(test) && seed.stream("swarm-rounds", 0).random_range(0..steady_one_in) > 0
+        let is_early = seed.0 <= LAST_EARLY_SEED;
+        let steady_one_in = if is_early { 4 } else { 32 };
+        let is_steady = seed.stream("swarm-rounds", 0).random_range(0..steady_one_in) == 0;
+        // Timed requests take their share from both kinds of runs, which pays for their extra operations.
+        self.allows_rounds(test) && (!is_steady || !is_early && test.strategies.time_requests(seed))
     }
 
     /// A small cluster with enough clients for bursts, few keys, and values that are all but unique.
@@ -40,14 +43,23 @@ impl Swarm {
         // A final phase costs an operation per client.
         let has_final_phase =
             test.workload.begin(&test.options).is_ok_and(|workload| workload.has_final_phase());
-        self.resize(test, one_of(&[3, 3, 3, 3, 3, 3, 3, 3, 4, 5], rng), if has_final_phase { 2 } else { 8 });
+        // A request that a crash interrupts occupies its client until the timeout.
+        let times_requests = test.strategies.time_requests(test.seed);
+        let clients = match (has_final_phase, times_requests) {
+            (true, false) => 2,
+            (true, true) => 4,
+            (false, _) => 8,
+        };
+        self.resize(test, one_of(&[3, 3, 3, 3, 3, 3, 3, 3, 4, 5], rng), clients);
         self.vary(Dimension::TimeLimit, test, |test| {
             let first = (0, test.seed, rng.random_range(3 * scale_ms..6 * scale_ms));
             let (from_ns, seed, length_ms) =
                 test.variation.branches.last().map_or(first, |&Branch { at_ns, seed }| {
                     (at_ns, seed, seed.stream("swarm-length", 0).random_range(scale_ms / 2..3 * scale_ms))
                 });
-            let factor = heavy_tail(&mut seed.stream("swarm-tail", 0), 16);
+            // Timed requests make a run more expensive, and their bugs do not need a long one.
+            let max_factor = if test.strategies.time_requests(seed) { 1 } else { 16 };
+            let factor = heavy_tail(&mut seed.stream("swarm-tail", 0), max_factor);
             test.time_limit_ns = from_ns + length_ms * u64::from(factor) * NS_PER_MS;
         });
         self.vary(Dimension::Latency, test, |test| {

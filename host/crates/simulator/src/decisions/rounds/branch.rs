@@ -14,7 +14,10 @@ impl Rounds {
         (self.rng, self.tails) = streams(seed);
         if self.percent(70) {
             let style = Style::draw(test, self.style.scale_ns / NS_PER_MS, &mut self.rng, &mut self.tails);
-            self.style = Style { slow_disk: self.style.slow_disk, ..style.with_overlaps(test, seed) };
+            self.style = Style {
+                slow_disk: self.style.slow_disk,
+                ..style.with_overlaps(test, seed).with_timing(test, seed)
+            };
         }
     }
 

@@ -25,6 +25,8 @@ pub(super) enum Disruption {
     Shatter,
     /// Holds their messages, in both directions.
     Hold,
+    /// Pauses them and holds their messages, so that a request can overtake those when they resume.
+    Stall,
     /// A fault as the table starts it.
     Fault(Fault),
 }
@@ -66,6 +68,11 @@ impl Disruption {
         if chosen.is_empty() { vec![one] } else { chosen }
     }
 
+    /// Whether messages to and from the victims are held until the round ends.
+    pub fn holds_messages(self) -> bool {
+        matches!(self, Disruption::Hold | Disruption::Stall)
+    }
+
     /// Whether the victims' messages still reach other nodes.
     pub fn lets_speak(self) -> bool {
         match self {
@@ -94,6 +101,7 @@ impl Disruption {
         let faults: &[Fault] = match &self {
             Disruption::None | Disruption::Hold => &[],
             Disruption::Isolate | Disruption::CutLink | Disruption::Shatter => &[Fault::Partition],
+            Disruption::Stall => &[Fault::Pause],
             Disruption::Freeze => &[Fault::Partition, Fault::Pause],
             Disruption::Fault(fault) => std::slice::from_ref(fault),
         };

@@ -2,8 +2,10 @@
 //! seldom line up. So most runs follow one theme and leave out everything else.
 
 use rand::RngExt;
+use rand::seq::IteratorRandom;
 
 use super::faults::Disruption;
+use super::requests::Timing;
 use super::triggers::{Cue, Trigger};
 use super::{NS_PER_MS, one_of};
 use crate::Test;
@@ -44,6 +46,7 @@ pub(super) struct Style {
     pub repeated_episodes: u32,
     /// Of syncs during which the node restarts.
     pub interrupted_syncs: u32,
+    pub can_hold: bool,
     pub can_restart: bool,
     pub can_repeat: bool,
     /// A node that often restarts right after a rare message.
@@ -53,6 +56,8 @@ pub(super) struct Style {
     pub slowdowns: Vec<Fault>,
     /// Whether rounds swap the plugin of a node.
     pub swaps: bool,
+    /// How requests are timed, in the runs that time them.
+    pub timing: Option<Timing>,
 }
 
 impl Style {
@@ -72,6 +77,7 @@ impl Style {
             patience: heavy_tail(tails, 8),
             repeated_episodes: u32::from(can_repeat) * one_of(&[0, 0, 30, 80], tails),
             interrupted_syncs: u32::from(can_restart) * one_of(&[0, 0, 0, 0, 0, 3, 15], tails),
+            can_hold,
             can_restart,
             can_repeat,
             writes: percent(true, &[5, 15, 40]),
@@ -88,6 +94,7 @@ impl Style {
                 .then(|| rng.random_range(0..nodes)),
             slowdowns: Vec::new(),
             swaps: faults.successor().is_some(),
+            timing: None,
         };
         match rng.random_range(0..20) {
             0..6 if can_cut => mixed.succession(rng),
@@ -124,6 +131,31 @@ impl Style {
         };
         let usual_trigger = Some(Trigger { cue: Cue::Acknowledgement, nth: one_of(&[1, 1, 2, 3], rng) });
         Style { slowdowns, usual_disruption, usual_trigger, victim_writes: 0, ..self.focused() }
+    }
+
+    /// Makes some runs time their requests. The choice has its own stream, so the other runs do not change.
+    pub fn with_timing(self, test: &Test, seed: Seed) -> Style {
+        if !test.strategies.time_requests(seed) {
+            return self;
+        }
+        let rng = &mut seed.stream("rounds/timing", 0);
+        let (can_cut, can_pause) = (test.faults.has(Fault::Partition), test.faults.has(Fault::Pause));
+        let outages = [
+            (Disruption::Isolate, can_cut),
+            (Disruption::Freeze, can_cut && can_pause),
+            (Disruption::Stall, self.can_hold && can_pause),
+            (Disruption::Stall, self.can_hold && can_pause),
+            (Disruption::Fault(Fault::Kill), test.faults.has(Fault::Kill)),
+        ];
+        let outage = outages.into_iter().filter(|(_, is_allowed)| *is_allowed).choose(rng);
+        match outage.filter(|_| rng.random_ratio(1, 2)) {
+            // A request to a returning node is most revealing if that node has missed a write.
+            Some((usual_disruption, _)) => {
+                let timing = Some(Timing::around_faults(rng));
+                Style { timing, usual_disruption, ..self.comeback(can_pause, rng) }
+            }
+            None => Style { timing: Some(Timing::draw(self.can_restart, rng)), ..self },
+        }
     }
 
     /// Makes one of the requested faults the usual disruption, if the run would otherwise inject none of them.
