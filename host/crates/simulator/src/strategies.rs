@@ -1,5 +1,5 @@
-//! The strategies by which a search varies its runs beyond swarm testing, and what they choose for one run. None of them
-//! knows a protocol.
+//! The strategies by which a search varies its runs beyond swarm testing, and what they choose for one run.
+//! None of them knows a protocol.
 
 use std::fmt;
 use std::str::FromStr;
@@ -22,7 +22,8 @@ const TIMED_ONE_IN: u32 = 3;
 pub enum Strategy {
     /// Short runs in which one fault follows another without healing, under sparse load.
     Rounds,
-    /// A round ends when a node sends a rare message, syncs its disk, acknowledges a write or reaches an assertion.
+    /// A round ends when a node sends a rare message, syncs its disk, acknowledges a write or reaches an
+    /// assertion.
     Triggers,
     /// Nodes restart at once, and receive the messages that were in flight.
     Restarts,
@@ -49,7 +50,7 @@ impl Strategy {
         Strategy::ALL.into_iter().chain([Strategy::Continuations, Strategy::Overlaps, Strategy::Requests])
     }
 
-    /// Its name on the command line.
+    /// The strategy's name on the command line.
     pub fn as_str(self) -> &'static str {
         match self {
             Strategy::Rounds => "rounds",
@@ -71,12 +72,12 @@ pub struct Strategies {
     enabled: Vec<Strategy>,
     /// Plugin settings, each with the values that a run chooses from.
     pub settings: Vec<(String, Vec<String>)>,
-    /// The same for the environment variables of a program.
+    /// A program's environment variables, each with the values that a run chooses from.
     pub environment: Vec<(String, Vec<String>)>,
 }
 
 impl Strategies {
-    /// Every strategy.
+    /// The set of all strategies, with no settings to vary.
     pub fn all() -> Strategies {
         Strategies { enabled: Strategy::all().collect(), ..Strategies::default() }
     }
@@ -142,34 +143,36 @@ pub enum MessageLoops {
     Slow,
 }
 
-/// A run ends once it has taken `events`, and its nodes have sent more than `messages` to each other and to services.
+/// A run ends once it has taken `events`, and its nodes have sent more than `messages` to each other and to
+/// services.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
-    /// A shorter run is always completed.
+    /// The number of events below which a run is always completed.
     pub events: u64,
-    /// The messages that a longer run may send.
+    /// The number of messages that a run may send if it takes more events.
     pub messages: usize,
 }
 
 impl Budget {
-    /// Whether a run with these totals ends.
+    /// Whether a run with these totals has exceeded the budget and must end.
     pub fn is_spent(&self, events: u64, messages: usize) -> bool {
         events >= self.events && messages > self.messages
     }
 }
 
-/// A moment from which the rounds of a run draw their choices from another seed. Up to that moment the run is unchanged.
+/// A moment from which the rounds of a run draw their choices from another seed. Up to that moment the run is
+/// unchanged.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Branch {
-    /// Nanoseconds since the load began.
+    /// The time of the branch, in nanoseconds since the load began.
     pub at_ns: u64,
     /// The seed that takes over.
     pub seed: Seed,
 }
 
-/// What strategies or flags have chosen for one run.
+/// The settings that strategies or flags have chosen for one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Variation {
@@ -183,7 +186,8 @@ pub struct Variation {
     pub settings: Vec<(String, String)>,
     /// Environment variables of a program, in addition to those of every run.
     pub environment: Vec<(String, String)>,
-    /// Whether the timers of all nodes start with the load. Otherwise those of each node start with its first message.
+    /// Whether the timers of all nodes start with the load. Otherwise those of each node start with its first
+    /// message.
     pub starts_timers: bool,
     /// The operator actions to generate.
     pub actions: Vec<String>,
@@ -200,15 +204,16 @@ pub struct Variation {
     /// Whether a run that measures coverage checks invariants only every few events.
     #[doc(hidden)]
     pub samples_states: bool,
-    /// Where other seeds take over, in order of time.
+    /// The points at which other seeds take over the rounds, in order of time.
     #[doc(hidden)]
     pub branches: Vec<Branch>,
-    /// How long the cluster needs to serve requests again after it has lost a node, if that is known. Otherwise 0.
+    /// How long the cluster needs to serve requests again after it has lost a node, if that is known.
+    /// Otherwise 0.
     pub failover_ns: u64,
-    /// The same after the crash of a process, if that is known to be much shorter.
+    /// The failover time after a process crash, if it is known to be much shorter than `failover_ns`.
     #[doc(hidden)]
     pub crash_failover_ns: Option<u64>,
-    /// Whether the run only measures that time, instead of applying a load.
+    /// Whether the run only measures the failover time, instead of applying a load.
     #[doc(hidden)]
     pub measures_failover: bool,
     /// Whether swaps also hit open calls and all nodes at once, and return to the first plugin.

@@ -1,5 +1,5 @@
-//! The interface between the run loop and everything that plans faults: the steady nemesis, the adversary's ambushes, rounds
-//! and a schedule. Times are in nanoseconds since the load began.
+//! The interface between the run loop and everything that plans faults: the steady nemesis, the adversary's
+//! ambushes, rounds and a schedule. Times are in nanoseconds since the load began.
 
 use crate::nemesis::{FaultAction, Nemesis};
 use crate::random::Seed;
@@ -9,7 +9,8 @@ pub(super) trait Planner {
     /// Adds the steps that follow from an observation to `steps`.
     fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps);
 
-    /// Prepares to continue a forked run. The steps planned so far are cancelled, and [`Observation::Start`] comes next.
+    /// Prepares to continue a forked run. The steps planned so far are cancelled, and [`Observation::Start`]
+    /// comes next.
     fn fork(&mut self, fork: &Fork);
 }
 
@@ -41,12 +42,12 @@ pub(crate) enum Observation {
     Branch { node: usize },
 }
 
-/// Something for the run loop to do.
+/// An action that a planner asks the run loop to carry out.
 #[derive(Debug)]
 pub(crate) enum Step {
     /// Carries out an action. A stop action ends all faults of its kind.
     Act(FaultAction),
-    /// The same for an action of a sequence, which is planned one action at a time.
+    /// Carries out an action of a sequence, and then asks the planner for the next one.
     Next(FaultAction),
     /// Ends the fault that this action began, and leaves others of its kind.
     End(FaultAction),
@@ -58,7 +59,7 @@ pub(crate) enum Step {
     Release,
     /// Delivers copies of the last `count` messages that this node received before `before_ns`.
     Repeat { node: usize, before_ns: u64, count: usize },
-    /// Passes this number back to the planner.
+    /// Passes this number back to the planner as an [`Observation::Timer`].
     Timer(u32),
 }
 

@@ -1,7 +1,9 @@
-//! Plans a run as a sequence of short rounds (Bano et al., "Twins", 2021). Each round disrupts a node, and the next begins
-//! without healing. Clients write little, because steady load repairs a bad state before a read can see it.
+//! Plans a run as a sequence of short rounds (Bano et al., "Twins", 2021). Each round disrupts a node, and
+//! the next begins without healing. Clients write little, because steady load repairs a bad state before a
+//! read can see it.
 //!
-//! This only plans; `run/steps` carries the steps out. They are recorded as ordinary operations, faults and message fates.
+//! This only plans; `run/steps` carries the steps out. They are recorded as ordinary operations, faults and
+//! message fates.
 
 mod branch;
 mod faults;
@@ -39,16 +41,16 @@ struct Round {
     began_ns: u64,
     disruption: Disruption,
     victims: Vec<usize>,
-    /// Another node, whose disk or links are slow.
+    /// A node besides the victims whose disk or links are slow.
     straggler: Option<usize>,
     faults: Vec<FaultAction>,
-    /// What ends it early, and from when on.
+    /// The trigger that ends the round early, and the time at which it is armed.
     trigger: Option<(Trigger, u64)>,
     /// The node that set off the trigger.
     actor: Option<usize>,
     /// Messages sent by each node.
     traffic: Traffic,
-    /// The bursts of timed requests so far.
+    /// The number of bursts of timed requests in this round, by kind of window.
     bursts: PerWindow,
     /// The time of the request that the next round's fault will interrupt, once it is planned.
     last_request_ns: Option<u64>,
@@ -76,11 +78,11 @@ impl Round {
     }
 }
 
-/// The planner of one run.
+/// Plans the rounds of one run.
 #[derive(Debug)]
 pub(super) struct Rounds {
     rng: Stream,
-    /// The stream of the rarer choices, such as which limits are exceeded.
+    /// The random stream for rare choices, such as unusually long bursts.
     tails: Stream,
     nodes: usize,
     style: Style,
@@ -167,19 +169,19 @@ impl Rounds {
         let outage =
             self.outage.map(|outage| FaultAction::FailServices(on((0..self.nodes).collect()), outage));
         for lasting in slow_disk.into_iter().chain(outage) {
-            // It lasts for the whole run. After a fork it is already in progress.
+            // This fault lasts for the whole run. After a fork it is already in progress.
             if self.round.faults.extract_if(.., |fault| *fault == lasting).count() == 0 {
                 self.at_once(Step::Act(lasting));
             }
         }
         (0..self.nodes).for_each(|node| self.at_once(Step::Operation { node, is_write: node == 0 }));
         let length_ns = self.rng.random_range(self.style.scale_ns / 10..self.style.scale_ns * 3 / 4);
-        // Some clusters form under a fault.
+        // Sometimes skip the quiet first round, so that the cluster has to form under a fault.
         let is_skipped = now_ns == 0 && self.tails.random_ratio(1, 10);
         self.after(if is_skipped { 0 } else { length_ns }, Step::Timer(0));
     }
 
-    /// Takes note of what a node does, which may end the round or restart the node.
+    /// Reacts to a node's event, which may trigger requests, a restart or the end of the round.
     fn notice(&mut self, now_ns: u64, observation: Observation) {
         let Some((node, cue)) = Cue::of(observation, now_ns, &mut self.shapes) else { return };
         if let (Observation::Message { shape, .. }, Some(Cue::RareMessage)) = (observation, cue) {
@@ -254,13 +256,14 @@ impl Rounds {
             self.round.disruption,
             if self.percent(self.style.focus) { self.style.usual_disruption } else { any },
         ) {
-            // Twice in a row would be one long round.
+            // Cutting every link twice in a row would only make one long round.
             (Disruption::Shatter, Disruption::Shatter) => Disruption::None,
             (_, disruption) => disruption,
         }
     }
 
-    /// Mostly the node that has just acted or that sends most, which is the leader if there is one.
+    /// Chooses the next round's victims. Prefers the node that has just acted, or the busiest one, which is
+    /// the leader if there is one.
     fn choose_victims(&mut self) -> Vec<usize> {
         let busiest = self.round.traffic.busiest();
         let likeliest = self.node_ahead().or(self.round.actor).unwrap_or(busiest);
@@ -305,7 +308,7 @@ impl Rounds {
         }
     }
 
-    /// Plans what ends the round. Returns its expected length.
+    /// Plans the round's timeout and trigger. Returns the round's expected length.
     fn plan_end(&mut self) -> u64 {
         let scale_ns = self.style.scale_ns;
         let mut length_ns = match self.percent(15) {
@@ -318,7 +321,7 @@ impl Rounds {
             Trigger::draw(&mut self.rng)
         };
         if self.round.disruption == Disruption::Shatter {
-            // Long enough for every node to time out.
+            // Make the round long enough for every node to time out.
             length_ns = length_ns.max(scale_ns * 3 / 4);
         }
         let mut timeout_ns = length_ns;
@@ -344,7 +347,8 @@ impl Rounds {
         length_ns
     }
 
-    /// A few writes and reads. A victim is likelier to get writes, which no other node sees.
+    /// Plans a few writes and reads for the round. A victim is likelier to get writes, which no other node
+    /// sees.
     fn plan_load(&mut self, length_ns: u64) {
         for node in 0..self.nodes {
             if self.round.victims.contains(&node) && self.percent(self.style.victim_writes) {
@@ -362,7 +366,7 @@ impl Rounds {
         }
     }
 
-    /// A few operator actions, which often overlap with each other or with a change of faults.
+    /// Plans a few operator actions, which often overlap with each other or with a change of faults.
     fn plan_operator(&mut self, busiest: usize, length_ns: u64) {
         let Some(mut operator) = self.operator.take() else { return };
         let count = one_of(&[0, 1, 1, 2, 3], &mut self.rng) * heavy_tail(&mut self.tails, 8);
@@ -384,7 +388,7 @@ impl Rounds {
         }
     }
 
-    /// A moment in a round, often near its start or its end.
+    /// Draws a time within a round, often near its start or its end.
     fn moment_in(&mut self, length_ns: u64) -> u64 {
         let near_ns = self.rng.random_range(0..4 * self.style.hop_ns);
         match self.rng.random_range(0..4) {
@@ -394,7 +398,7 @@ impl Rounds {
         }
     }
 
-    /// A burst of at least `least` writes, which overlap.
+    /// Plans a burst of at least `least` writes, which overlap.
     fn write(&mut self, node: usize, after_ns: u64, least: u32) {
         let count = one_of(&[1, 1, 2, 3, 6, 8], &mut self.rng) * heavy_tail(&mut self.tails, 16);
         let count = count.max(least);
@@ -413,7 +417,8 @@ impl Rounds {
         }
     }
 
-    /// Plans a step right after the previous such step. Every step has a moment of its own, so that a replay knows their order.
+    /// Plans a step right after the previous such step. Every step has a moment of its own, so that a replay
+    /// knows their order.
     fn at_once(&mut self, step: Step) {
         self.cursor_ns += self.rng.random_range(1..10_000);
         self.steps.push((self.cursor_ns, step));

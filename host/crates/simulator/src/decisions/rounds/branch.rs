@@ -21,7 +21,8 @@ impl Rounds {
         }
     }
 
-    /// Usually disturbs the node that has just reached the situation.
+    /// At a branch, may restart the node that reached the rare situation, repeat its old messages, or end the
+    /// round.
     pub(super) fn disturb(&mut self, now_ns: u64, node: usize) {
         self.cursor_ns = self.cursor_ns.max(now_ns);
         if self.style.can_restart && self.percent(35) {

@@ -13,21 +13,21 @@ const DEFAULT_PERCENT: u32 = 45;
 /// What a round does to its victims.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Disruption {
-    /// Nothing.
+    /// Leaves the victims alone.
     None,
-    /// Cuts them off.
+    /// Partitions the victims from the other nodes.
     Isolate,
-    /// Cuts them off and pauses them, so that they do not notice.
+    /// Isolates and pauses the victims, so that they do not notice the partition.
     Freeze,
-    /// Cuts the links between them and one other node.
+    /// Cuts the links between the victims and one other node.
     CutLink,
     /// Cuts every link in the cluster.
     Shatter,
-    /// Holds their messages, in both directions.
+    /// Holds the victims' messages, in both directions.
     Hold,
-    /// Pauses them and holds their messages, so that a request can overtake those when they resume.
+    /// Pauses the victims and holds their messages, so that a request can overtake those when they resume.
     Stall,
-    /// A fault as the table starts it.
+    /// Injects one of the nemesis's ordinary faults.
     Fault(Fault),
 }
 

@@ -1,5 +1,6 @@
-//! Combines faults on different nodes. While a round disrupts its victims, the cluster depends on all the others, and one of those
-//! is slow. That straggler may crash as the round ends, and the next round takes out a node that was ahead of it.
+//! Combines faults on different nodes. While a round disrupts its victims, the cluster depends on all the
+//! others, and one of those is slow. That straggler may crash as the round ends, and the next round takes out
+//! a node that was ahead of it.
 
 use rand::RngExt;
 use rand::seq::IteratorRandom;

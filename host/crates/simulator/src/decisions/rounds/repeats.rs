@@ -1,5 +1,5 @@
-//! Chooses which old messages a node receives again. A stale message does most harm when the node is in a similar situation as
-//! when it first arrived, such as a second election or a second transfer.
+//! Chooses which old messages a node receives again. A stale message does most harm when the node is in a
+//! similar situation as when it first arrived, such as a second election or a second transfer.
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -9,7 +9,8 @@ use super::{Rounds, one_of};
 use crate::decisions::planner::Step;
 use crate::random::heavy_tail;
 
-/// When each node began to send each shape of message after a pause.
+/// The start times of episodes. An episode begins when a node sends a shape of message that it has not sent
+/// recently.
 #[derive(Debug, Default)]
 pub(super) struct Episodes {
     starts_ns: FxHashMap<(usize, u64), Vec<u64>>,
@@ -23,7 +24,7 @@ impl Episodes {
         self.latest.insert(node, shape);
     }
 
-    /// The starts of the earlier episodes that are like the node's latest one.
+    /// The starts of the earlier episodes with the same message shape as the node's latest one.
     fn earlier(&self, node: usize) -> &[u64] {
         let starts = self.latest.get(&node).map_or(&[][..], |shape| &self.starts_ns[&(node, *shape)]);
         starts.split_last().map_or(starts, |(_, earlier)| earlier)
@@ -41,7 +42,8 @@ impl Rounds {
         self.after(late_ns, Step::Repeat { node, before_ns, count });
     }
 
-    /// Repeats messages that a node received before `until_ns`: the latest ones, or those of any earlier moment.
+    /// Repeats messages that a node received before `until_ns`: the latest ones, or those of any earlier
+    /// moment.
     pub(super) fn repeat_past(&mut self, node: usize, until_ns: u64) {
         let count = (one_of(&[2, 8, 32], &mut self.rng) * heavy_tail(&mut self.tails, 64)) as usize;
         let before_ns =

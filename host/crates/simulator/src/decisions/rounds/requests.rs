@@ -24,11 +24,11 @@ const BURSTS: [&[bool]; 8] =
 pub(super) enum Window {
     /// The node has begun a sync.
     Sync,
-    /// It has acknowledged a write, which other nodes may not have yet.
+    /// The node has acknowledged a write, which other nodes may not have yet.
     Acknowledgement,
-    /// It has sent a rare message or reached an assertion, as it does when its role changes.
+    /// The node has sent a rare message or reached an assertion, as it does when its role changes.
     Transition,
-    /// It has restarted, or another fault that hit it has ended.
+    /// The node has restarted, or another fault that hit it has ended.
     Recovery,
 }
 
@@ -96,7 +96,7 @@ impl Rounds {
             return self.crash_in_next_sync(node);
         }
         if window == Window::Acknowledgement {
-            // Any node may be the one that is behind.
+            // Read at every node, because any of them may lack the acknowledged write.
             (0..self.nodes).for_each(|node| self.request(node, READ, 0));
         } else {
             self.plan_burst(node, !restarts);

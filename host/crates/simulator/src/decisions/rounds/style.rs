@@ -1,5 +1,5 @@
-//! What all rounds of one run have in common. A deep bug needs several accidents in a row, and independent random choices
-//! seldom line up. So most runs follow one theme and leave out everything else.
+//! The choices that all rounds of one run share. A deep bug needs several accidents in a row, and independent
+//! random choices seldom line up. So most runs follow one theme and leave out everything else.
 
 use rand::RngExt;
 use rand::seq::IteratorRandom;
@@ -17,34 +17,34 @@ use crate::strategies::Strategy;
 /// The percentage of runs that combine faults across nodes.
 const OVERLAP_PERCENT: u32 = 15;
 
-/// The choices of one run. Fields that are `u32` are percentages, except `patience`.
+/// The probabilities and preferences from which one run draws its rounds.
 #[derive(Debug)]
 pub(super) struct Style {
     /// The length of a long round.
     pub scale_ns: u64,
-    /// About the time of one message and one sync.
+    /// The duration of a hop: the mean latency of a message plus that of a sync.
     pub hop_ns: u64,
-    /// Of rounds that have the usual disruption, the usual trigger, and the likeliest victim.
+    /// The percentage of rounds that have the usual disruption, the usual trigger, and the likeliest victim.
     pub focus: u32,
     pub usual_disruption: Disruption,
     pub disruptions: Vec<Disruption>,
     pub has_triggers: bool,
     pub usual_trigger: Option<Trigger>,
-    /// Of nodes that get writes in a round.
+    /// The percentage of nodes that get writes in a round.
     pub writes: u32,
-    /// Of victims that get writes as the round begins.
+    /// The percentage of victims that get writes as the round begins.
     pub victim_writes: u32,
-    /// Of rounds that begin by restarting the other nodes.
+    /// The percentage of rounds that begin by restarting the other nodes.
     pub restarts: u32,
-    /// Of messages that are held.
+    /// The percentage of messages that are held.
     pub holds: u32,
-    /// Of rounds after which old messages are repeated.
+    /// The percentage of rounds after which old messages are repeated.
     pub repeats: u32,
-    /// The factor by which held messages wait for more rounds.
+    /// Held messages are released at only one in this many opportunities.
     pub patience: u32,
-    /// Of rare messages whose sender receives again what it got after the last such message.
+    /// The percentage of rare messages whose sender receives again what it got after the last such message.
     pub repeated_episodes: u32,
-    /// Of syncs during which the node restarts.
+    /// The percentage of syncs during which the node restarts.
     pub interrupted_syncs: u32,
     pub can_hold: bool,
     pub can_restart: bool,
@@ -100,13 +100,14 @@ impl Style {
             0..6 if can_cut => mixed.succession(rng),
             6..9 if can_cut => mixed.comeback(faults.has(Fault::Pause), rng),
             9..12 if can_cut && can_restart => mixed.contention(rng.random_range(0..nodes)),
-            // Nearly every run that may cut links does.
+            // If partitions are allowed, nearly every run already has one, so no fault needs adding.
             _ if can_cut => mixed,
             _ => mixed.with_a_fault(faults.kinds(), rng),
         }
     }
 
-    /// Makes some runs combine faults across nodes. The choice has a stream of its own, so the other runs do not change.
+    /// Makes some runs combine faults across nodes. The choice has a stream of its own, so the other runs do
+    /// not change.
     pub fn with_overlaps(self, test: &Test, seed: Seed) -> Style {
         let rng = &mut seed.stream("rounds/overlaps", 0);
         let allowed = |faults: &[Fault]| -> Vec<Fault> {
@@ -158,7 +159,8 @@ impl Style {
         }
     }
 
-    /// Makes one of the requested faults the usual disruption, if the run would otherwise inject none of them.
+    /// Makes one of the requested faults the usual disruption, if the run would otherwise inject none of
+    /// them.
     fn with_a_fault(mut self, faults: &[Fault], rng: &mut Stream) -> Style {
         let has_fault = self.disruptions.iter().any(|disruption| matches!(disruption, Disruption::Fault(_)))
             || self.restarts > 0
@@ -183,7 +185,7 @@ impl Style {
         }
     }
 
-    /// Each node that takes the initiative is cut off, with writes that only it has.
+    /// A theme in which each node that takes the initiative is cut off, with writes that only it has.
     fn succession(self, rng: &mut Stream) -> Style {
         let trigger = match rng.random() {
             true => Trigger { cue: Cue::Assertion, nth: 1 },
@@ -193,7 +195,7 @@ impl Style {
         Style { usual_disruption, usual_trigger, victim_writes: 85, repeats: 0, ..self.focused() }
     }
 
-    /// A node returns just after the others have acknowledged a write, and is read.
+    /// A theme in which a node returns just after the others have acknowledged a write, and is read.
     fn comeback(self, can_pause: bool, rng: &mut Stream) -> Style {
         let usual_disruption =
             if can_pause && rng.random() { Disruption::Freeze } else { Disruption::Isolate };
@@ -201,7 +203,7 @@ impl Style {
         Style { usual_disruption, usual_trigger, victim_writes: 0, ..self.focused() }
     }
 
-    /// All nodes time out together and then compete, while one of them keeps restarting.
+    /// A theme in which all nodes time out together and then compete, while one of them keeps restarting.
     fn contention(self, flaky: usize) -> Style {
         let (usual_disruption, flaky) = (Disruption::Shatter, Some(flaky));
         Style { usual_disruption, usual_trigger: None, victim_writes: 0, repeats: 0, flaky, ..self.focused() }

@@ -1,4 +1,5 @@
-//! The triggers that end a round: a timer, or an action of a node. Messages are classified only by their shape.
+//! The triggers that end a round: a timer, or an action of a node. Messages are classified only by their
+//! shape.
 
 use rand::RngExt;
 
@@ -11,7 +12,7 @@ use crate::random::Stream;
 pub(super) enum Cue {
     /// A node sends a shape of message that it has not sent lately.
     RareMessage,
-    /// It sends that message to a second node as well, as a candidate or a new leader does.
+    /// A node sends a rare message to a second node as well, as a candidate or a new leader does.
     RareBroadcast,
     Sync,
     Acknowledgement,
@@ -26,7 +27,7 @@ pub(super) struct Trigger {
 }
 
 impl Trigger {
-    /// A trigger, or `None` for a round that ends on a timer.
+    /// Draws a trigger, or `None` for a round that ends on a timer.
     pub fn draw(rng: &mut Stream) -> Option<Trigger> {
         let (cue, most) = match rng.random_range(0..20) {
             0..3 => (Cue::RareBroadcast, 3),
