@@ -90,7 +90,8 @@ fn searches(arguments: &Arguments) -> Vec<Search> {
     for without in strategies.iter().copied().chain(Parts::NAMES).filter(is_left_out) {
         let needs_it = |name: &str| {
             name == without
-                || without == "rounds" && matches!(name, "triggers" | "holds" | "continuations" | "overlaps" | "requests")
+                || without == "rounds"
+                    && matches!(name, "triggers" | "holds" | "continuations" | "overlaps" | "requests")
         };
         let rest = |names: &[&str]| {
             names.iter().copied().filter(|name| !needs_it(name)).collect::<Vec<_>>().join(",")

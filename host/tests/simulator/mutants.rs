@@ -78,3 +78,13 @@ fn a_hunt_finds_a_bug_that_needs_faults_on_three_nodes() {
     hunt.args("hunt -w lin-kv --first --runs 300 --for 1h --no-report --plugin".split(' ')).arg(wasm);
     assert_eq!(hunt.current_dir(&directory).output().unwrap().status.code(), Some(1));
 }
+
+#[test]
+#[ignore = "suite: mutants"]
+fn a_hunt_finds_a_bug_that_needs_a_request_during_a_sync() {
+    let mutant = mutants().into_iter().find(|mutant| mutant.name == "polls-during-a-sync").unwrap();
+    let (wasm, directory) = (mutant.build().unwrap(), tempfile::tempdir().unwrap());
+    let mut hunt = Command::new(host_executable());
+    hunt.args("hunt -w kafka --first --runs 2000 --for 1h --no-report --plugin".split(' ')).arg(wasm);
+    assert_eq!(hunt.current_dir(&directory).output().unwrap().status.code(), Some(1));
+}
