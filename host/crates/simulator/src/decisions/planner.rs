@@ -1,5 +1,5 @@
-//! The interface between the run loop and everything that plans faults: the steady nemesis, the adversary's ambushes, rounds
-//! and a schedule. Times are in nanoseconds since the load began.
+//! The interface between the run loop and everything that plans faults: the steady nemesis, the adversary's
+//! ambushes, rounds and a schedule. Times are in nanoseconds since the load began.
 
 use crate::nemesis::{FaultAction, Nemesis};
 use crate::random::Seed;
@@ -9,7 +9,8 @@ pub(super) trait Planner {
     /// Adds the steps that follow from an observation to `steps`.
     fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps);
 
-    /// Prepares to continue a forked run. The steps planned so far are cancelled, and [`Observation::Start`] comes next.
+    /// Prepares to continue a forked run. The steps planned so far are cancelled, and [`Observation::Start`]
+    /// comes next.
     fn fork(&mut self, fork: &Fork);
 }
 
@@ -31,6 +32,8 @@ pub(crate) enum Observation {
     Output { node: usize, is_call: bool },
     /// A node syncs its disk, so its durable state has changed.
     Sync { node: usize },
+    /// A client begins a write that rounds have planned.
+    Write,
     /// A node acknowledges a client's write.
     Acknowledgement { node: usize },
     /// A node reaches a state that its code marks with a `sometimes` or `reachable` assertion.
@@ -39,22 +42,24 @@ pub(crate) enum Observation {
     Branch { node: usize },
 }
 
-/// Something for the run loop to do.
+/// An action that a planner asks the run loop to carry out.
 #[derive(Debug)]
 pub(crate) enum Step {
     /// Carries out an action. A stop action ends all faults of its kind.
     Act(FaultAction),
-    /// The same for an action of a sequence, which is planned one action at a time.
+    /// Carries out an action of a sequence, and then asks the planner for the next one.
     Next(FaultAction),
     /// Ends the fault that this action began, and leaves others of its kind.
     End(FaultAction),
     /// A client of this node reads or writes.
     Operation { node: usize, is_write: bool },
+    /// A client of this node reads or writes the keys that the node has touched last.
+    TimedOperation { node: usize, is_write: bool },
     /// Delivers the held messages.
     Release,
     /// Delivers copies of the last `count` messages that this node received before `before_ns`.
     Repeat { node: usize, before_ns: u64, count: usize },
-    /// Passes this number back to the planner.
+    /// Passes this number back to the planner as an [`Observation::Timer`].
     Timer(u32),
 }
 

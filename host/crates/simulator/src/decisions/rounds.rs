@@ -1,12 +1,15 @@
-//! Plans a run as a sequence of short rounds (Bano et al., "Twins", 2021). Each round disrupts a node, and the next begins
-//! without healing. Clients write little, because steady load repairs a bad state before a read can see it.
+//! Plans a run as a sequence of short rounds (Bano et al., "Twins", 2021). Each round disrupts a node, and
+//! the next begins without healing. Clients write little, because steady load repairs a bad state before a
+//! read can see it.
 //!
-//! This only plans; `run/steps` carries the steps out. They are recorded as ordinary operations, faults and message fates.
+//! This only plans; `run/steps` carries the steps out. They are recorded as ordinary operations, faults and
+//! message fates.
 
 mod branch;
 mod faults;
 mod overlaps;
 mod repeats;
+mod requests;
 mod style;
 mod triggers;
 
@@ -17,6 +20,7 @@ use rand::seq::IndexedRandom;
 
 use self::faults::Disruption;
 use self::repeats::Episodes;
+use self::requests::{PerWindow, Window};
 use self::style::Style;
 use self::triggers::{Cue, Trigger};
 use super::planner::{Fork, Observation, Planner, Step, Steps};
@@ -27,6 +31,9 @@ use crate::random::{Seed, Stream, heavy_tail};
 
 const NS_PER_MS: u64 = 1_000_000;
 
+/// A delayed step is late by up to this much more, so that no two steps have the same time.
+const MAX_JITTER_NS: u64 = 100_000;
+
 /// The round in progress.
 #[derive(Debug)]
 struct Round {
@@ -34,15 +41,21 @@ struct Round {
     began_ns: u64,
     disruption: Disruption,
     victims: Vec<usize>,
-    /// Another node, whose disk or links are slow.
+    /// A node besides the victims whose disk or links are slow.
     straggler: Option<usize>,
     faults: Vec<FaultAction>,
-    /// What ends it early, and from when on.
+    /// The trigger that ends the round early, and the time at which it is armed.
     trigger: Option<(Trigger, u64)>,
     /// The node that set off the trigger.
     actor: Option<usize>,
     /// Messages sent by each node.
     traffic: Traffic,
+    /// The number of bursts of timed requests in this round, by kind of window.
+    bursts: PerWindow,
+    /// The time of the request that the next round's fault will interrupt, once it is planned.
+    last_request_ns: Option<u64>,
+    /// A node that will restart during its next sync.
+    crashes_in_sync: Option<usize>,
 }
 
 impl Round {
@@ -58,15 +71,18 @@ impl Round {
             trigger: None,
             actor: None,
             traffic: Traffic::new(nodes),
+            bursts: PerWindow::default(),
+            last_request_ns: None,
+            crashes_in_sync: None,
         }
     }
 }
 
-/// The planner of one run.
+/// Plans the rounds of one run.
 #[derive(Debug)]
 pub(super) struct Rounds {
     rng: Stream,
-    /// The stream of the rarer choices, such as which limits are exceeded.
+    /// The random stream for rare choices, such as unusually long bursts.
     tails: Stream,
     nodes: usize,
     style: Style,
@@ -81,6 +97,8 @@ pub(super) struct Rounds {
     steps: Steps,
     /// The time of the last step that was planned to happen at once.
     cursor_ns: u64,
+    /// When a client last began a write.
+    last_write_ns: u64,
 }
 
 /// A seed's values for [`Rounds::rng`] and [`Rounds::tails`].
@@ -104,6 +122,7 @@ impl Planner for Rounds {
             Observation::Start => self.start(now_ns),
             Observation::Timer(round) => self.finish(now_ns, round),
             Observation::Branch { node } => self.disturb(now_ns, node),
+            Observation::Write => self.last_write_ns = now_ns,
             _ if self.has_started => self.notice(now_ns, observation),
             _ => {}
         }
@@ -122,7 +141,9 @@ impl Rounds {
     pub fn new(test: &Test, scale_ms: u64) -> Rounds {
         let (mut rng, mut tails) = streams(test.seed);
         let nodes = test.options.nodes.len();
-        let style = Style::draw(test, scale_ms, &mut rng, &mut tails).with_overlaps(test, test.seed);
+        let style = Style::draw(test, scale_ms, &mut rng, &mut tails)
+            .with_overlaps(test, test.seed)
+            .with_timing(test, test.seed);
         Rounds {
             rng,
             tails,
@@ -136,6 +157,7 @@ impl Rounds {
             has_started: false,
             steps: Vec::new(),
             cursor_ns: 0,
+            last_write_ns: 0,
         }
     }
 
@@ -147,29 +169,33 @@ impl Rounds {
         let outage =
             self.outage.map(|outage| FaultAction::FailServices(on((0..self.nodes).collect()), outage));
         for lasting in slow_disk.into_iter().chain(outage) {
-            // It lasts for the whole run. After a fork it is already in progress.
+            // This fault lasts for the whole run. After a fork it is already in progress.
             if self.round.faults.extract_if(.., |fault| *fault == lasting).count() == 0 {
                 self.at_once(Step::Act(lasting));
             }
         }
         (0..self.nodes).for_each(|node| self.at_once(Step::Operation { node, is_write: node == 0 }));
         let length_ns = self.rng.random_range(self.style.scale_ns / 10..self.style.scale_ns * 3 / 4);
-        // Some clusters form under a fault.
+        // Sometimes skip the quiet first round, so that the cluster has to form under a fault.
         let is_skipped = now_ns == 0 && self.tails.random_ratio(1, 10);
         self.after(if is_skipped { 0 } else { length_ns }, Step::Timer(0));
     }
 
-    /// Takes note of what a node does, which may end the round or restart the node.
+    /// Reacts to a node's event, which may trigger requests, a restart or the end of the round.
     fn notice(&mut self, now_ns: u64, observation: Observation) {
         let Some((node, cue)) = Cue::of(observation, now_ns, &mut self.shapes) else { return };
         if let (Observation::Message { shape, .. }, Some(Cue::RareMessage)) = (observation, cue) {
             self.episodes.begin(node, shape, now_ns);
+        }
+        if let Some(cue) = cue {
+            self.open_window(now_ns, cue.into(), node);
         }
         if self.round.victims.contains(&node) && !self.round.disruption.lets_speak() {
             return;
         }
         if matches!(observation, Observation::Message { .. }) {
             self.round.traffic.count(node);
+            self.interrupt_sender(now_ns, node);
         }
         let Some(cue) = cue else { return };
         self.cursor_ns = self.cursor_ns.max(now_ns);
@@ -193,7 +219,7 @@ impl Rounds {
     /// Whether to hold a message between these servers until a round ends.
     pub fn holds(&mut self, src: usize, dest: usize) -> bool {
         let Round { disruption, victims, .. } = &self.round;
-        let is_cut_off = *disruption == Disruption::Hold && victims.contains(&src) != victims.contains(&dest);
+        let is_cut_off = disruption.holds_messages() && victims.contains(&src) != victims.contains(&dest);
         is_cut_off || self.style.holds > 0 && self.percent(self.style.holds)
     }
 
@@ -208,6 +234,9 @@ impl Rounds {
             return;
         }
         self.cursor_ns = self.cursor_ns.max(now_ns);
+        if self.plan_interruption() {
+            return;
+        }
         let (victims, disruption) = (self.choose_victims(), self.choose_disruption());
         let faults = disruption.actions(&victims, self.nodes, &mut self.rng);
         let next = Round { disruption, victims, faults, ..Round::new(round + 1, now_ns, self.nodes) };
@@ -227,13 +256,14 @@ impl Rounds {
             self.round.disruption,
             if self.percent(self.style.focus) { self.style.usual_disruption } else { any },
         ) {
-            // Twice in a row would be one long round.
+            // Cutting every link twice in a row would only make one long round.
             (Disruption::Shatter, Disruption::Shatter) => Disruption::None,
             (_, disruption) => disruption,
         }
     }
 
-    /// Mostly the node that has just acted or that sends most, which is the leader if there is one.
+    /// Chooses the next round's victims. Prefers the node that has just acted, or the busiest one, which is
+    /// the leader if there is one.
     fn choose_victims(&mut self) -> Vec<usize> {
         let busiest = self.round.traffic.busiest();
         let likeliest = self.node_ahead().or(self.round.actor).unwrap_or(busiest);
@@ -257,6 +287,7 @@ impl Rounds {
         }
         self.round.faults.clone().into_iter().for_each(|fault| self.at_once(Step::Act(fault)));
         last.faults.into_iter().for_each(|fault| self.at_once(Step::End(fault)));
+        last.victims.iter().for_each(|&node| self.open_window(self.cursor_ns, Window::Recovery, node));
         self.restart_straggler(last.straggler);
         if self.percent(self.style.restarts) {
             let is_all = self.percent(30);
@@ -264,7 +295,7 @@ impl Rounds {
                 (0..self.nodes).filter(|node| is_all || !self.round.victims.contains(node)).collect(),
             );
         }
-        let is_due = last.disruption == Disruption::Hold || self.percent(60);
+        let is_due = last.disruption.holds_messages() || self.percent(60);
         if is_due && self.tails.random_ratio(1, self.style.patience) {
             let late_ns =
                 if self.percent(50) { 0 } else { self.rng.random_range(0..self.style.scale_ns / 2) };
@@ -277,7 +308,7 @@ impl Rounds {
         }
     }
 
-    /// Plans what ends the round. Returns its expected length.
+    /// Plans the round's timeout and trigger. Returns the round's expected length.
     fn plan_end(&mut self) -> u64 {
         let scale_ns = self.style.scale_ns;
         let mut length_ns = match self.percent(15) {
@@ -290,7 +321,7 @@ impl Rounds {
             Trigger::draw(&mut self.rng)
         };
         if self.round.disruption == Disruption::Shatter {
-            // Long enough for every node to time out.
+            // Make the round long enough for every node to time out.
             length_ns = length_ns.max(scale_ns * 3 / 4);
         }
         let mut timeout_ns = length_ns;
@@ -316,7 +347,8 @@ impl Rounds {
         length_ns
     }
 
-    /// A few writes and reads. A victim is likelier to get writes, which no other node sees.
+    /// Plans a few writes and reads for the round. A victim is likelier to get writes, which no other node
+    /// sees.
     fn plan_load(&mut self, length_ns: u64) {
         for node in 0..self.nodes {
             if self.round.victims.contains(&node) && self.percent(self.style.victim_writes) {
@@ -334,7 +366,7 @@ impl Rounds {
         }
     }
 
-    /// A few operator actions, which often overlap with each other or with a change of faults.
+    /// Plans a few operator actions, which often overlap with each other or with a change of faults.
     fn plan_operator(&mut self, busiest: usize, length_ns: u64) {
         let Some(mut operator) = self.operator.take() else { return };
         let count = one_of(&[0, 1, 1, 2, 3], &mut self.rng) * heavy_tail(&mut self.tails, 8);
@@ -356,7 +388,7 @@ impl Rounds {
         }
     }
 
-    /// A moment in a round, often near its start or its end.
+    /// Draws a time within a round, often near its start or its end.
     fn moment_in(&mut self, length_ns: u64) -> u64 {
         let near_ns = self.rng.random_range(0..4 * self.style.hop_ns);
         match self.rng.random_range(0..4) {
@@ -366,7 +398,7 @@ impl Rounds {
         }
     }
 
-    /// A burst of at least `least` writes, which overlap.
+    /// Plans a burst of at least `least` writes, which overlap.
     fn write(&mut self, node: usize, after_ns: u64, least: u32) {
         let count = one_of(&[1, 1, 2, 3, 6, 8], &mut self.rng) * heavy_tail(&mut self.tails, 16);
         let count = count.max(least);
@@ -378,20 +410,22 @@ impl Rounds {
 
     fn restart(&mut self, nodes: Vec<usize>) {
         if !nodes.is_empty() {
-            let kill = FaultAction::Kill(Targets { share: None, nodes });
+            let kill = FaultAction::Kill(Targets { share: None, nodes: nodes.clone() });
             self.at_once(Step::Act(kill.clone()));
             self.at_once(Step::End(kill));
+            nodes.into_iter().for_each(|node| self.open_window(self.cursor_ns, Window::Recovery, node));
         }
     }
 
-    /// Plans a step right after the previous such step. Every step has a moment of its own, so that a replay knows their order.
+    /// Plans a step right after the previous such step. Every step has a moment of its own, so that a replay
+    /// knows their order.
     fn at_once(&mut self, step: Step) {
         self.cursor_ns += self.rng.random_range(1..10_000);
         self.steps.push((self.cursor_ns, step));
     }
 
     fn after(&mut self, after_ns: u64, step: Step) {
-        self.steps.push((self.cursor_ns + after_ns + self.rng.random_range(1..100_000), step));
+        self.steps.push((self.cursor_ns + after_ns + self.rng.random_range(1..MAX_JITTER_NS), step));
     }
 
     fn percent(&mut self, percent: u32) -> bool {

@@ -14,11 +14,15 @@ impl Rounds {
         (self.rng, self.tails) = streams(seed);
         if self.percent(70) {
             let style = Style::draw(test, self.style.scale_ns / NS_PER_MS, &mut self.rng, &mut self.tails);
-            self.style = Style { slow_disk: self.style.slow_disk, ..style.with_overlaps(test, seed) };
+            self.style = Style {
+                slow_disk: self.style.slow_disk,
+                ..style.with_overlaps(test, seed).with_timing(test, seed)
+            };
         }
     }
 
-    /// Usually disturbs the node that has just reached the situation.
+    /// At a branch, may restart the node that reached the rare situation, repeat its old messages, or end the
+    /// round.
     pub(super) fn disturb(&mut self, now_ns: u64, node: usize) {
         self.cursor_ns = self.cursor_ns.max(now_ns);
         if self.style.can_restart && self.percent(35) {

@@ -13,19 +13,21 @@ const DEFAULT_PERCENT: u32 = 45;
 /// What a round does to its victims.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Disruption {
-    /// Nothing.
+    /// Leaves the victims alone.
     None,
-    /// Cuts them off.
+    /// Partitions the victims from the other nodes.
     Isolate,
-    /// Cuts them off and pauses them, so that they do not notice.
+    /// Isolates and pauses the victims, so that they do not notice the partition.
     Freeze,
-    /// Cuts the links between them and one other node.
+    /// Cuts the links between the victims and one other node.
     CutLink,
     /// Cuts every link in the cluster.
     Shatter,
-    /// Holds their messages, in both directions.
+    /// Holds the victims' messages, in both directions.
     Hold,
-    /// A fault as the table starts it.
+    /// Pauses the victims and holds their messages, so that a request can overtake those when they resume.
+    Stall,
+    /// Injects one of the nemesis's ordinary faults.
     Fault(Fault),
 }
 
@@ -66,6 +68,11 @@ impl Disruption {
         if chosen.is_empty() { vec![one] } else { chosen }
     }
 
+    /// Whether messages to and from the victims are held until the round ends.
+    pub fn holds_messages(self) -> bool {
+        matches!(self, Disruption::Hold | Disruption::Stall)
+    }
+
     /// Whether the victims' messages still reach other nodes.
     pub fn lets_speak(self) -> bool {
         match self {
@@ -94,6 +101,7 @@ impl Disruption {
         let faults: &[Fault] = match &self {
             Disruption::None | Disruption::Hold => &[],
             Disruption::Isolate | Disruption::CutLink | Disruption::Shatter => &[Fault::Partition],
+            Disruption::Stall => &[Fault::Pause],
             Disruption::Freeze => &[Fault::Partition, Fault::Pause],
             Disruption::Fault(fault) => std::slice::from_ref(fault),
         };

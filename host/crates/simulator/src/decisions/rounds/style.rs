@@ -1,9 +1,11 @@
-//! What all rounds of one run have in common. A deep bug needs several accidents in a row, and independent random choices
-//! seldom line up. So most runs follow one theme and leave out everything else.
+//! The choices that all rounds of one run share. A deep bug needs several accidents in a row, and independent
+//! random choices seldom line up. So most runs follow one theme and leave out everything else.
 
 use rand::RngExt;
+use rand::seq::IteratorRandom;
 
 use super::faults::Disruption;
+use super::requests::Timing;
 use super::triggers::{Cue, Trigger};
 use super::{NS_PER_MS, one_of};
 use crate::Test;
@@ -15,35 +17,36 @@ use crate::strategies::Strategy;
 /// The percentage of runs that combine faults across nodes.
 const OVERLAP_PERCENT: u32 = 15;
 
-/// The choices of one run. Fields that are `u32` are percentages, except `patience`.
+/// The probabilities and preferences from which one run draws its rounds.
 #[derive(Debug)]
 pub(super) struct Style {
     /// The length of a long round.
     pub scale_ns: u64,
-    /// About the time of one message and one sync.
+    /// The duration of a hop: the mean latency of a message plus that of a sync.
     pub hop_ns: u64,
-    /// Of rounds that have the usual disruption, the usual trigger, and the likeliest victim.
+    /// The percentage of rounds that have the usual disruption, the usual trigger, and the likeliest victim.
     pub focus: u32,
     pub usual_disruption: Disruption,
     pub disruptions: Vec<Disruption>,
     pub has_triggers: bool,
     pub usual_trigger: Option<Trigger>,
-    /// Of nodes that get writes in a round.
+    /// The percentage of nodes that get writes in a round.
     pub writes: u32,
-    /// Of victims that get writes as the round begins.
+    /// The percentage of victims that get writes as the round begins.
     pub victim_writes: u32,
-    /// Of rounds that begin by restarting the other nodes.
+    /// The percentage of rounds that begin by restarting the other nodes.
     pub restarts: u32,
-    /// Of messages that are held.
+    /// The percentage of messages that are held.
     pub holds: u32,
-    /// Of rounds after which old messages are repeated.
+    /// The percentage of rounds after which old messages are repeated.
     pub repeats: u32,
-    /// The factor by which held messages wait for more rounds.
+    /// Held messages are released at only one in this many opportunities.
     pub patience: u32,
-    /// Of rare messages whose sender receives again what it got after the last such message.
+    /// The percentage of rare messages whose sender receives again what it got after the last such message.
     pub repeated_episodes: u32,
-    /// Of syncs during which the node restarts.
+    /// The percentage of syncs during which the node restarts.
     pub interrupted_syncs: u32,
+    pub can_hold: bool,
     pub can_restart: bool,
     pub can_repeat: bool,
     /// A node that often restarts right after a rare message.
@@ -53,6 +56,8 @@ pub(super) struct Style {
     pub slowdowns: Vec<Fault>,
     /// Whether rounds swap the plugin of a node.
     pub swaps: bool,
+    /// How requests are timed, in the runs that time them.
+    pub timing: Option<Timing>,
 }
 
 impl Style {
@@ -72,6 +77,7 @@ impl Style {
             patience: heavy_tail(tails, 8),
             repeated_episodes: u32::from(can_repeat) * one_of(&[0, 0, 30, 80], tails),
             interrupted_syncs: u32::from(can_restart) * one_of(&[0, 0, 0, 0, 0, 3, 15], tails),
+            can_hold,
             can_restart,
             can_repeat,
             writes: percent(true, &[5, 15, 40]),
@@ -88,18 +94,20 @@ impl Style {
                 .then(|| rng.random_range(0..nodes)),
             slowdowns: Vec::new(),
             swaps: faults.successor().is_some(),
+            timing: None,
         };
         match rng.random_range(0..20) {
             0..6 if can_cut => mixed.succession(rng),
             6..9 if can_cut => mixed.comeback(faults.has(Fault::Pause), rng),
             9..12 if can_cut && can_restart => mixed.contention(rng.random_range(0..nodes)),
-            // Nearly every run that may cut links does.
+            // If partitions are allowed, nearly every run already has one, so no fault needs adding.
             _ if can_cut => mixed,
             _ => mixed.with_a_fault(faults.kinds(), rng),
         }
     }
 
-    /// Makes some runs combine faults across nodes. The choice has a stream of its own, so the other runs do not change.
+    /// Makes some runs combine faults across nodes. The choice has a stream of its own, so the other runs do
+    /// not change.
     pub fn with_overlaps(self, test: &Test, seed: Seed) -> Style {
         let rng = &mut seed.stream("rounds/overlaps", 0);
         let allowed = |faults: &[Fault]| -> Vec<Fault> {
@@ -126,7 +134,33 @@ impl Style {
         Style { slowdowns, usual_disruption, usual_trigger, victim_writes: 0, ..self.focused() }
     }
 
-    /// Makes one of the requested faults the usual disruption, if the run would otherwise inject none of them.
+    /// Makes some runs time their requests. The choice has its own stream, so the other runs do not change.
+    pub fn with_timing(self, test: &Test, seed: Seed) -> Style {
+        if !test.strategies.time_requests(seed) {
+            return self;
+        }
+        let rng = &mut seed.stream("rounds/timing", 0);
+        let (can_cut, can_pause) = (test.faults.has(Fault::Partition), test.faults.has(Fault::Pause));
+        let outages = [
+            (Disruption::Isolate, can_cut),
+            (Disruption::Freeze, can_cut && can_pause),
+            (Disruption::Stall, self.can_hold && can_pause),
+            (Disruption::Stall, self.can_hold && can_pause),
+            (Disruption::Fault(Fault::Kill), test.faults.has(Fault::Kill)),
+        ];
+        let outage = outages.into_iter().filter(|(_, is_allowed)| *is_allowed).choose(rng);
+        match outage.filter(|_| rng.random_ratio(1, 2)) {
+            // A request to a returning node is most revealing if that node has missed a write.
+            Some((usual_disruption, _)) => {
+                let timing = Some(Timing::around_faults(rng));
+                Style { timing, usual_disruption, ..self.comeback(can_pause, rng) }
+            }
+            None => Style { timing: Some(Timing::draw(self.can_restart, rng)), ..self },
+        }
+    }
+
+    /// Makes one of the requested faults the usual disruption, if the run would otherwise inject none of
+    /// them.
     fn with_a_fault(mut self, faults: &[Fault], rng: &mut Stream) -> Style {
         let has_fault = self.disruptions.iter().any(|disruption| matches!(disruption, Disruption::Fault(_)))
             || self.restarts > 0
@@ -151,7 +185,7 @@ impl Style {
         }
     }
 
-    /// Each node that takes the initiative is cut off, with writes that only it has.
+    /// A theme in which each node that takes the initiative is cut off, with writes that only it has.
     fn succession(self, rng: &mut Stream) -> Style {
         let trigger = match rng.random() {
             true => Trigger { cue: Cue::Assertion, nth: 1 },
@@ -161,7 +195,7 @@ impl Style {
         Style { usual_disruption, usual_trigger, victim_writes: 85, repeats: 0, ..self.focused() }
     }
 
-    /// A node returns just after the others have acknowledged a write, and is read.
+    /// A theme in which a node returns just after the others have acknowledged a write, and is read.
     fn comeback(self, can_pause: bool, rng: &mut Stream) -> Style {
         let usual_disruption =
             if can_pause && rng.random() { Disruption::Freeze } else { Disruption::Isolate };
@@ -169,7 +203,7 @@ impl Style {
         Style { usual_disruption, usual_trigger, victim_writes: 0, ..self.focused() }
     }
 
-    /// All nodes time out together and then compete, while one of them keeps restarting.
+    /// A theme in which all nodes time out together and then compete, while one of them keeps restarting.
     fn contention(self, flaky: usize) -> Style {
         let (usual_disruption, flaky) = (Disruption::Shatter, Some(flaky));
         Style { usual_disruption, usual_trigger: None, victim_writes: 0, repeats: 0, flaky, ..self.focused() }
