@@ -1,7 +1,7 @@
 //! The strategy `requests` sends clients' requests into short windows, and its runs replay like any other.
 
 use glomers_simulator::random::Seed;
-use glomers_simulator::strategies::Strategies;
+use glomers_simulator::strategies::{Strategies, has_timed_requests};
 use glomers_test_support::runs::{Finished, test, test_with};
 use serde_json::Value;
 
@@ -10,7 +10,7 @@ const WITH: &str = "rounds,triggers,restarts,holds,requests";
 
 /// The seeds that time their requests, or the others.
 fn seeds(are_timed: bool) -> impl Iterator<Item = u64> {
-    (100..).filter(move |seed| Strategies::all().time_requests(Seed(*seed)) == are_timed)
+    (100..).filter(move |seed| has_timed_requests(&Strategies::all(), Seed(*seed)) == are_timed)
 }
 
 fn run(plugin: &str, strategies: &str, seed: u64) -> Finished {

@@ -86,12 +86,11 @@ impl Strategies {
     pub fn contain(&self, strategy: Strategy) -> bool {
         self.enabled.contains(&strategy)
     }
+}
 
-    /// Whether the rounds of this seed use [`Strategy::Requests`].
-    #[doc(hidden)]
-    pub fn time_requests(&self, seed: Seed) -> bool {
-        self.contain(Strategy::Requests) && seed.stream("rounds/requests", 0).random_ratio(1, TIMED_ONE_IN)
-    }
+/// Whether the rounds of this seed use [`Strategy::Requests`].
+pub fn has_timed_requests(strategies: &Strategies, seed: Seed) -> bool {
+    strategies.contain(Strategy::Requests) && seed.stream("rounds/requests", 0).random_ratio(1, TIMED_ONE_IN)
 }
 
 impl FromStr for Strategies {

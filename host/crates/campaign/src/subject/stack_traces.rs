@@ -135,6 +135,7 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         broker() -> Option<&mut dyn Broker>;
         machines() -> Option<&mut dyn Machines>;
         dropped_reply(node: usize) -> Option<DroppedReply>;
+        late_replies(node: usize) -> u64;
         end_input(node: usize);
     }
 }

@@ -5,7 +5,7 @@ use glomers_simulator::nemesis::Fault;
 use glomers_simulator::network::{Distribution, LinkMode};
 use glomers_simulator::operator::{ADD_NODE, REMOVE_NODE};
 use glomers_simulator::random::{Seed, Stream, heavy_tail};
-use glomers_simulator::strategies::{Branch, Strategy};
+use glomers_simulator::strategies::{Branch, Strategy, has_timed_requests};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
@@ -33,7 +33,7 @@ impl Swarm {
         let steady_one_in = if is_early { 4 } else { 32 };
         let is_steady = seed.stream("swarm-rounds", 0).random_range(0..steady_one_in) == 0;
         // Timed requests take their share from both kinds of runs, which pays for their extra operations.
-        self.allows_rounds(test) && (!is_steady || !is_early && test.strategies.time_requests(seed))
+        self.allows_rounds(test) && (!is_steady || !is_early && has_timed_requests(&test.strategies, seed))
     }
 
     /// A small cluster with enough clients for bursts, few keys, and values that are all but unique.
@@ -44,7 +44,7 @@ impl Swarm {
         let has_final_phase =
             test.workload.begin(&test.options).is_ok_and(|workload| workload.has_final_phase());
         // A request that a crash interrupts occupies its client until the timeout.
-        let times_requests = test.strategies.time_requests(test.seed);
+        let times_requests = has_timed_requests(&test.strategies, test.seed);
         let clients = match (has_final_phase, times_requests) {
             (true, false) => 2,
             (true, true) => 4,
@@ -58,7 +58,7 @@ impl Swarm {
                     (at_ns, seed, seed.stream("swarm-length", 0).random_range(scale_ms / 2..3 * scale_ms))
                 });
             // Timed requests make a run more expensive, and their bugs do not need a long one.
-            let max_factor = if test.strategies.time_requests(seed) { 1 } else { 16 };
+            let max_factor = if has_timed_requests(&test.strategies, seed) { 1 } else { 16 };
             let factor = heavy_tail(&mut seed.stream("swarm-tail", 0), max_factor);
             test.time_limit_ns = from_ns + length_ms * u64::from(factor) * NS_PER_MS;
         });

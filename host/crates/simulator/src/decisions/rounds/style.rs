@@ -12,7 +12,7 @@ use crate::Test;
 use crate::nemesis::Fault;
 use crate::network::LinkMode;
 use crate::random::{Seed, Stream, heavy_tail};
-use crate::strategies::Strategy;
+use crate::strategies::{Strategy, has_timed_requests};
 
 /// The percentage of runs that combine faults across nodes.
 const OVERLAP_PERCENT: u32 = 15;
@@ -136,7 +136,7 @@ impl Style {
 
     /// Makes some runs time their requests. The choice has its own stream, so the other runs do not change.
     pub fn with_timing(self, test: &Test, seed: Seed) -> Style {
-        if !test.strategies.time_requests(seed) {
+        if !has_timed_requests(&test.strategies, seed) {
             return self;
         }
         let rng = &mut seed.stream("rounds/timing", 0);
