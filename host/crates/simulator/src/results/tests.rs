@@ -103,7 +103,9 @@ fn a_node_has_stopped_only_if_it_ignores_further_requests() {
 
 #[test]
 fn a_node_that_is_silent_for_a_whole_short_load_has_not_stopped() {
-    let (run, results) = ring::run(&test_of("g-counter", 9, 1), |node, message| {
+    let mut test = test_of("g-counter", 3, 1);
+    test.options.concurrency = 18;
+    let (run, results) = ring::run(&test, |node, message| {
         if node.now_ns > 2 * SECOND_NS {
             counter(node, message);
         }

@@ -51,7 +51,7 @@ mod tests {
 
     #[test]
     fn only_a_chosen_latency_is_shown_and_ends_with_the_faults() {
-        for (flags, is_chosen) in [("", true), ("--latency 100", false)] {
+        for (flags, is_chosen) in [("", true), ("--latency 100 --latency-dist constant", false)] {
             let mut spec: TestSpec = format!("-w echo {flags}").parse().unwrap();
             crate::hunt_defaults::add_flags(&mut spec);
             let base = spec.test(Definition::named("echo").unwrap(), Seed(0)).unwrap();
