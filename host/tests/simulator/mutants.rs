@@ -65,6 +65,13 @@ fn the_real_plugins_pass_the_sweeps_that_look_for_their_mutants() {
 }
 
 #[test]
+fn every_patch_applies_to_its_plugin() {
+    let errors: Vec<_> =
+        mutants().iter().filter_map(|mutant| Some(mutant.sources().err()?.to_string())).collect();
+    assert_eq!(errors, [""; 0]);
+}
+
+#[test]
 fn there_are_at_least_twenty_mutants() {
     assert!(mutants().len() >= 20, "there are {}", mutants().len());
 }

@@ -87,8 +87,7 @@ impl Mutant {
         let lock = File::create(target().join("lock"))?;
         lock.lock().context("cannot wait for another build of mutants")?;
 
-        let mut sources = sources(&self.plugin)?;
-        self.patch(&mut sources)?;
+        let sources = self.sources()?;
         let (wasm, stamp) =
             (place.join(format!("{}.wasm", self.name)), place.join(format!("{}.stamp", self.name)));
         let hash = hash(&sources);
@@ -102,9 +101,13 @@ impl Mutant {
         Ok(wasm)
     }
 
-    /// Changes the one file that the patch is for.
-    fn patch(&self, sources: &mut Sources) -> Result<()> {
+    /// The sources of the plugin, with the patch applied to its one file.
+    ///
+    /// # Errors
+    /// If the patch no longer applies.
+    pub fn sources(&self) -> Result<Sources> {
         let Mutant { plugin, name, .. } = self;
+        let mut sources = sources(plugin)?;
         let patch = diffy::Patch::from_str(&self.diff)
             .with_context(|| format!("{plugin}/{name}.patch is not a valid patch"))?;
         let path = patch.original().and_then(|path| path.strip_prefix("a/"));
@@ -117,7 +120,7 @@ impl Mutant {
             bail!("{path} has changed, and {plugin}/{name}.patch no longer applies; regenerate the patch");
         };
         *file = changed;
-        Ok(())
+        Ok(sources)
     }
 
     /// Has `host build` compile it. It is a process of its own so that it gets another target directory: in the usual
@@ -146,7 +149,7 @@ fn head_length(text: &str) -> usize {
 }
 
 /// Text files by their paths from the project's root.
-type Sources = BTreeMap<PathBuf, String>;
+pub type Sources = BTreeMap<PathBuf, String>;
 
 /// All that a plugin is made of, as a workspace of its own: the contract, the SDK, the crates that plugins share, and
 /// the plugin.
