@@ -11,10 +11,10 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 use glomers_campaign::Loader;
-use glomers_campaign::history_check::Input;
+use glomers_campaign::history_check::{Input, Judge};
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Checked, Valid};
-use glomers_checker::history::{History, Kind, Process, Recorded};
+use glomers_checker::history::{History, Process, Recorded};
 use glomers_report::findings::Groups;
 use glomers_report::{findings, verdict};
 use glomers_runtime::sandbox::Limits;
@@ -76,7 +76,7 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
     let check = |input: Input<'_>| {
         input.check_each(judge, |recorded, judge, checked| {
             let stored = input.stored_verdict(judge, &checked);
-            let text = format_result(arguments, &recorded, &judge.name, &checked, stored)?;
+            let text = format_result(arguments, &recorded, judge, &checked, stored)?;
             if arguments.json {
                 return print_verbatim(&text);
             }
@@ -122,14 +122,14 @@ struct JsonLine<'a> {
 fn format_result(
     arguments: &Arguments,
     recorded: &Recorded,
-    workload: &str,
+    judge: &Judge,
     checked: &Checked,
     stored: Option<&StoredVerdict>,
 ) -> Result<String> {
     let of_history = Verdict::of_check(checked.valid, checker_doubt(&checked.warnings).is_some());
     let verdict = stored.map_or(of_history, |stored| stored.verdict);
     let errors = Errors::of(&recorded.history, checked.valid, &[]);
-    let id = recorded.id.as_deref();
+    let (id, workload) = (recorded.id.as_deref(), &*judge.name);
     let Checked { valid, violations, unjudged, warnings, .. } = checked;
     let ops = named_ops(violations.iter().chain(unjudged).chain(warnings));
     let file_indices: BTreeMap<usize, usize> =
@@ -165,7 +165,14 @@ fn format_result(
         summary: checked.summary.as_deref(),
     };
     text += &groups.describe(Some(&recorded.history));
-    text.extend(failure_counts(&recorded.history));
+    // Checkers ignore failures, so a valid history can consist almost entirely of them.
+    let mut stats = judge.stats(&recorded.history);
+    let incomplete = recorded.history.requests().count().saturating_sub(stats.total.count);
+    stats.total.count += incomplete;
+    stats.total.info_count += incomplete;
+    if stats.total.ok_count + stats.staged_count < stats.total.count {
+        text += &findings::line("  ", &verdict::operation_counts(&stats));
+    }
     text += &legend(
         "by the file's indices",
         file_indices.iter().map(|(op, index)| format!("operation {op} is {index}")),
@@ -175,20 +182,6 @@ fn format_result(
         process_names.iter().map(|(number, name)| format!("process {number} is {name:?}")),
     );
     Ok(text)
-}
-
-/// Formats a line that counts the outcomes of operations, unless all succeeded. Checkers ignore failures, so
-/// a valid history can consist almost entirely of them.
-fn failure_counts(history: &History) -> Option<String> {
-    let count = |kind| {
-        history
-            .completed()
-            .filter(|(_, end)| end.kind == kind && matches!(end.process, Process::Client(_)))
-            .count()
-    };
-    let (all, ok, failed) = (history.requests().count(), count(Kind::Ok), count(Kind::Fail));
-    let (operations, unknown) = (findings::counted(all, "operation"), all.saturating_sub(ok + failed));
-    (ok < all).then(|| format!("  {operations}: {ok} ok, {failed} failed, {unknown} of unknown outcome\n"))
 }
 
 /// How many entries a legend shows.

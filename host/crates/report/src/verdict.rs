@@ -1,5 +1,6 @@
 //! The verdict on the terminal: what was checked, what was found, the figures people compare, and how to replay it.
 
+use glomers_checker::checker::stats::StatsResult;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_checker::history::History;
@@ -143,24 +144,28 @@ pub fn findings(
     Groups { violations, errors, unjudged, warnings, summary: None }.describe(None)
 }
 
-/// The figures people compare.
-pub fn figures(results: &Results) -> Vec<String> {
-    let counts = &results.stats.total;
-    // What the test did itself says nothing about the nodes.
-    let staged = results.stats.staged_count;
-    let crashes = match staged {
-        0 => String::new(),
-        1 => "; 1 client crashed on purpose".to_owned(),
-        count => format!("; {count} clients crashed on purpose"),
-    };
-    let mut figures = vec![format!(
-        "{} operations: {} ok, {} failed, {} of unknown outcome; availability {:.4}{crashes}",
+/// Counts the operations by outcome. Clients that the test crashed on purpose say nothing about the nodes, so
+/// they are left out.
+pub fn operation_counts(stats: &StatsResult) -> String {
+    let (counts, staged) = (&stats.total, stats.staged_count);
+    format!(
+        "{} operations: {} ok, {} failed, {} of unknown outcome",
         counts.count - staged,
         counts.ok_count,
         counts.fail_count,
         counts.info_count - staged,
-        results.availability.ok_fraction
-    )];
+    )
+}
+
+/// The figures people compare.
+pub fn figures(results: &Results) -> Vec<String> {
+    let crashes = match results.stats.staged_count {
+        0 => String::new(),
+        1 => "; 1 client crashed on purpose".to_owned(),
+        count => format!("; {count} clients crashed on purpose"),
+    };
+    let (counts, availability) = (operation_counts(&results.stats), results.availability.ok_fraction);
+    let mut figures = vec![format!("{counts}; availability {availability:.4}{crashes}")];
     let latency = results
         .perf
         .latencies

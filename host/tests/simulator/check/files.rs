@@ -104,3 +104,21 @@ fn programs_find_operations_in_the_file_again() {
     let op = json["violations"][0]["op-index"].to_string();
     assert_eq!((&*op, &json["file-indices"][&op]), ("3", &40.into()));
 }
+
+#[test]
+fn outcomes_are_counted_unless_all_operations_succeeded() {
+    let counts = |workload: &str, history: &str| {
+        let stdout = judged(&["-", "-w", workload], history).1;
+        stdout.lines().find_map(|line| line.contains(" operations: ").then(|| line.trim().to_owned()))
+    };
+    let write = pair("write", "1", "1");
+    assert_eq!(counts("register", &write), None);
+    let (failed, incomplete) = (write.replace(":ok", ":fail"), "{:process 1, :type :invoke, :f :read}\n");
+    assert_eq!(
+        counts("register", &format!("{write}{failed}{incomplete}")).unwrap(),
+        "3 operations: 1 ok, 1 failed, 1 of unknown outcome"
+    );
+    let send = pair("send", r#"[[:send "k" 1]]"#, r#"[[:send "k" [0 1]]]"#);
+    let crash = pair("crash", "nil", "nil").replace(":ok", ":info");
+    assert_eq!(counts("kafka", &(send + &crash)), None, "the test crashes clients on purpose");
+}

@@ -81,15 +81,22 @@ impl Judge {
         self.run.is_some()
     }
 
+    /// Counts the outcomes of the completed operations, by kind and overall.
+    pub fn stats(&self, history: &History) -> StatsResult {
+        match &self.kind {
+            Kind::Workload(workload) => workload::stats_without(&**workload, history, &self.left_out()),
+            Kind::Checker(..) => stats::check(history, &[]),
+        }
+    }
+
     /// How many operations succeeded, by kind and overall.
     pub(super) fn success(&self, history: &History) -> (StatsResult, AvailabilityResult) {
-        let left_out: Vec<&str> = self.run.iter().flat_map(|run| &run.left_out).map(String::as_str).collect();
-        let stats = match &self.kind {
-            Kind::Workload(workload) => workload::stats_without(&**workload, history, &left_out),
-            Kind::Checker(..) => stats::check(history, &[]),
-        };
         let wanted = self.run.as_ref().and_then(|run| run.availability);
-        (stats, workload::availability_without(history, wanted, &left_out))
+        (self.stats(history), workload::availability_without(history, wanted, &self.left_out()))
+    }
+
+    fn left_out(&self) -> Vec<&str> {
+        self.run.iter().flat_map(|run| &run.left_out).map(String::as_str).collect()
     }
 
     /// Why a history with the right operations may still say nothing.
