@@ -13,6 +13,7 @@ mod unanswered;
 mod unhandled;
 
 use std::borrow::Cow;
+use std::cell::LazyCell;
 
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
@@ -20,6 +21,8 @@ use glomers_checker::history::{History, Op};
 
 use super::Results;
 use crate::Run;
+use crate::journal::calls;
+use crate::nemesis::Span;
 
 /// [`Finding::which`] of a warning about an exception in a node's log, an unhandled message or a failing
 /// call.
@@ -38,12 +41,16 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     // The remaining causes concern the whole run, so they are attached to the finding that summaries print.
     let gravest = results.index_of_gravest();
     let reported = [unhandled::first_message(nodes, run), logged::first_exception(nodes, run)];
+    // Pairing calls with replies parses every message, and most failing runs of a search do not need it.
+    let calls = LazyCell::new(|| calls::since(&run.journal, 0));
+    let has_timeouts = !run.observed().waiting.is_empty();
+    let hang = has_timeouts.then(|| hang::first(&calls, run)).flatten();
     // If a node has reported its own failure, a hang is worth adding only if it involves further calls.
-    let hang =
-        hang::first(run).filter(|hang| hang.messages.len() > 1 || reported.iter().all(Option::is_none));
+    let hang = hang.filter(|hang| hang.messages.len() > 1 || reported.iter().all(Option::is_none));
     let failing_call = hang.is_none().then(|| service_errors::of_run(run)).flatten();
-    let ignored_call =
-        (hang.is_none() && reported[0].is_none()).then(|| unanswered::first_call(run)).flatten();
+    let ignored_call = (hang.is_none() && reported[0].is_none() && could_always_reply(run))
+        .then(|| unanswered::first_call(&calls, run))
+        .flatten();
     let warning = logged::first_runtime_warning(nodes, run);
     for cause in reported.into_iter().chain([warning, failing_call, ignored_call]).flatten() {
         match results.violations.get_mut(gravest).or(results.unjudged.first_mut()) {
@@ -59,6 +66,17 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
         results.violations[gravest].details.extend(causes);
     }
     results
+}
+
+/// Whether no node crashed, and no fault other than a partition hit any node.
+fn could_always_reply(run: &Run) -> bool {
+    run.crashes.is_empty() && node_faults(run).next().is_none()
+}
+
+/// The faults that can stop a node from replying. A partition matters only through the messages that it
+/// drops.
+fn node_faults(run: &Run) -> impl Iterator<Item = &Span> {
+    run.faults.iter().filter(|fault| fault.family != "partition" && !fault.hits_nobody())
 }
 
 /// Attaches a hang to the most serious violation if that is about missing replies. Otherwise the hang becomes

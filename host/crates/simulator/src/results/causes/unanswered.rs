@@ -11,7 +11,7 @@ use glomers_protocol::{excerpt, is_client, services};
 
 use super::MAX_TYPE;
 use crate::Run;
-use crate::journal::calls::{self, Call};
+use crate::journal::calls::Call;
 
 /// A message counts as caused by a delivery if the node sends it within this time.
 const REACTION_NS: u64 = 2_000_000;
@@ -24,14 +24,8 @@ const MAX_REQUESTS: usize = 200;
 const MAX_CALLS: usize = 2_000;
 
 /// Describes an unanswered call of the type that most of the slow client requests appear to have waited for.
-pub(super) fn first_call(run: &Run) -> Option<Finding> {
-    // A node that a fault has stopped cannot reply.
-    if !run.crashes.is_empty()
-        || run.faults.iter().any(|fault| fault.family != "partition" && !fault.hits_nobody())
-    {
-        return None;
-    }
-    let calls = calls::since(&run.journal, 0);
+/// The run must have had no fault that stops a node from replying.
+pub(super) fn first_call(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
     let slow: Vec<_> =
         (0..calls.len()).filter_map(|at| effects_of_slow_request(&calls[at..])).take(MAX_REQUESTS).collect();
     let mut ignored: BTreeMap<&str, Vec<(&Call<'_>, &Call<'_>)>> = BTreeMap::new();

@@ -11,8 +11,8 @@ use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_protocol::{excerpt, is_client, json, services};
 
 use self::chain::{Chain, Progress};
-use super::MAX_TYPE;
 use super::service_errors::{FailingCall, error_in};
+use super::{MAX_TYPE, could_always_reply, node_faults};
 use crate::Run;
 use crate::journal::calls::{self, Arrival, Call};
 use crate::network::DropReason;
@@ -29,15 +29,13 @@ const MAX_PLACES: usize = 5;
 const MAX_FRAMES: usize = 3;
 
 /// The first hang of a run. The finding's messages are the chain.
-pub(super) fn first(run: &Run) -> Option<Finding> {
-    // `waiting` is empty if no request timed out, and then there is no hang to explain.
+pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
     let max_delay_ns = run.observed().waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
-    let calls = calls::since(&run.journal, 0);
     // Nodes have recovered from any earlier request that they ignored.
     let since_ns = run.observed().stopped.as_ref().map_or(0, |stopped| stopped.since_ns);
-    let chain = Chain::find(&calls, since_ns, max_delay_ns)?;
-    let is_hang = is_blocked_by_dropped_call(&chain, &calls, run)
-        || !may_be_slow(&chain, &calls, run) && !may_be_disturbed(&chain, &calls, run);
+    let chain = Chain::find(calls, since_ns, max_delay_ns)?;
+    let is_hang = is_blocked_by_dropped_call(&chain, calls, run)
+        || !may_be_slow(&chain, calls, run) && !may_be_disturbed(&chain, calls, run);
     if !is_hang || has_bad_output(&chain, run) {
         return None;
     }
@@ -88,10 +86,7 @@ fn is_blocked_by_dropped_call(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) 
             && (run.observed().waiting.get(last.src).is_some_and(|it| it.is_idle)
                 || calls.iter().any(is_ignored))
     };
-    last.is_dropped
-        && run.crashes.is_empty()
-        && run.faults.iter().all(|fault| fault.family == "partition" || fault.hits_nobody())
-        && (has_stopped(chain, run) || is_silent())
+    last.is_dropped && could_always_reply(run) && (has_stopped(chain, run) || is_silent())
 }
 
 /// Whether no fault was active while the caller waited for its reply.
@@ -125,9 +120,7 @@ fn may_be_disturbed(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     let formed_ns =
         chain.links.iter().map(|call| call.delivery.map_or(call.sent_ns, |arrival| arrival.time_ns));
     let settled_ns = formed_ns.max().unwrap_or(0) + if is_deadlock(chain) { 0 } else { RPC_TIMEOUT_NS };
-    // A partition matters only through the messages that it drops.
-    let faults = run.faults.iter().filter(|fault| fault.family != "partition" && !fault.hits_nobody());
-    let faults = faults.map(|fault| run.load_began_ns + fault.from_ns);
+    let faults = node_faults(run).map(|fault| run.load_began_ns + fault.from_ns);
     let mut stops = faults.chain(run.crashes.iter().map(|crash| crash.time_ns));
     stops.any(|time_ns| time_ns <= settled_ns + RPC_TIMEOUT_NS)
         || calls::first_loss_ns(&run.journal).is_some_and(|time_ns| time_ns <= settled_ns)
