@@ -7,6 +7,7 @@ use glomers_protocol::ErrorCode;
 use glomers_simulator::random::Seed;
 use glomers_simulator::readiness::Failure;
 use glomers_simulator::results::Results;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::cache::Key;
@@ -65,16 +66,8 @@ impl Probes {
     /// Probes a built solution, or loads the cached result. A result is cached only if the solution handles
     /// at least one workload.
     pub fn of(solution: &Solution, slots: &Slots, frontend: &dyn Frontend) -> Result<Probes> {
-        let test = solution.test(CHALLENGES[0].spec(), frontend)?;
-        let key = Key::of("probes", &test, frontend);
-        if let Some(probes) = key.as_ref().filter(|_| frontend.reads_cache()).and_then(Key::load) {
-            return Ok(probes);
-        }
-        let probes = Probes::run(solution, slots, frontend)?;
-        if let Some(key) = key.filter(|key| Key::of("probes", &test, frontend).as_ref() == Some(key)) {
-            key.store(Some(&probes).filter(|probes| !probes.handled().is_empty()));
-        }
-        Ok(probes)
+        let run = || Probes::run(solution, slots, frontend);
+        cached("probes", solution, frontend, run, |probes| !probes.handled().is_empty())
     }
 
     fn run(solution: &Solution, slots: &Slots, frontend: &dyn Frontend) -> Result<Probes> {
@@ -137,11 +130,35 @@ impl Probes {
 
 /// Whether a solution exits before `init` without any output, like a module with only declarations.
 pub(super) fn exits_silently(solution: &Solution, slots: &Slots, frontend: &dyn Frontend) -> Result<bool> {
-    let run = run_briefly(&CHALLENGES[0], "--time-limit 0.01", solution, slots, frontend)?.run;
-    let has_exited =
-        run.aborted.is_some_and(|it| matches!(it.failure, Failure::Died { .. }) && it.details.is_empty());
-    let has_logged = run.logs.iter().any(|log| log.entries("").next().is_some());
-    Ok(has_exited && !has_logged && run.offences.is_empty() && run.journal.len() <= 1)
+    let probe = || {
+        let run = run_briefly(&CHALLENGES[0], "--time-limit 0.01", solution, slots, frontend)?.run;
+        let has_exited =
+            run.aborted.is_some_and(|it| matches!(it.failure, Failure::Died { .. }) && it.details.is_empty());
+        let has_logged = run.logs.iter().any(|log| log.entries("").next().is_some());
+        Ok(has_exited && !has_logged && run.offences.is_empty() && run.journal.len() <= 1)
+    };
+    cached("exits silently", solution, frontend, probe, |_| true)
+}
+
+/// Loads the result of `probe` from the cache, or computes it. A new result is stored if `is_kept` accepts it
+/// and the solution has not changed in the meantime.
+fn cached<T: Serialize + DeserializeOwned>(
+    purpose: &str,
+    solution: &Solution,
+    frontend: &dyn Frontend,
+    probe: impl FnOnce() -> Result<T>,
+    is_kept: impl FnOnce(&&T) -> bool,
+) -> Result<T> {
+    let test = solution.test(CHALLENGES[0].spec(), frontend)?;
+    let key = Key::of(purpose, &test, frontend);
+    if let Some(result) = key.as_ref().filter(|_| frontend.reads_cache()).and_then(Key::load) {
+        return Ok(result);
+    }
+    let result = probe()?;
+    if let Some(key) = key.filter(|key| Key::of(purpose, &test, frontend).as_ref() == Some(key)) {
+        key.store(Some(&result).filter(is_kept));
+    }
+    Ok(result)
 }
 
 fn run_briefly(
