@@ -111,19 +111,45 @@ fn step(step: &Value, is_done: bool) -> Option<String> {
     })
 }
 
+/// The messages of a poll, by key. If they would be cut off, only their offsets are shown, so that later keys
+/// remain visible.
 fn polled(logs: &Value) -> Option<String> {
-    let mut parts = Vec::new();
+    let (mut whole, mut brief) = (Vec::new(), Vec::new());
     for (name, log) in logs.as_map()?.iter().take(MAX_BYTES) {
-        let placed = |entry: &Value| match entry.as_list()? {
-            [offset, message] => Some(format!("{} at offset {}", value(message), value(offset))),
+        let entries = log.elements()?.map(|entry| match entry.as_list()? {
+            [offset, message] => Some((offset, message)),
             _ => None,
-        };
-        let messages: Vec<String> = log.elements()?.take(MAX_BYTES).map(placed).collect::<Option<_>>()?;
-        if !messages.is_empty() {
-            parts.push(format!("{}: {}", key(name), messages.join(", ")));
+        });
+        let entries: Vec<(&Value, &Value)> = entries.collect::<Option<_>>()?;
+        if !entries.is_empty() {
+            let placed = |(offset, message): &(&Value, &Value)| {
+                format!("{} at offset {}", value(message), value(offset))
+            };
+            let messages: Vec<String> = entries.iter().take(MAX_BYTES).map(placed).collect();
+            whole.push(format!("{}: {}", key(name), messages.join(", ")));
+            brief.push(format!("{}: {}", key(name), offset_ranges(&entries)));
         }
     }
-    Some(if parts.is_empty() { "no messages".to_owned() } else { parts.join("; ") })
+    Some(match whole.join("; ") {
+        text if text.is_empty() => "no messages".to_owned(),
+        text if text.len() + "poll → ".len() <= 2 * MAX_BYTES => text,
+        _ => format!("offsets of {}", brief.join("; ")),
+    })
+}
+
+/// The offsets of a log's entries in their order, with consecutive ones as a range: `0–7, 9`.
+fn offset_ranges(entries: &[(&Value, &Value)]) -> String {
+    let follows = |(earlier, _): &(&Value, &Value), (later, _): &(&Value, &Value)| {
+        earlier
+            .as_i64()
+            .and_then(|offset| offset.checked_add(1))
+            .is_some_and(|next| later.as_i64() == Some(next))
+    };
+    let range = |run: &[(&Value, &Value)]| match run {
+        [(first, _), .., (last, _)] => format!("{}–{}", value(first), value(last)),
+        _ => value(run[0].0),
+    };
+    entries.chunk_by(follows).take(MAX_BYTES).map(range).collect::<Vec<_>>().join(", ")
 }
 
 /// A key: `x` if it is a word, otherwise `key 0`, so that it cannot be taken for a value.
@@ -212,6 +238,16 @@ mod tests {
         assert_eq!(
             noted("write", "[0,3]", "info", timeout),
             "write key 0 = 3 → unknown (timeout: no leader)"
+        );
+    }
+
+    #[test]
+    fn a_long_poll_shows_the_offsets_of_every_key() {
+        let log: Vec<[u32; 2]> = (0..500).map(|offset| [offset, offset + 1]).collect();
+        let polled = format!(r#"[["poll",{{"7":{log:?},"8":[],"9":[[0,5],[1,6],[3,8],[2,7]]}}]]"#);
+        assert_eq!(
+            noted("poll", r#"[["poll"]]"#, "ok", &polled),
+            r#"poll → offsets of key "7": 0–499; key "9": 0–1, 3, 2"#
         );
     }
 
