@@ -7,7 +7,7 @@ use glomers_test_support::tools::with_language;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::support::host;
+use super::support::{build_source, host};
 
 /// Runs `host` on a program of `causes/` with one argument, and checks its exit status. Returns standard output.
 #[track_caller]
@@ -298,6 +298,35 @@ func main() {
             let aborted = &serde_json::from_slice::<Value>(&results).unwrap()["aborted"];
             assert!(aborted["reason"].as_str().unwrap().contains(cause), "{aborted}");
             assert!(aborted["details"].to_string().contains("port 2003"), "{aborted}");
+        }
+    });
+}
+
+#[test]
+#[ignore = "suite: python"]
+fn a_grade_quotes_the_warning_about_a_call_that_was_never_awaited() {
+    const PLUGIN: &str = r#"from glomers import node
+values = set()
+@node.handler("topology")
+async def topology(request): return {"type": "topology_ok"}
+@node.handler("read")
+async def read(request): return {"type": "read_ok", "messages": list(values)}
+@node.handler("broadcast")
+async def broadcast(request):
+    if request.body["message"] not in values:
+        values.add(request.body["message"])
+        for peer in node.peers:
+            await node.call(peer, {"type": "broadcast", "message": request.body["message"]})
+    return {"type": "broadcast_ok"}
+"#;
+    with_language("python", |language| {
+        let place = tempfile::tempdir().unwrap();
+        for (source, status) in [(PLUGIN.to_owned(), 0), (PLUGIN.replace("await ", ""), 1)] {
+            let plugin = build_source(place.path(), "mine", language, &source);
+            let output = host(place.path(), &["challenges", "3b", "--plugin", plugin.to_str().unwrap()]);
+            let grade = String::from_utf8_lossy(&output.stdout);
+            assert_eq!(output.status.code(), Some(status), "{grade}");
+            assert_eq!(grade.contains("never awaited"), status == 1, "{grade}");
         }
     });
 }

@@ -478,3 +478,27 @@ fn a_script_that_exits_silently_gets_a_row_only_if_there_is_no_solution() {
         assert_eq!(repository.rows("1", 1), ["1 echo.js unknown"]);
     });
 }
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_silent_script_is_not_replaced_by_the_solution_of_another_part() {
+    with_language("js", |_| {
+        let repository = Repository::with(&[("ch3b.js", &flood()), ("ch3c.js", "// broadcast_ok")]);
+        assert_eq!(repository.rows("3b 3c", 1), ["3b ch3b.js pass", "3c ch3c.js unknown"]);
+    });
+}
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_node_that_fails_or_hangs_on_scattered_values_passes_with_a_warning() {
+    with_language("js", |_| {
+        for (reaction, is_warned) in
+            [("return { type: 'error', code: 13 };", true), ("body.msg_id = 0;", true), ("", false)]
+        {
+            let program =
+                BROADCAST.replace("/* SPREAD */", &format!("if (body.message >= 1000) {{ {reaction} }}"));
+            let table = Repository::with(&[("ch3a.js", &program)]).run_in(".", "3a", 0).0;
+            assert_eq!(table.contains("--scattered-values"), is_warned, "{reaction}\n{table}");
+        }
+    });
+}

@@ -42,3 +42,15 @@ fn a_workload_without_values_refuses_the_flag() {
         run.stderr()
     );
 }
+
+#[test]
+fn scattered_values_are_refused_where_they_cannot_apply() {
+    for (words, expected) in [
+        ("-w unique-ids --plugin unique-ids", "does not apply to unique-ids; remove the flag"),
+        ("-w g-set --plugin g-set --awkward-values", "cannot be used with --awkward-values"),
+    ] {
+        let run = test(&format!("{words} --scattered-values"));
+        assert!(run.status() == 254 && run.stderr().contains(expected), "{words}: {}", run.stderr());
+    }
+    assert_eq!(test("-w g-set --plugin g-set --scattered-values --time-limit 2 --seed 1").status(), 0);
+}
