@@ -7,6 +7,7 @@ use serde_json::json;
 
 use self::ring::{Handler, Message, Node, SECOND_NS};
 use super::*;
+use crate::cluster::{Death, SwapIncident};
 use crate::liveness::Scope;
 use crate::run_model::RunModel;
 
@@ -142,6 +143,38 @@ fn further_requests_leave_no_trace_in_the_run() {
         (run.journal.hash(), run.decided, run.events, run.ended_ns, metrics)
     };
     assert_eq!(record(RunModel::Second), record(RunModel::First));
+}
+
+fn death() -> Death {
+    Death { reason: "it panicked".to_owned(), details: Vec::new() }
+}
+
+/// Whether the node has already received the final read of a test of 4 s. Only follow-up requests come later.
+fn is_follow_up(node: &mut Node, message: &Message) -> bool {
+    node.now_ns > 14 * SECOND_NS && !node.lock(message)
+}
+
+#[test]
+fn a_crash_during_the_follow_up_is_no_reply_and_is_not_recorded() {
+    let (run, results) = ring::run(&test_of("g-counter", 1, 4), |node, message| {
+        node.death = is_follow_up(node, message).then(death);
+        stops_after_two_seconds(node, message);
+    });
+    assert!(run.crashes.is_empty() && unresponsive_node(&run).is_some());
+    assert_eq!(Verdict::of(&results), Verdict::Unproven);
+}
+
+#[test]
+fn a_rollback_during_the_follow_up_still_reports_its_crash() {
+    let (run, results) = ring::run(&test_of("g-counter", 1, 4), |node, message| {
+        if is_follow_up(node, message) {
+            node.swap_incident = Some(SwapIncident::RolledBack(death(), None));
+            return counter(node, message);
+        }
+        stops_after_two_seconds(node, message);
+    });
+    assert!(!run.crashes.is_empty() && unresponsive_node(&run).is_none());
+    assert_eq!(Verdict::of(&results), Verdict::Invalid);
 }
 
 #[test]

@@ -3,13 +3,28 @@
 use glomers_checker::history::{Contacts, History};
 
 use super::{Loop, notes};
+use crate::cluster::SwapIncident;
 use crate::liveness::Recovery;
 use crate::outcome::{Limitation, LocalRefusal, Outcome};
 use crate::readiness::server::Start;
 use crate::schedule::Decision;
 use crate::{Run, readiness};
 
+/// The results that follow-up requests would change, because the scheduler and the cluster hold them.
+#[derive(Clone, Copy)]
+pub(super) struct Totals {
+    events: u64,
+    /// Whether any node has used its disk.
+    has_written: bool,
+}
+
 impl Loop<'_> {
+    pub(super) fn totals(&mut self) -> Totals {
+        let has_written = (0..self.nodes.len())
+            .any(|node| self.nodes.cluster.disk(node).is_some_and(|disk| disk.is_used()));
+        Totals { events: self.world.planned(), has_written }
+    }
+
     /// Records the evidence that only running nodes can provide.
     pub(super) fn record_final_state(&mut self) {
         self.sample_states();
@@ -37,18 +52,21 @@ impl Loop<'_> {
         // Do not diagnose servers that started if the run was cut short: they may have had no time to serve.
         let is_explained = self.world.has_clients && (start != Start::Complete || !self.is_ended());
         let ports = is_explained.then(|| self.on_machines(|machines| machines.ports())).flatten();
-        let Loop { test, mut world, nodes, operations, mut incidents, inside, recorded_events, .. } = self;
-        let has_written =
-            (0..nodes.len()).any(|node| nodes.cluster.disk(node).is_some_and(|disk| disk.is_used()));
-        let last_ns = if recorded_events.is_some() { world.now_ns as i64 } else { i64::MAX };
+        let Totals { events, has_written } = self.recorded.unwrap_or_else(|| self.totals());
+        let has_follow_up = self.recorded.is_some();
+        let Loop { test, mut world, nodes, operations, mut incidents, inside, .. } = self;
+        let last_ns = if has_follow_up { world.now_ns as i64 } else { i64::MAX };
         let logs = nodes
             .cluster
             .stop()
             .into_iter()
             .map(|log| log.until(last_ns).since(world.load_began_ns))
             .collect();
-        incidents.note_swap_incidents(nodes.cluster.take_swap_incidents(), nodes.names, &mut world);
-        let events = recorded_events.unwrap_or(world.planned());
+        let mut swap_incidents = nodes.cluster.take_swap_incidents();
+        // A swap that completed during the follow-up is not recorded, so neither is its warning.
+        swap_incidents
+            .retain(|(_, incident)| !has_follow_up || !matches!(incident, SwapIncident::Unverified(_)));
+        incidents.note_swap_incidents(swap_incidents, nodes.names, &mut world);
         let (mut decisions, idle) = world.decisions.finish();
         world.measured.notes.extend(notes::of_decisions(
             test,

@@ -62,7 +62,11 @@ impl Loop<'_> {
             let state = || cluster.inspect(node, world.now_ns);
             incidents.assertions.note(assertion, &names[node], world.now_ns, cause, state);
         }
-        incidents.note_swap_incidents(cluster.take_swap_incidents(), names, world);
+        // A rollback during the follow-up can report a crash from the recorded run. The cluster keeps such
+        // incidents until the run is concluded.
+        if self.recorded.is_none() {
+            incidents.note_swap_incidents(cluster.take_swap_incidents(), names, world);
+        }
         for (node, call) in syncs {
             self.plan_sync(node, call, cause);
         }

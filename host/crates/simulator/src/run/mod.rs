@@ -29,6 +29,7 @@ mod world;
 
 use std::sync::atomic::Ordering::Relaxed;
 
+use self::conclusion::Totals;
 use self::incidents::Incidents;
 use self::inside::Inside;
 use self::lacking::Support;
@@ -168,8 +169,8 @@ pub(super) struct Loop<'t> {
     /// The time of the last progress report.
     last_progress_ns: u64,
     loops: Watch,
-    /// The event count at the end of the recorded run, if follow-up requests have added events since.
-    recorded_events: Option<u64>,
+    /// The totals at the end of the recorded run, once follow-up requests have begun to change them.
+    recorded: Option<Totals>,
 }
 
 impl<'t> Loop<'t> {
@@ -202,7 +203,7 @@ impl<'t> Loop<'t> {
             incidents: Incidents::default(),
             inside: Inside::new(test),
             last_progress_ns: 0,
-            recorded_events: None,
+            recorded: None,
             loops: Watch::new(test.options.nodes.len(), test.endless_messages()),
         }
     }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, Delivery, Output, Written};
+use crate::cluster::{Cluster, Death, Delivery, Output, SwapIncident, Written};
 use crate::log::Log;
 use crate::nemesis::Skew;
 use crate::results::Results;
@@ -33,6 +33,8 @@ pub struct Node {
     pub alarm_ns: Option<u64>,
     pub last_id: u64,
     pub late_replies: u64,
+    pub death: Option<Death>,
+    pub swap_incident: Option<SwapIncident>,
     pub state: Value,
     pub open: Vec<Message>,
     pub output: Vec<(String, Value)>,
@@ -103,7 +105,18 @@ impl Cluster for Ring {
             for (dest, body) in node.output.drain(..) {
                 take(index, Output::Message { src: &node.name, dest: &dest, body: &body.to_string() });
             }
+            if let Some(death) = node.death.take() {
+                take(index, Output::Death(death));
+            }
         }
+    }
+
+    fn take_swap_incidents(&mut self) -> Vec<(usize, SwapIncident)> {
+        self.0
+            .iter_mut()
+            .enumerate()
+            .filter_map(|(index, node)| Some((index, node.swap_incident.take()?)))
+            .collect()
     }
 
     fn wait(&mut self, until_ns: u64) -> u64 {

@@ -98,6 +98,7 @@ impl Loop<'_> {
     /// Runs `action` with an empty schedule in place of random decisions, then restores the run's recorded
     /// data.
     fn unrecorded<T>(&mut self, action: impl FnOnce(&mut Self) -> T) -> T {
+        self.recorded = Some(self.totals());
         let script = Some(Arc::new(Scripted { schedule: Schedule::default(), fork: None }));
         let world = &mut self.world;
         let decisions =
@@ -108,7 +109,6 @@ impl Loop<'_> {
         let (incidents, exchanges) =
             (mem::take(&mut self.incidents), mem::take(&mut self.operations.exchanges));
         let answers: Vec<_> = self.nodes.all.iter().map(|node| node.answers).collect();
-        self.recorded_events = Some(world.planned());
 
         let result = action(self);
 
