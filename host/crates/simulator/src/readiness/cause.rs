@@ -270,7 +270,11 @@ pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Writ
 
     let pipe = written.pipe.as_ref();
     let junk = pipe.and_then(|pipe| pipe.junk.clone());
-    if let Some(message) = since().find(|message| journal.dest(*message) == client) {
+    // A process can send under another node's name, but only if it has written something.
+    let has_written = pipe.is_some_and(|pipe| pipe.bytes > 0);
+    let may_be_own = |message: &MessageId| has_written || !nodes.iter().any(|it| it == journal.src(*message));
+    let is_to_client = |message: &MessageId| journal.dest(*message) == client;
+    if let Some(message) = own().chain(since().filter(may_be_own)).find(is_to_client) {
         let cause = classify_reply(sent(message), msg_id);
         // The journal omits stray envelope keys, so look for a misplaced `in_reply_to` in the raw line.
         let is_beside = |(line, _): &(String, String)| {

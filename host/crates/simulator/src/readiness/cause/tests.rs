@@ -62,6 +62,15 @@ fn a_misaddressed_reply_is_distinguished_from_a_message_to_a_peer() {
 }
 
 #[test]
+fn a_node_is_not_blamed_for_the_message_of_another() {
+    let (foreign, own) = (("n2", "c0", r#"{"type":"init_ok"}"#), ("n1", "c0", r#"{"in_reply_to":7}"#));
+    assert_eq!(told(&[foreign]), "it wrote nothing to standard output");
+    let written = Written { pipe: Some(Pipe { bytes: 60, ..Pipe::default() }), ..Written::default() };
+    assert!(matches!(why(&[foreign, own], &written), Cause::OtherInReplyTo(..)));
+    assert!(matches!(why(&[foreign], &written), Cause::NoInReplyTo(_)), "it may have used the wrong name");
+}
+
+#[test]
 fn a_reply_that_another_client_awaits_is_not_misaddressed() {
     let ok = r#"{"type":"init_ok","in_reply_to":1}"#;
     let (request, reply) = (("c2", "n1", r#"{"type":"init","msg_id":1}"#), ("n1", "c2", ok));
