@@ -31,7 +31,7 @@ const SHRINK_TIME_PER_FINDING: Duration = Duration::from_secs(20);
 /// The number of findings that are shrunk. Later ones are only stored.
 const MAX_SHRUNK: usize = 5;
 
-/// A quarter of the mutants of the bug benchmark need more runs than this.
+/// A third of the mutants of the bug benchmark need more runs than this.
 const FEW_RUNS: u64 = 100;
 
 /// The limits of a hunt, and where it resumes.

@@ -36,8 +36,10 @@ use super::{MAX_EVENTS, Outcome, Runner};
 /// The number of runs that are planned together, before any of their results is known.
 const BATCH_RUNS: u64 = 16;
 
-/// A hunt starts continuations only after this many runs, which show it which situations are rare.
-const FRESH_RUNS: u64 = 32;
+/// After each this many runs, one more run of every batch becomes a continuation, up to half of the batch.
+/// A fresh run costs half as much and finds most bugs sooner, so deep bugs get their share only as the hunt
+/// rules out shallow ones.
+const RUNS_PER_CONTINUATION: u64 = 128;
 
 /// The most alternative runs to keep for a problem. Any of them may shrink further than the first one did.
 const MAX_OTHERS: usize = 4;
@@ -261,10 +263,8 @@ impl<'a> Hunt<'a> {
         if place == 0 && self.volume.is_due() {
             return fresh(self.runner.high_volume_seed(seed).unwrap_or(seed));
         }
-        // Half of the runs are continuations.
         let continues = self.runner.test().strategies.contain(Strategy::Continuations)
-            && self.tally.runs >= FRESH_RUNS
-            && place % 4 >= 2;
+            && is_continuation(place, self.tally.runs);
         continues.then(|| self.frontier.continuation(seed)).flatten().unwrap_or_else(|| fresh(seed))
     }
 
@@ -321,6 +321,14 @@ impl<'a> Hunt<'a> {
         let candidate = summary.candidate.expect("a run that shows something new is kept");
         Some(Found { problem, others: new, candidate, run: tally.runs, events: tally.events })
     }
+}
+
+/// Whether the run at this place of a batch continues another, in a hunt that has completed `runs` runs.
+fn is_continuation(place: u64, runs: u64) -> bool {
+    // The places are taken in the order 15, 11, 7, 3, 14 and so on. That spreads them over the batch, and
+    // spares the first two, which are for high-volume runs and postponed seeds.
+    let rank = BATCH_RUNS - 1 - (place % 4 * 4 + place / 4);
+    rank < (runs / RUNS_PER_CONTINUATION).min(BATCH_RUNS / 2)
 }
 
 impl RunSummary {
@@ -382,4 +390,16 @@ fn problems(outcome: &Outcome) -> Vec<Problem> {
     let all = gravest.iter().cloned().chain(others);
     all.filter(|problem| !problem.kind.is_mere_unavailability() || problem.kind == Anomaly::NotAvailable)
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn continuations_grow_to_half_of_a_batch_and_spare_its_first_places() {
+        let places = |runs| (0..BATCH_RUNS).filter(|place| is_continuation(*place, runs)).collect::<Vec<_>>();
+        assert_eq!([0, 127, 128, 512, 1024].map(|runs| places(runs).len()), [0, 0, 1, 4, 8]);
+        assert_eq!(places(u64::MAX), [2, 3, 6, 7, 10, 11, 14, 15]);
+    }
 }

@@ -47,17 +47,18 @@ impl Swarm {
         let times_requests = has_timed_requests(&test.strategies, test.seed);
         let clients = match (has_final_phase, times_requests) {
             (true, false) => 2,
-            (true, true) => 4,
+            (true, true) => 3,
             (false, _) => 8,
         };
         self.resize(test, one_of(&[3, 3, 3, 3, 3, 3, 3, 3, 4, 5], rng), clients);
         self.vary(Dimension::TimeLimit, test, |test| {
-            let first = (0, test.seed, rng.random_range(3 * scale_ms..6 * scale_ms));
+            // Timed requests make a run more expensive, and their bugs do not need a long one.
+            let saved_ms = if times_requests { scale_ms } else { 0 };
+            let first = (0, test.seed, rng.random_range(3 * scale_ms..6 * scale_ms) - saved_ms);
             let (from_ns, seed, length_ms) =
                 test.variation.branches.last().map_or(first, |&Branch { at_ns, seed }| {
                     (at_ns, seed, seed.stream("swarm-length", 0).random_range(scale_ms / 2..3 * scale_ms))
                 });
-            // Timed requests make a run more expensive, and their bugs do not need a long one.
             let max_factor = if has_timed_requests(&test.strategies, seed) { 1 } else { 16 };
             let factor = heavy_tail(&mut seed.stream("swarm-tail", 0), max_factor);
             test.time_limit_ns = from_ns + length_ms * u64::from(factor) * NS_PER_MS;
