@@ -10,7 +10,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 use clap::Parser;
-use glomers_campaign::trial::swarm::Parts;
+use glomers_campaign::trial::swarm::{DEFAULT_STRATEGIES, Parts};
 use glomers_simulator::strategies::Strategy;
 use glomers_test_support::host_executable;
 use glomers_test_support::mutant::{self, Mutant};
@@ -37,13 +37,13 @@ struct Arguments {
     #[arg(long, default_value = "")]
     only: String,
 
-    /// Also leave out each strategy and each part of the swarm in turn.
+    /// Also toggle each strategy and each part of the swarm in turn.
     #[arg(long)]
     parts: bool,
 
-    /// Also leave out this strategy or part of the swarm.
-    #[arg(long, conflicts_with = "parts")]
-    without: Option<String>,
+    /// Also leave out this strategy or part of the swarm, or add it if it is not a default.
+    #[arg(long, conflicts_with = "parts", alias = "without")]
+    toggle: Option<String>,
 
     /// What `cargo bench` passes.
     #[arg(long, hide = true)]
@@ -85,20 +85,27 @@ fn cells(efforts: &[Option<Effort>]) -> String {
 
 fn searches(arguments: &Arguments) -> Vec<Search> {
     let mut searches = vec![(String::new(), Vec::new())];
-    let is_left_out = |name: &&str| arguments.parts || arguments.without.as_deref() == Some(name);
+    let is_toggled = |name: &&str| arguments.parts || arguments.toggle.as_deref() == Some(name);
     let strategies: Vec<&str> = Strategy::all().map(Strategy::as_str).collect();
-    for without in strategies.iter().copied().chain(Parts::NAMES).filter(is_left_out) {
-        let needs_it = |name: &str| {
-            name == without
-                || without == "rounds"
+    let is_default = |name: &str| DEFAULT_STRATEGIES.split(',').chain(Parts::NAMES).any(|it| it == name);
+    for toggled in strategies.iter().copied().chain(Parts::NAMES).filter(is_toggled) {
+        let changes = |name: &str| {
+            name == toggled
+                || toggled == "rounds"
                     && matches!(name, "triggers" | "holds" | "continuations" | "overlaps" | "requests")
         };
-        let rest = |names: &[&str]| {
-            names.iter().copied().filter(|name| !needs_it(name)).collect::<Vec<_>>().join(",")
+        let list = |names: &[&str]| {
+            names
+                .iter()
+                .copied()
+                .filter(|name| is_default(name) != changes(name))
+                .collect::<Vec<_>>()
+                .join(",")
         };
         let flags =
-            vec![format!("--strategies={}", rest(&strategies)), format!("--swarm={}", rest(&Parts::NAMES))];
-        searches.push((format!(", without {without}"), flags));
+            vec![format!("--strategies={}", list(&strategies)), format!("--swarm={}", list(&Parts::NAMES))];
+        searches
+            .push((format!(", {} {toggled}", if is_default(toggled) { "without" } else { "with" }), flags));
     }
     searches
 }

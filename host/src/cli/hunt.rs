@@ -256,7 +256,7 @@ impl Printer<'_> {
 
     /// The line with the randomized settings of a run, if it has any.
     fn settings(&self, indent: &str, test: &Test) -> String {
-        let settings = randomized_settings(&self.plan.trial.test, test);
+        let settings = randomized_settings(&self.plan.spec, &self.plan.trial.test, test);
         settings.map(|settings| findings::line(indent, &format!("settings: {settings}"))).unwrap_or_default()
     }
 

@@ -5,18 +5,19 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use anyhow::Result;
+use clap::ValueEnum;
 use glomers_protocol::services;
 use glomers_simulator::nemesis::Fault;
 use glomers_simulator::network::LinkMode;
 use glomers_simulator::operator::Declaration;
 use glomers_simulator::random::Seed;
-use glomers_simulator::strategies::Strategies;
+use glomers_simulator::strategies::Delay;
 use glomers_simulator::{Run, Strict, Test};
 
 use crate::trial::Trial;
 use crate::trial::declared::{DECLARED, declared_settings};
 use crate::trial::spec::{LivenessMode, TestSpec};
-use crate::trial::swarm::Parts;
+use crate::trial::swarm::{DEFAULT_STRATEGIES, Parts};
 use crate::{Files, Loader};
 
 /// How long nodes are watched to learn whether they use their disk or a service, in virtual time.
@@ -55,12 +56,15 @@ pub(crate) fn add_flags(spec: &mut TestSpec) {
     spec.liveness.get_or_insert(LivenessMode::All);
     if spec.swarm.is_none() {
         spec.swarm = Some(Parts::ALL);
-        spec.strategies.get_or_insert_with(Strategies::all);
+        spec.strategies.get_or_insert_with(|| DEFAULT_STRATEGIES.parse().expect("the strategies exist"));
     }
     // A node need not recover on a network that is slower than its timeouts, unless the user chose that.
-    let may_choose_latency =
-        spec.strategies.is_some() || spec.swarm.is_some_and(|parts| parts.configurations);
-    spec.transient_delays |= may_choose_latency && !spec.is_set("latency");
+    let chooses_delays = spec.strategies.is_some() || spec.swarm.is_some_and(|parts| parts.configurations);
+    if chooses_delays && spec.transient_delays.is_empty() {
+        let is_free =
+            |delay: &&Delay| delay.to_possible_value().is_some_and(|flag| !spec.is_set(flag.get_name()));
+        spec.transient_delays = Delay::value_variants().iter().filter(is_free).copied().collect();
+    }
 }
 
 /// Adds the defaults that take runs of the subject to choose, and returns the trial with them.

@@ -142,6 +142,22 @@ pub enum MessageLoops {
     Slow,
 }
 
+/// A delay that a search can choose. Each has the name of the flag that sets it.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Delay {
+    Latency,
+    SchedulingJitter,
+    SyncLatency,
+}
+
+/// Sets the delays that end with the faults. It is not a method, because [`Variation`] is released API.
+pub fn set_transient_delays(variation: &mut Variation, delays: &[Delay]) {
+    variation.transient_delays = delays.to_vec();
+}
+
 /// A run ends once it has taken `events`, and its nodes have sent more than `messages` to each other and to
 /// services.
 #[doc(hidden)]
@@ -181,9 +197,8 @@ pub struct Variation {
     pub keeps_in_flight: bool,
     /// Nodes whose timers are late, each with the factor by which its waits are longer.
     pub slow_timers: Vec<(String, u32)>,
-    /// Whether latency, scheduling jitter and sync latency end with the faults.
-    #[doc(hidden)]
-    pub has_transient_delays: bool,
+    /// The delays that end with the faults.
+    pub(crate) transient_delays: Vec<Delay>,
     /// Whether requests carry scattered integers in place of consecutive keys and values.
     #[doc(hidden)]
     pub scatters_values: bool,

@@ -19,6 +19,7 @@ use rand::{Rng, RngExt};
 
 use self::fixed::Dimension;
 pub use self::settings::randomized_settings;
+pub use self::strategies::DEFAULT_STRATEGIES;
 
 const NS_PER_MS: u64 = 1_000_000;
 

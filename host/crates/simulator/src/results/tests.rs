@@ -10,6 +10,7 @@ use super::*;
 use crate::cluster::{Death, SwapIncident};
 use crate::liveness::Scope;
 use crate::run_model::RunModel;
+use crate::strategies::Delay;
 
 fn test_of(workload: &str, nodes: usize, seconds: u64) -> Test {
     Test { time_limit_ns: seconds * SECOND_NS, rate: 20.0, ..crate::run::tests::test(workload, nodes) }
@@ -228,11 +229,18 @@ fn a_latency_that_a_search_chose_ends_before_liveness_is_checked() {
             node.call(&node.next.clone(), json!({"type": "ask", "sent": node.now_ns}));
         }
     };
-    for is_transient in [false, true] {
+    for (latency_ms, jitter_ms, transient, recovers) in [
+        (100, 0, &[][..], false),
+        (100, 0, &[Delay::SchedulingJitter, Delay::SyncLatency], false),
+        (100, 0, &[Delay::Latency], true),
+        (45, 2_000, &[Delay::Latency], false),
+        (100, 200, &[Delay::Latency, Delay::SchedulingJitter], true),
+    ] {
         let mut test = test_of("echo", 2, 1);
-        (test.network.latency.mean_ms, test.variation.has_transient_delays) = (100, is_transient);
-        test.liveness.scope = Some(Scope::All);
-        assert_eq!(ring::run(&test, needs_quick_reply).1.liveness.unwrap().valid, is_transient.into());
+        (test.network.latency.mean_ms, test.scheduling_jitter_ns) = (latency_ms, jitter_ms * 1_000_000);
+        (test.variation.transient_delays, test.liveness.scope) = (transient.to_vec(), Some(Scope::All));
+        let valid = ring::run(&test, needs_quick_reply).1.liveness.unwrap().valid;
+        assert_eq!(valid, recovers.into(), "{latency_ms} {jitter_ms} {transient:?}");
     }
 }
 

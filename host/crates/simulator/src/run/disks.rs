@@ -6,6 +6,7 @@ use crate::disks::{Kept, SimulatedDisk};
 use crate::inspection::coverage::shape_of;
 use crate::inspection::turns::Cause;
 use crate::nemesis::Fault;
+use crate::strategies::Delay;
 use crate::{DiskCrash, schedule};
 
 /// The factor by which a slow disk multiplies the sync latency.
@@ -16,7 +17,7 @@ impl Loop<'_> {
     pub(super) fn plan_sync(&mut self, node: usize, call: u64, cause: Cause) {
         let state = &self.nodes.all[node];
         let (incarnation_ns, slowness) = (state.began_ns, if state.has_slow_disk { SLOWNESS } else { 1 });
-        let latency = if self.world.network.is_fast || self.are_machines_calm() {
+        let latency = if self.has_ended(Delay::SyncLatency) || self.are_machines_calm() {
             self.test.sync_latency.calmed()
         } else {
             self.test.sync_latency

@@ -15,6 +15,7 @@ use crate::network::{CALM_MS, DropReason};
 use crate::offence::Kind as Offending;
 use crate::outcome::Waiting;
 use crate::readiness::{self, Aborted, Asked, Failure};
+use crate::strategies::Delay;
 
 /// How long a native process on a busy machine may take to react to a message.
 const NATIVE_DELAY_NS: u64 = 100 * NS_PER_MS;
@@ -107,7 +108,7 @@ impl Loop<'_> {
         // Test for actual use of sockets. Many Maelstrom programs link a network package without using it,
         // and that must not change their scheduling.
         let uses_sockets = self.world.has_clients || self.world.has_segments;
-        let is_calm = self.world.network.is_fast || uses_sockets && self.are_machines_calm();
+        let is_calm = self.has_ended(Delay::SchedulingJitter) || uses_sockets && self.are_machines_calm();
         let limit_ns = if is_calm { CALM_MS * NS_PER_MS } else { u64::MAX };
         let mean_ns = self.test.scheduling_jitter_ns.min(limit_ns) / 2;
         let wait_ns = self.world.decisions.turn_after_ns(node, mean_ns);

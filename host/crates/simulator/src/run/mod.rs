@@ -51,7 +51,7 @@ use crate::random::Seed;
 use crate::readiness::server::{START_EVENTS_PER_NODE, Start};
 use crate::readiness::{self, Asked, Failure, Request};
 use crate::server_profile::{Refusals, ServerProfile};
-use crate::strategies::Branch;
+use crate::strategies::{Branch, Delay};
 use crate::workload::Workload;
 use crate::{Aborted, Progress, Run, Test};
 
@@ -152,6 +152,8 @@ pub(super) struct Loop<'t> {
     phase: Phase,
     /// Whether `--slow-timers` still applies. It ends with the other faults.
     has_slow_timers: bool,
+    /// Whether the delays of `--transient-delays` have ended.
+    has_ended_delays: bool,
     /// Whether a built-in client has measured a timeout that the other nodes' clients need too.
     shares_timeout: bool,
     world: World,
@@ -191,6 +193,7 @@ impl<'t> Loop<'t> {
             is_abandoned: false,
             phase: Phase::Preparation,
             has_slow_timers: !test.variation.slow_timers.is_empty(),
+            has_ended_delays: false,
             shares_timeout: false,
             world,
             nodes: Nodes::new(&test.options.nodes, cluster),
@@ -381,7 +384,13 @@ impl<'t> Loop<'t> {
     fn end_delays(&mut self) {
         self.end_slow_timers();
         self.world.network.is_calm = true;
-        self.world.network.is_fast = self.test.variation.has_transient_delays;
+        self.has_ended_delays = true;
+        self.world.network.is_fast = self.has_ended(Delay::Latency);
+    }
+
+    /// Whether a delay counted as a fault, and the faults have ended.
+    fn has_ended(&self, delay: Delay) -> bool {
+        self.has_ended_delays && self.test.variation.transient_delays.contains(&delay)
     }
 
     /// Gives the cluster time to recover.

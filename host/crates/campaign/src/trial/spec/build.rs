@@ -15,7 +15,7 @@ use glomers_simulator::operator::{self, Declaration, NO_ACTIONS};
 use glomers_simulator::random::Seed;
 use glomers_simulator::run_model::RunModel;
 use glomers_simulator::simulated::Setup;
-use glomers_simulator::strategies::{Branch, Strategies, Variation};
+use glomers_simulator::strategies::{Branch, Strategies, Variation, set_transient_delays};
 use glomers_simulator::{Test, workload};
 
 use super::invariants::invariant;
@@ -208,7 +208,7 @@ impl TestSpec {
         if self.run_model == Some(1) {
             variation.model = RunModel::First;
         }
-        variation.has_transient_delays = self.transient_delays;
+        set_transient_delays(&mut variation, &self.transient_delays);
         variation.scatters_values = self.scattered_values;
         variation.keeps_in_flight = self.keep_in_flight;
         variation.slow_timers.clone_from(&self.slow_timers);

@@ -14,7 +14,7 @@ use glomers_simulator::nemesis::{Fault, Faults};
 use glomers_simulator::network::{Distribution, LinkMode};
 use glomers_simulator::random::Probability;
 use glomers_simulator::rejection::ProtocolViolations;
-use glomers_simulator::strategies::{MessageLoops, Strategies};
+use glomers_simulator::strategies::{Delay, MessageLoops, Strategies};
 use glomers_simulator::{Strict, workload};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -22,7 +22,7 @@ use serde_json::Value;
 use super::notation::{self, Notation};
 use super::option_set::{OptionSet, Options, Schema};
 use super::units::{duration, duration_or_zero, milliseconds, seconds};
-use crate::trial::swarm::Parts;
+use crate::trial::swarm::{DEFAULT_STRATEGIES, Parts};
 
 /// The fields of a [`TestSpec`](super::TestSpec).
 #[derive(Args, Clone, Debug, Serialize, Deserialize)]
@@ -255,7 +255,7 @@ pub struct TestOptions {
 
     /// Enable search strategies that expose rare bugs.
     ///
-    /// LIST is `none`, or a comma-separated subset of the following. The default is all of them.
+    /// LIST is `none`, or a comma-separated subset of the following. The default is all except `timers`.
     ///
     /// `rounds` injects one fault after another, without healing and under sparse load.
     ///
@@ -273,7 +273,7 @@ pub struct TestOptions {
     ///
     /// `requests` sends requests during a disk sync, and right after an acknowledgement or a fault.
     #[arg(long, value_name = "LIST", num_args = 0..=1, require_equals = true,
-        default_missing_value = "rounds,triggers,restarts,holds,timers,continuations,overlaps,requests", help_heading = "Faults")]
+        default_missing_value = DEFAULT_STRATEGIES, help_heading = "Faults")]
     #[serde(with = "notation")]
     pub strategies: Option<Strategies>,
 
@@ -303,11 +303,12 @@ pub struct TestOptions {
     #[arg(long, value_name = "NODE=FACTOR", value_parser = slow_timers, help_heading = "Faults")]
     pub slow_timers: Vec<(String, u32)>,
 
-    /// End all delays together with the faults.
+    /// Delays that drop to 1 ms when the faults end.
     ///
-    /// Latency, scheduling jitter and sync latency then drop to 1 ms. A hunt sets this flag unless you pass --latency.
-    #[arg(long, help_heading = "Faults")]
-    pub(crate) transient_delays: bool,
+    /// The default list has all three. A hunt names those whose flags you did not pass, because it chooses them.
+    #[arg(long, value_name = "LIST", value_delimiter = ',', num_args = 0..=1, require_equals = true,
+        default_missing_value = "latency,scheduling-jitter,sync-latency", help_heading = "Faults")]
+    pub(crate) transient_delays: Vec<Delay>,
 
     /// Send scattered integers as keys and values.
     ///

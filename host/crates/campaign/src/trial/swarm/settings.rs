@@ -2,42 +2,51 @@
 
 use glomers_report::findings::counted;
 use glomers_simulator::Test;
+use serde_json::Value;
 
-use super::NS_PER_MS;
+use crate::trial::spec::TestSpec;
 
-/// The settings in which `test` differs from `base`, which has only the user's flags, as one line.
-pub fn randomized_settings(base: &Test, test: &Test) -> Option<String> {
-    let fixed = settings(base);
-    let chosen: Vec<String> = settings(test).into_iter().filter(|setting| !fixed.contains(setting)).collect();
+/// The settings in which `test` differs from `base`, which has only the flags of `spec`, as one line.
+pub fn randomized_settings(spec: &TestSpec, base: &Test, test: &Test) -> Option<String> {
+    let fixed = settings(spec, base);
+    let mut chosen = settings(spec, test);
+    chosen.retain(|setting| !fixed.contains(setting));
     (!chosen.is_empty()).then(|| chosen.join(", "))
 }
 
-fn settings(test: &Test) -> Vec<String> {
-    let Test { options, network, variation, .. } = test;
-    let mut all = vec![counted(options.nodes.len(), "node"), counted(options.concurrency, "client")];
-    let load = if variation.rounds.is_some() {
-        "sparse load".to_owned()
-    } else {
-        format!("{:.0} requests/s", test.rate)
+/// Describes the cluster, and every option that the run's report lists.
+fn settings(spec: &TestSpec, test: &Test) -> Vec<String> {
+    let mut options = spec.report_options(test);
+    if test.network.latency.mean_ms == 0 {
+        options.shift_remove("latency-dist");
+    }
+    let cluster = [counted(test.options.nodes.len(), "node"), counted(test.options.concurrency, "client")];
+    cluster.into_iter().chain(options.iter().map(|(name, value)| describe(name, value))).collect()
+}
+
+/// Shows an option with the name of its flag and its unit. Options without a flag get a phrase.
+fn describe(name: &str, value: &Value) -> String {
+    let unit = match name {
+        "rounds-ms" => return format!("sparse load in rounds of {value} ms"),
+        "delays" => return "delayed links".to_owned(),
+        "ambushes" => return "targeted faults".to_owned(),
+        "bursts" => return "bursts of requests".to_owned(),
+        _ if *value == true => return name.to_owned(),
+        "rate" => "/s",
+        "time-limit" | "nemesis-interval" => " s",
+        "latency" | "scheduling-jitter" | "sync-latency" => " ms",
+        _ => "",
     };
-    all.push(format!("{load} for {:.1} s", test.time_limit_ns as f64 / 1e9));
-    if network.latency.mean_ms > 0 {
-        all.push(format!("latency {} ms ({})", network.latency.mean_ms, network.latency.distribution));
+    format!("{name} {}{unit}", text(value))
+}
+
+fn text(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Array(items) => items.iter().map(text).collect::<Vec<_>>().join(","),
+        // Unlike JSON, Rust prints a whole number without a fraction.
+        _ => value.as_f64().map_or_else(|| value.to_string(), |number| number.to_string()),
     }
-    all.push(format!("scheduling jitter {} ms", test.scheduling_jitter_ns / NS_PER_MS));
-    all.push(format!("sync latency {} ms", test.sync_latency.mean_ms));
-    for (name, share) in [("loss", network.loss), ("duplication", network.duplication)] {
-        all.push(format!("{:.0}% {name}", 100.0 * share.get()));
-    }
-    all.extend((test.adversary.delays.get() > 0.0).then(|| "delayed links".to_owned()));
-    all.extend(
-        variation.slow_timers.iter().map(|(node, factor)| format!("timers of {node} {factor} times slower")),
-    );
-    all.extend(variation.keeps_in_flight.then(|| "messages outlive restarts".to_owned()));
-    all.extend(
-        variation.settings.iter().chain(&variation.environment).map(|(key, value)| format!("{key}={value}")),
-    );
-    all
 }
 
 #[cfg(test)]
@@ -47,19 +56,45 @@ mod tests {
 
     use super::super::{Parts, Swarm};
     use super::*;
-    use crate::trial::spec::TestSpec;
+
+    /// The settings and the flags of the schedule, for the first run of a hunt that `is_wanted` accepts.
+    fn describe_run(flags: &str, is_wanted: impl Fn(&Test) -> bool) -> (String, String) {
+        let mut spec: TestSpec = flags.parse().unwrap();
+        crate::hunt_defaults::add_flags(&mut spec);
+        let base = spec.test(Definition::named(&spec.workload).unwrap(), Seed(0)).unwrap();
+        let mut tests = (1..1000).map(|seed| Swarm::of(Parts::ALL, &spec, &base).test(&base, Seed(seed)));
+        let test = tests.find(is_wanted).unwrap();
+        (randomized_settings(&spec, &base, &test).unwrap(), spec.for_schedule(&test).to_string())
+    }
 
     #[test]
-    fn only_a_chosen_latency_is_shown_and_ends_with_the_faults() {
-        for (flags, is_chosen) in [("", true), ("--latency 100 --latency-dist constant", false)] {
-            let mut spec: TestSpec = format!("-w echo {flags}").parse().unwrap();
-            crate::hunt_defaults::add_flags(&mut spec);
-            let base = spec.test(Definition::named("echo").unwrap(), Seed(0)).unwrap();
-            let mut tests = (1..1000).map(|seed| Swarm::of(Parts::ALL, &spec, &base).test(&base, Seed(seed)));
-            let slow = tests.find(|test| test.network.latency.mean_ms == 100).unwrap();
-            assert_eq!(randomized_settings(&base, &slow).unwrap().contains("latency 100 ms"), is_chosen);
-            assert_eq!(slow.variation.has_transient_delays, is_chosen);
-            assert_eq!(spec.for_schedule(&slow).to_string().contains("--transient-delays"), is_chosen);
+    fn only_a_chosen_delay_is_shown_and_ends_with_the_faults() {
+        for (flags, is_shown, transient) in [
+            ("", true, "latency,scheduling-jitter,sync-latency "),
+            ("--latency 100", false, "scheduling-jitter,sync-latency "),
+            ("--sync-latency 2 --scheduling-jitter 9", true, "latency "),
+        ] {
+            let is_slow = |test: &Test| test.network.latency.mean_ms == 100;
+            let (settings, schedule) = describe_run(&format!("-w echo {flags}"), is_slow);
+            assert_eq!(settings.contains("latency 100 ms"), is_shown, "{settings}");
+            assert!(schedule.contains(&format!("--transient-delays={transient}")), "{schedule}");
         }
+    }
+
+    #[test]
+    fn the_faults_and_the_options_of_the_workload_are_shown() {
+        let has_only_kills = |test: &Test| {
+            test.variation.rounds.is_none()
+                && test.all_faults() == "kill".parse().unwrap()
+                && test.options.flags.txn.key_count == 2
+        };
+        let (settings, _) = describe_run("-w kafka --nemesis kill,pause", has_only_kills);
+        for expected in ["nemesis kill", "nemesis-interval ", "key-count 2", "rate "] {
+            assert!(settings.contains(expected), "{settings}");
+        }
+        assert!(!settings.contains("values") && !settings.contains("pause"), "{settings}");
+        let (settings, _) = describe_run("-w lin-kv", |test| test.variation.rounds.is_some());
+        assert!(settings.contains("values 1000") && settings.contains("sparse load"), "{settings}");
+        assert!(!settings.contains("rate") && !settings.contains("key-count"), "{settings}");
     }
 }

@@ -12,6 +12,10 @@ use rand::seq::IndexedRandom;
 use super::fixed::Dimension;
 use super::{NS_PER_MS, Swarm, one_of, seldom, stretch};
 
+/// The strategies of a hunt, unless the user lists others. `timers` is left out, because the bug benchmark finds
+/// no more with it.
+pub const DEFAULT_STRATEGIES: &str = "rounds,triggers,restarts,holds,continuations,overlaps,requests";
+
 /// The lengths of a long round, in milliseconds. A round should outlast the system's timeouts, which are unknown.
 const SCALES_MS: [u64; 16] =
     [300, 300, 700, 700, 700, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 2_000, 2_000, 5_000];
