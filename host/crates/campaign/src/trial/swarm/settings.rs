@@ -21,11 +21,22 @@ fn settings(spec: &TestSpec, test: &Test) -> Vec<String> {
         options.shift_remove("latency-dist");
     }
     let cluster = [counted(test.options.nodes.len(), "node"), counted(test.options.concurrency, "client")];
-    cluster.into_iter().chain(options.iter().map(|(name, value)| describe(name, value))).collect()
+    // A plugin can have many settings, which would hide the latency and the faults if they came first.
+    let mut options: Vec<_> = options.iter().collect();
+    options.sort_by_key(|(name, _)| node_setting(name).is_some());
+    cluster.into_iter().chain(options.into_iter().map(|(name, value)| describe(name, value))).collect()
+}
+
+/// The key of an option that is a plugin's setting or a program's environment variable.
+fn node_setting(name: &str) -> Option<&str> {
+    name.strip_prefix("set ").or_else(|| name.strip_prefix("env "))
 }
 
 /// Shows an option with the name of its flag and its unit. Options without a flag get a phrase.
 fn describe(name: &str, value: &Value) -> String {
+    if let Some(key) = node_setting(name) {
+        return format!("{key}={}", text(value));
+    }
     let unit = match name {
         "rounds-ms" => return format!("sparse load in rounds of {value} ms"),
         "delays" => return "delayed links".to_owned(),
@@ -93,8 +104,10 @@ mod tests {
             assert!(settings.contains(expected), "{settings}");
         }
         assert!(!settings.contains("values") && !settings.contains("pause"), "{settings}");
-        let (settings, _) = describe_run("-w lin-kv", |test| test.variation.rounds.is_some());
+        let (settings, _) =
+            describe_run("-w lin-kv --vary batch=7,7", |test| test.variation.rounds.is_some());
         assert!(settings.contains("values 1000") && settings.contains("sparse load"), "{settings}");
+        assert!(settings.ends_with(", batch=7"), "{settings}");
         assert!(!settings.contains("rate") && !settings.contains("key-count"), "{settings}");
     }
 }
