@@ -19,6 +19,7 @@ pub mod units;
 mod versions;
 
 pub use self::ignored::Ignored;
+pub(super) use self::option_set::text as argument_text;
 pub use self::option_set::{OptionSet, Options, Schema};
 pub use self::options::{Concurrency, LivenessMode, TestOptions, setting};
 pub use self::shell::SpecError;

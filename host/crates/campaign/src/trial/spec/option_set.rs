@@ -132,7 +132,7 @@ fn is_absent(value: &Value) -> bool {
 }
 
 /// A value in command-line notation.
-fn text(value: &Value) -> String {
+pub(in crate::trial) fn text(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         Value::Array(pair) => pair.iter().map(text).collect::<Vec<_>>().join("="),

@@ -4,7 +4,7 @@ use glomers_report::findings::counted;
 use glomers_simulator::Test;
 use serde_json::Value;
 
-use crate::trial::spec::TestSpec;
+use crate::trial::spec::{TestSpec, argument_text};
 
 /// The settings in which `test` differs from `base`, which has only the flags of `spec`, as one line.
 pub fn randomized_settings(spec: &TestSpec, base: &Test, test: &Test) -> Option<String> {
@@ -53,10 +53,8 @@ fn describe(name: &str, value: &Value) -> String {
 
 fn text(value: &Value) -> String {
     match value {
-        Value::String(text) => text.clone(),
-        Value::Array(items) => items.iter().map(text).collect::<Vec<_>>().join(","),
-        // Unlike JSON, Rust prints a whole number without a fraction.
-        _ => value.as_f64().map_or_else(|| value.to_string(), |number| number.to_string()),
+        Value::Array(items) => items.iter().map(argument_text).collect::<Vec<_>>().join(","),
+        _ => argument_text(value),
     }
 }
 
