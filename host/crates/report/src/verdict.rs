@@ -7,7 +7,7 @@ use glomers_checker::history::History;
 use glomers_protocol::excerpt;
 use glomers_simulator::results::{Results, Verdict};
 
-use super::findings::{Groups, line};
+use super::findings::{Groups, counted, line};
 
 /// What is known about a run besides its results.
 pub struct Occasion<'a> {
@@ -149,8 +149,8 @@ pub fn findings(
 pub fn operation_counts(stats: &StatsResult) -> String {
     let (counts, staged) = (&stats.total, stats.staged_count);
     format!(
-        "{} operations: {} ok, {} failed, {} of unknown outcome",
-        counts.count - staged,
+        "{}: {} ok, {} failed, {} of unknown outcome",
+        counted(counts.count - staged, "operation"),
         counts.ok_count,
         counts.fail_count,
         counts.info_count - staged,

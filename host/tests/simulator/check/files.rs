@@ -109,7 +109,7 @@ fn programs_find_operations_in_the_file_again() {
 fn outcomes_are_counted_unless_all_operations_succeeded() {
     let counts = |workload: &str, history: &str| {
         let stdout = judged(&["-", "-w", workload], history).1;
-        stdout.lines().find_map(|line| line.contains(" operations: ").then(|| line.trim().to_owned()))
+        stdout.lines().find_map(|line| line.contains(" ok, ").then(|| line.trim().to_owned()))
     };
     let write = pair("write", "1", "1");
     assert_eq!(counts("register", &write), None);
@@ -118,6 +118,7 @@ fn outcomes_are_counted_unless_all_operations_succeeded() {
         counts("register", &format!("{write}{failed}{incomplete}")).unwrap(),
         "3 operations: 1 ok, 1 failed, 1 of unknown outcome"
     );
+    assert_eq!(counts("register", &failed).unwrap(), "1 operation: 0 ok, 1 failed, 0 of unknown outcome");
     let send = pair("send", r#"[[:send "k" 1]]"#, r#"[[:send "k" [0 1]]]"#);
     let crash = pair("crash", "nil", "nil").replace(":ok", ":info");
     assert_eq!(counts("kafka", &(send + &crash)), None, "the test crashes clients on purpose");
