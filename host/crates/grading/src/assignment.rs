@@ -352,7 +352,8 @@ impl<'s> Assignment<'s> {
         contenders
     }
 
-    /// Whether a candidate that may be only a module runs as a node for this challenge, correctly or not.
+    /// Whether a candidate that may be only a library module also runs as a node for this challenge. It
+    /// counts even if its operations fail, as long as its path or source names the workload.
     fn runs_alone(&self, contender: &Contender, challenge: &'static Challenge) -> bool {
         let (Candidate { hint, mentions, .. }, number) = (&contender.candidate, challenge.number());
         let is_meant = hint.number == Some(number) || *mentions == [number];

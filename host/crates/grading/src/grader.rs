@@ -32,9 +32,9 @@ const HEAD_START: u64 = 4;
 /// A short run, which shows whether a program that has failed on a single node works at all in a cluster.
 const SCREENING: Series = Series { flags: "--time-limit 1 --rate 20", has_targets: false, ..MAIN };
 
-/// Grades solutions.
+/// Runs the tests of a challenge on a solution, and turns their results into a row.
 pub(super) struct Grader<'a> {
-    /// The value of `--seeds`.
+    /// The number of seeds that the user requested with `--seeds`.
     pub seeds: u64,
     pub slots: &'a Slots,
     pub frontend: &'a dyn Frontend,
@@ -334,7 +334,7 @@ impl Grader<'_> {
         let test = Test { given_up, ..trial.test_of(job.test.seed?) };
         let mut on_progress = |progress: Progress| {
             self.frontend.on_progress(challenge, solution, &progress);
-            // Progress reports from before the load have no operations.
+            // Check the operation count too, because progress is also reported before the load begins.
             let is_under_way = progress.ops > 0 && progress.time_ns >= test.time_limit_ns / HEAD_START;
             match role {
                 _ if solution.is_native() => {}

@@ -25,7 +25,7 @@ pub struct Challenge {
     pub targets: &'static [Target],
     /// Metrics that are shown and have no target.
     pub metrics: &'static [Figure],
-    /// The partitions of the main run.
+    /// The pattern of network partitions that the main run's seed must produce.
     pub(super) pattern: Pattern,
     /// Short runs that precede the main run, because they find a common bug at a small part of its cost.
     pub(super) first: &'static [Series],
@@ -40,7 +40,7 @@ pub(super) struct Series {
     pub circumstances: &'static str,
     /// Flags that replace or extend those of the challenge.
     pub flags: &'static str,
-    /// The partitions that the runs have.
+    /// The pattern of network partitions that each run's seed must produce.
     pub pattern: Pattern,
     pub seeds: u64,
     /// Whether the challenge's targets are measured.
@@ -109,14 +109,15 @@ pub(super) const MAIN: Series = Series {
     suspicion: None,
 };
 
-/// Delays nodes as a busy machine does (spec §19.7).
+/// A series with scheduling jitter, which delays nodes as a busy machine does (spec §19.7).
 pub(super) const BUSY: Series =
     Series { circumstances: " on a busy machine", flags: "--scheduling-jitter 50", ..MAIN };
 
 const PARTITIONED: Series =
     Series { circumstances: " under partitions", pattern: Pattern::Long, has_targets: false, ..MAIN };
 
-/// Exposes a limit on retries. The longer load gives an exponential back-off the time to recover.
+/// A series with the longest partition, which exposes a node that stops retrying. Its load is longer, so that
+/// an exponential back-off has time to recover.
 const LONGEST_PARTITION: Series = Series {
     circumstances: " after a long partition",
     flags: "--rate 10 --time-limit 32",
@@ -124,8 +125,8 @@ const LONGEST_PARTITION: Series = Series {
     ..PARTITIONED
 };
 
-/// Exposes nodes that repair a loss only when something new arrives. At this rate, the load often ends with a
-/// quiet second.
+/// A series whose partition lasts until the load ends. It exposes nodes that repair a loss only when a new
+/// value arrives. At this rate, the load often ends with a quiet second.
 const LATE_PARTITION: Series = Series {
     circumstances: " after a late partition",
     flags: "--rate 2 --time-limit 8",
@@ -134,11 +135,11 @@ const LATE_PARTITION: Series = Series {
     ..PARTITIONED
 };
 
-/// Exposes retries that are not idempotent.
+/// A series with one-way partitions, which lose replies and so expose retries that are not idempotent.
 const LOST_REPLIES: Series = Series { flags: "--time-limit 8", pattern: Pattern::OneWay, ..MAIN };
 
-/// Exposes stale final reads. Only final reads are checked, and staleness is random, so this series makes
-/// many short runs.
+/// A series of many short runs, which exposes stale final reads. It needs many because only the final reads
+/// are checked, and staleness is random.
 const FINAL_READS: Series =
     Series { flags: "--time-limit 0.5", seeds: 24, demand: Demand::NoAnomalyInAllSeeds, ..MAIN };
 
@@ -147,24 +148,24 @@ const FINAL_READS: Series =
 /// cheap, each series provokes one kind of bug with few operations.
 const SEARCH: Series = Series { has_targets: false, demand: Demand::NoAnomaly, ..MAIN };
 
-/// Exposes races with `init`, and values that are never flushed. These bugs show only at the start or end of
-/// a run, so many short runs find them cheaply. The challenge's other runs add further trials.
+/// A series of many short runs. It cheaply exposes races with `init` and values that are never flushed,
+/// because these bugs show only at the start or end of a run. The challenge's other runs add further trials.
 const SHORT: Series = Series { circumstances: " in a short run", seeds: 12, ..SEARCH };
 
-/// Exposes races between concurrent requests, which overlap only at a high request rate.
+/// A series with a high request rate, which makes requests overlap and so exposes races between them.
 const DENSE: Series = Series { circumstances: " under a dense load", ..SEARCH };
 
-/// Widens the window between an RPC and its reply. A round trip takes at most 40 ms, which is below the usual
-/// timeouts. The load is long enough for a slow timer, and small enough for a node that stores one value at a
-/// time.
+/// A series with latency, which widens the window between an RPC and its reply. A round trip takes at most 40
+/// ms, which is below the usual timeouts. The load is long enough for a slow timer, and small enough for a
+/// node that stores one value at a time.
 const SLOW_NETWORK: Series = Series {
     circumstances: " with 10 ms of latency",
     flags: "--latency 10 --latency-dist uniform --time-limit 5",
     ..SEARCH
 };
 
-/// Exposes mistakes at the start and end of a partition. A back-off that doubles for 8 s still retries before
-/// the final reads.
+/// A series with frequent partitions, which exposes mistakes at their start and end. A back-off that doubles
+/// for 8 s still retries before the final reads.
 const FLAPPING: Series = Series {
     circumstances: " under frequent partitions",
     flags: "--latency 10 --latency-dist uniform --time-limit 8 --rate 20 --nemesis-interval 1",
@@ -173,10 +174,12 @@ const FLAPPING: Series = Series {
     ..SEARCH
 };
 
-/// Exposes a limit on retries, and a node that needs its peers in order to start.
+/// A series that starts under a partition. It exposes a limit on retries, and a node that needs its peers in
+/// order to start.
 const ISOLATED_START: Series = Series { demand: Demand::NoAnomaly, ..LONGEST_PARTITION };
 
-/// Exposes a node that confuses a value with its position in a list, or with its offset in a log.
+/// A series with non-consecutive values. It exposes a node that confuses a value with its position in a list,
+/// or with its offset in a log.
 const SCATTERED: Series =
     Series { flags: "--scattered-values --rate 20 --time-limit 1", demand: Demand::Nothing, ..SEARCH };
 
@@ -199,8 +202,8 @@ const EFFICIENT_BROADCAST: &[Series] = &[
     Series { flags: "--time-limit 0.3", seeds: 6, ..SHORT },
 ];
 
-/// Makes sends and polls contend for one key. With the default flags, most polls are for keys that no client
-/// writes any more.
+/// A series in which sends and polls contend for one key. With the default flags, most polls are for keys
+/// that no client writes any more.
 const BUSY_LOG: Series = Series {
     circumstances: " when all clients use one key",
     flags: "--key-count 1 --max-writes-per-key 200 --time-limit 2.5",
@@ -211,14 +214,15 @@ const BUSY_LOG: Series = Series {
 
 const SHARED_LOG: &[Series] = &[Series { flags: "--time-limit 0.03", ..SHORT }, BUSY_LOG];
 
-/// Exposes isolation anomalies with long transactions that conflict on a few keys.
+/// A series of long transactions that conflict on a few keys, which exposes isolation anomalies.
 const CONFLICTS: Series =
     Series { flags: "--key-count 2 --max-txn-length 8 --rate 20000 --time-limit 0.06", ..DENSE };
 
 const REPLICATED_TRANSACTIONS: &[Series] = &[
     Series { flags: "--time-limit 0.01", ..SHORT },
     CONFLICTS,
-    // The keys stay in use, so that writes which arrive late are still read.
+    // The high limit on writes per key keeps the keys in use, so that writes which arrive late are still
+    // read.
     Series {
         flags: "--latency 10 --latency-dist uniform --time-limit 8 --rate 60 --nemesis-interval 1 --max-txn-length 8 --max-writes-per-key 10000",
         seeds: 2,
@@ -263,7 +267,8 @@ impl Challenge {
         self.id.chars().nth(1)
     }
 
-    /// The run with scattered values, if the workload's own values are consecutive.
+    /// The series that replaces consecutive values with scattered ones, if this workload's values are
+    /// consecutive.
     pub(super) fn scattered(&self) -> Option<Series> {
         matches!(self.number(), 3 | 5 | 6).then_some(SCATTERED)
     }
@@ -318,7 +323,7 @@ pub const CHALLENGES: &[Challenge] = &[
         title: "Echo",
         plugin: "echo",
         flags: "-w echo --node-count 1 --time-limit 10",
-        // Maelstrom accepts a node that leaves requests unanswered.
+        // Use the strict checks, because Maelstrom accepts an echo node that leaves requests unanswered.
         is_strict: true,
         further: &[Series { flags: "--rate 1000 --time-limit 1", ..DENSE }],
         ..PLAIN

@@ -23,7 +23,7 @@ use crate::{Frontend, Summary};
 
 /// Finds, builds and grades solutions.
 pub struct Pipeline<'a> {
-    /// The value of `--seeds`.
+    /// The number of seeds that the user requested with `--seeds`.
     pub seeds: u64,
     /// Resolves names and receives the progress.
     pub frontend: &'a dyn Frontend,
@@ -90,7 +90,8 @@ impl Pipeline<'_> {
             let (builds, are_built) = Promise::new();
             let started = RefCell::new(Vec::<(Entry, Awaited<Grade>, _)>::new());
             let submit = |entry: &Entry| {
-                // The build error of a solution from the command line is the error of the whole command.
+                // Report a blocked solution only if it came from the repository. If the command line named
+                // it, its build error fails the whole command instead.
                 if let (Origin::Repository, Some(solution), Some(obstacle)) =
                     (origin, &entry.solution, &entry.obstacle)
                 {

@@ -168,7 +168,8 @@ impl Row {
         }
     }
 
-    /// The row of a stored pass. `test` is any test of the solution.
+    /// Rebuilds a row from a cached pass. `test` can be any test of the solution, because the cached flags
+    /// and seed replace its own.
     pub(crate) fn of_pass(
         challenge: &'static Challenge,
         solution: &Solution,
@@ -288,7 +289,7 @@ impl Row {
         Row { replay: frontend.replay_command(&self.test_of(run)), shown: Some(run.clone()), ..self }
     }
 
-    /// The flags of a run, with the targets that apply to it.
+    /// The test arguments of a run, with the challenge's targets if the run's series measures them.
     fn test_of(&self, run: &Run) -> Invocation {
         let mut test = run.test.clone();
         if run.series.has_targets {

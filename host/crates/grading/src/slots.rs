@@ -103,7 +103,7 @@ impl Slots {
         Reservation { slots: self, count }
     }
 
-    /// Whether two runs have ever overlapped.
+    /// Whether two runs have ever held slots at the same time, and so may have competed for the CPU.
     pub fn has_been_shared(&self) -> bool {
         self.has_been_shared.load(Relaxed)
     }

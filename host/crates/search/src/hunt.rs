@@ -36,9 +36,9 @@ use super::{MAX_EVENTS, Outcome, Runner};
 /// The number of runs that are planned together, before any of their results is known.
 const BATCH_RUNS: u64 = 16;
 
-/// After each this many runs, one more run of every batch becomes a continuation, up to half of the batch.
-/// A fresh run costs half as much and finds most bugs sooner, so deep bugs get their share only as the hunt
-/// rules out shallow ones.
+/// The number of runs after which each batch gets one more continuation, up to half of the batch. A fresh run
+/// costs half as much and finds most bugs sooner, so the search for deep bugs grows only as the hunt rules
+/// out shallow ones.
 const RUNS_PER_CONTINUATION: u64 = 128;
 
 /// The most alternative runs to keep for a problem. Any of them may shrink further than the first one did.
@@ -148,7 +148,7 @@ pub struct Found {
 struct RunSummary {
     events: u64,
     operations: u64,
-    /// The situations from which the run can be continued.
+    /// The states that the run reached, from which a later run can branch with another seed.
     visits: Vec<Visit>,
     /// Whether the workload's checker and the invariants have come to a verdict.
     is_judged: bool,
@@ -197,7 +197,7 @@ impl<'a> Hunt<'a> {
         self.order = Order::postponing(expensive, first, self.shard);
     }
 
-    /// Shows all further runs to `observer`.
+    /// Registers a callback that receives every later run and its outcome.
     pub fn observe(&mut self, observer: Observer<'a>) {
         self.observer = observer;
     }
@@ -252,7 +252,7 @@ impl<'a> Hunt<'a> {
         found
     }
 
-    /// Chooses the run at this place of the next batch. Every kind of run uses up one seed.
+    /// Chooses the run at index `place` of the next batch. Every kind of run uses up one seed.
     fn plan(&mut self, place: u64) -> Attempt {
         let position = self.tally.next.wrapping_add(place * self.shard.count());
         let seed = self.order.seed_at(position);
@@ -323,10 +323,11 @@ impl<'a> Hunt<'a> {
     }
 }
 
-/// Whether the run at this place of a batch continues another, in a hunt that has completed `runs` runs.
+/// Whether the run at index `place` of a batch branches from an earlier run, in a hunt that has completed
+/// `runs` runs.
 fn is_continuation(place: u64, runs: u64) -> bool {
-    // The places are taken in the order 15, 11, 7, 3, 14 and so on. That spreads them over the batch, and
-    // spares the first two, which are for high-volume runs and postponed seeds.
+    // The indices are used in the order 15, 11, 7, 3, 14 and so on. That spreads the continuations over the
+    // batch, and spares the first two runs, which are for high volumes and postponed seeds.
     let rank = BATCH_RUNS - 1 - (place % 4 * 4 + place / 4);
     rank < (runs / RUNS_PER_CONTINUATION).min(BATCH_RUNS / 2)
 }
@@ -353,7 +354,8 @@ impl RunSummary {
         // Ignore the warnings that a hunt causes itself, with runs that are very short or reach the event
         // limit.
         let is_relevant = |doubt: &&Finding| doubt.kind != Anomaly::NothingJudged && run.events < MAX_EVENTS;
-        // Under the sparse load of rounds, it means nothing that some operation did not succeed.
+        // Runs with fault rounds send few requests, so a kind of operation may never succeed by chance.
+        // Ignore that finding.
         let is_sparse =
             |doubt: &&Finding| test.variation.rounds.is_some() && doubt.kind.is_mere_unavailability();
         let doubts = results.doubts().filter(is_relevant).filter(|doubt| !is_sparse(doubt));

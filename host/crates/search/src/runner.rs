@@ -9,13 +9,13 @@ use glomers_simulator::{Run, Test};
 
 /// Runs variants of one test on one subject, from any thread.
 pub trait Runner: Sync {
-    /// The test before any seed has varied it.
+    /// The base test, before swarm testing has randomized its options for a seed.
     fn test(&self) -> &Test;
 
-    /// The test with the configuration that `seed` chooses.
+    /// The base test with the options that swarm testing draws from `seed`.
     fn test_of(&self, seed: Seed) -> Test;
 
-    /// The test of `seed`, in which another seed takes over at each of `branches`.
+    /// Like `test_of`, but the run switches to another seed at each of `branches`.
     fn continuation_of(&self, seed: Seed, branches: &[Branch]) -> Test;
 
     /// Derives from `seed` a seed whose test has a high volume of operations. Returns `None` if the load is

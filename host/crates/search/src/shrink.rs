@@ -104,7 +104,7 @@ pub struct Shrinker<'a> {
     runs: AtomicUsize,
     attempts: Attempts,
     best: Candidate,
-    /// The messages, turns, syncs and crashes that the schedule of `best` refers to by number.
+    /// The messages, scheduling delays, syncs and crashes that the schedule of `best` refers to by number.
     numbering: Numbering,
 }
 
@@ -214,7 +214,7 @@ impl<'a> Shrinker<'a> {
     /// Shrinks until no entry can be removed, or until `is_over` returns true.
     pub fn shrink(mut self) -> Shrunk {
         let first = self.best.clone();
-        // Invariants slow every run down.
+        // Skip the invariants unless one of them is the problem, because they slow every run down.
         let skips_invariants =
             first.test.variation.samples_states && self.problem.kind != Anomaly::BrokenInvariant;
         if skips_invariants {
@@ -232,8 +232,8 @@ impl<'a> Shrinker<'a> {
         Shrunk { candidate: self.best, runs: self.runs.into_inner(), is_minimal }
     }
 
-    /// Shrinks with a short recovery time. The result only counts if it also fails with the full one: it may
-    /// be merely slow.
+    /// Shrinks with a short recovery time, which is faster. The result is kept only if it also fails with the
+    /// full time, because the cluster may be merely slow.
     fn reduce_with_short_recovery(&mut self) {
         let first = self.best.clone();
         let recovery_time_ns = first.test.liveness.recovery_time_ns;
@@ -321,7 +321,8 @@ impl<'a> Shrinker<'a> {
     ) -> Option<(Candidate, Numbering)> {
         let aims = match fingerprints.iter().flatten().count() {
             _ if !self.attempts.are_parallel() => 0,
-            // With this many targets, further passes are unlikely to hit them all.
+            // Retarget only once if there are many message faults, because further passes are unlikely to
+            // match them all.
             count if count > 2 * MAX_AIMS => 1,
             count => count.clamp(1, MAX_AIMS),
         };
@@ -443,7 +444,7 @@ impl<'a> Shrinker<'a> {
             let pieces = (0..count).map(|nth| self.best.without(start_of(nth + 1)..start_of(nth)));
             let gone = self.take_first(pieces.collect());
             is_smaller |= gone.is_some();
-            // Aiming message faults at a changed run can drop further entries.
+            // Clamp the index, because retargeting the message faults can remove further entries.
             end = start_of(gone.map_or(count, |place| place + 1)).min(self.best.entries.len());
         }
         is_smaller
@@ -489,8 +490,8 @@ impl<'a> Shrinker<'a> {
         true
     }
 
-    /// Replaces a fault with the losses that it caused, if the run then gets by with no more entries. Returns
-    /// whether it did.
+    /// Replaces a fault with the message losses that it caused, if the schedule then shrinks to no more
+    /// entries than before. Returns whether it did.
     fn replace_faults(&mut self) -> bool {
         if self.best.size().is_small() || !self.attempts.are_parallel() {
             return false;

@@ -26,19 +26,20 @@ const NS_PER_S: u64 = 1_000_000_000;
 /// The number of intervals into which the first samples divide the run.
 const INITIAL_INTERVALS: usize = 16;
 
-/// The number of continuations that are run from a moment at a time. The start of the run is the baseline,
-/// and gets `BASELINE_TRIALS`.
+/// How many continuations one batch runs from one point of the failing run. The start of the run is the
+/// baseline, and gets `BASELINE_TRIALS`.
 const BATCH: usize = 8;
 const BASELINE_TRIALS: usize = 32;
 
-/// The number of moments that are sampled in parallel. It affects the result, so it must not depend on the
-/// number of cores.
+/// How many points of the failing run are sampled in parallel. It affects the result, so it must not depend
+/// on the number of cores.
 const PARALLEL_MOMENTS: usize = 9;
 
-/// The least difference in probability that is worth looking into.
+/// The smallest change in failure probability between two neighbouring samples that gets further sampling.
 const LEAST_STEP: f64 = 0.15;
 
-/// The most continuations to run on each side of a step, to decide whether it is a jump.
+/// The most continuations to run on each side of a change in failure probability, to decide whether it is
+/// significant.
 const MAX_STEP_TRIALS: usize = 128;
 
 /// The z-scores of the reported confidence interval (95%), and of the intervals that must be disjoint at a
@@ -69,7 +70,7 @@ pub struct Prospects<'a> {
     tallies: BTreeMap<usize, Tally>,
 }
 
-/// A moment from which continuations have been run.
+/// A point in the failing run, with the results of the continuations that started there.
 #[derive(Clone, Copy)]
 struct Sample {
     place: usize,
@@ -107,7 +108,7 @@ impl<'a> Prospects<'a> {
     /// Runs about `futures` continuations. Stops early if the curve is resolved, or if `is_over` returns
     /// true. Calls `progress` with the number so far.
     pub fn explore(&mut self, futures: usize, is_over: &(dyn Fn() -> bool + Sync), progress: &dyn Fn(usize)) {
-        // Sample the start first. If every continuation from there fails, no moment is decisive.
+        // Sample the start first. If every continuation from there fails, no later event can be the cause.
         while self.tallies.get(&0).is_none_or(|tally| tally.trials < BASELINE_TRIALS)
             && self.futures() < futures
             && !is_over()
@@ -135,7 +136,7 @@ impl<'a> Prospects<'a> {
         self.tallies.values().map(|tally| tally.trials).sum()
     }
 
-    /// Runs a batch of continuations from each of these moments.
+    /// Runs a batch of continuations from each of `places`, which are indices into `moments`.
     fn run_batches(&mut self, places: &[usize], is_over: &(dyn Fn() -> bool + Sync)) {
         let done = |place: &usize| self.tallies.get(place).map_or(0, |tally| tally.trials);
         let all: Vec<_> = places
@@ -177,7 +178,7 @@ impl<'a> Prospects<'a> {
         samples.map(|((place, tally), segment)| Sample { place: *place, tally: *tally, segment }).collect()
     }
 
-    /// The moments to sample next, those at the largest changes in probability first.
+    /// The indices of the event times to sample next, starting where the failure probability changes most.
     fn next(&self) -> Vec<usize> {
         let samples = self.samples();
         let mut steps: Vec<_> =
@@ -195,8 +196,8 @@ impl<'a> Prospects<'a> {
         next
     }
 
-    /// The moments that locate a step more precisely: some between its two samples, or those two if they are
-    /// adjacent.
+    /// The indices of the event times that locate a change in failure probability more precisely: some
+    /// between its two samples, or those two if they are adjacent.
     fn within_step(&self, samples: &[Sample], step: usize) -> Vec<usize> {
         let [left, right] = [samples[step - 1], samples[step]];
         let length = right.place - left.place;
@@ -285,7 +286,8 @@ fn shown_ns(outcome: &Outcome, problem: &Problem) -> Option<u64> {
     Some(shown.min()?.min(run.load_ended_ns))
 }
 
-/// The distinct times of the load's turns, messages and faults, up to `until_ns`.
+/// The distinct times at which a node ran, a message moved or a fault began or ended, from the start of the
+/// load up to `until_ns`.
 fn moments(run: &Run, until_ns: u64) -> Vec<u64> {
     let turns = run.turns.iter().map(|turn| turn.time_ns);
     let messages = run.journal.moments().map(|moment| moment.time_ns);

@@ -150,7 +150,8 @@ pub trait Cluster {
     /// The time at which a node's next timer is due.
     fn next_alarm_ns(&mut self, node: usize) -> Option<u64>;
 
-    /// False if [`Cluster::drain`] would hand over nothing. The event loop asks this twice for each event.
+    /// Returns false if [`Cluster::drain`] would produce no output. It must be cheap, because the event loop
+    /// calls it twice for each event.
     fn may_have_output(&self) -> bool {
         true
     }

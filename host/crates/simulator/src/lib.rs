@@ -254,7 +254,7 @@ pub struct Run {
     pub load_ended_ns: u64,
     /// When the run ended, on its own clock.
     pub ended_ns: u64,
-    /// How many events the run took.
+    /// The number of events that the simulator processed.
     pub events: u64,
     /// Why the run was aborted, if it was. An aborted run has no verdict.
     pub aborted: Option<Aborted>,

@@ -91,7 +91,7 @@ pub(crate) fn has_timed_out(begin: &Outline<'_>, end: &Outline<'_>) -> bool {
     end.kind != Kind::Ok && end.time_ns.saturating_sub(begin.time_ns) >= RPC_TIMEOUT_NS
 }
 
-/// Where the history of a run has repeated final reads. Each field is the index of an invocation.
+/// The positions of the repeated final reads in a run's history. Each field is the index of an invocation.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Repetition {
     /// The start of the original final reads.

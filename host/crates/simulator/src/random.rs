@@ -109,7 +109,7 @@ impl Probability {
         self.0
     }
 
-    /// The higher of the two.
+    /// Returns the higher of the two probabilities.
     pub fn max(self, other: Probability) -> Probability {
         Probability(self.0.max(other.0))
     }

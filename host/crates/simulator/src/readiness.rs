@@ -232,7 +232,8 @@ impl Failure {
                 cause.advice().into_iter().chain(also(others, "did not reply")).collect()
             }
             Failure::Storm { dest, is_timeless, .. } if services::NAMES.contains(&&**dest) => {
-                // The remedy depends on the service's replies, so the details give it.
+                // Give no general advice, because the fix depends on the service's replies, which the details
+                // quote.
                 Vec::from_iter(is_timeless.then(|| "--latency 10 makes each message take time".to_owned()))
             }
             Failure::Storm { is_timeless, .. } => {

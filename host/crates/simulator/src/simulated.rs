@@ -202,7 +202,7 @@ impl Simulated {
         self.skew.map_or(self.now_ns, |(skew, since_ns)| skew.reading_ns(self.now_ns, since_ns))
     }
 
-    /// Advances the cluster's wall clock, if the node has read it.
+    /// Copies this node's view of the wall clock to the cluster's `shared` one, if the node has read it.
     fn update(&mut self, shared: &mut Option<WallClock>) {
         if std::mem::take(&mut self.has_read_wall_clock) {
             *shared = self.wall_clock;

@@ -13,7 +13,7 @@ use super::run_model::RunModel;
 #[cfg(feature = "wasm")]
 use super::versions::Versions;
 
-/// One in this many seeds times its requests.
+/// One in this many seeds uses [`Strategy::Requests`], if that strategy is enabled.
 const TIMED_ONE_IN: u32 = 3;
 
 /// A way to steer runs towards bugs.
@@ -193,7 +193,7 @@ pub struct Branch {
 pub struct Variation {
     /// If rounds replace the steady load and the nemesis, the length of a long round in milliseconds.
     pub rounds: Option<u64>,
-    /// Whether a message between nodes that is due after its receiver's restart arrives.
+    /// Whether a message between nodes is still delivered if its receiver restarts while it is in flight.
     pub keeps_in_flight: bool,
     /// Nodes whose timers are late, each with the factor by which its waits are longer.
     pub slow_timers: Vec<(String, u32)>,
@@ -236,13 +236,14 @@ pub struct Variation {
     /// Whether the run only measures the failover time, instead of applying a load.
     #[doc(hidden)]
     pub measures_failover: bool,
-    /// Whether swaps also hit open calls and all nodes at once, and return to the first plugin.
+    /// Whether swaps also happen during open calls and on all nodes at once, and may go back to the first
+    /// plugin.
     #[doc(hidden)]
     pub varies_swaps: bool,
     /// The version of the rules that apply to every run.
     #[doc(hidden)]
     pub model: RunModel,
-    /// The plugins besides the main one.
+    /// The other plugins of the run: those with which some nodes start, and the upgrade.
     #[cfg(feature = "wasm")]
     pub versions: Versions,
 }

@@ -27,7 +27,7 @@ impl PartialEq for Version {
 
 impl Eq for Version {}
 
-/// The plugins of a run besides the main one.
+/// The plugins that a run uses in addition to the main one, for mixed versions and upgrades.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Versions {

@@ -122,7 +122,7 @@ impl<'t> Package<'t> {
             untagged.standing = Standing::Fallback;
         }
         programs.extend(variants);
-        // A `main` for another platform is a part of the same program.
+        // A `main` for another platform belongs to the same program, so do not list it as an excluded one.
         excluded.retain(|main| mains.is_empty() || !self.files.is_for_other_platform(main));
         [programs, excluded.iter().map(|main| self.file_program(main)).collect()]
     }

@@ -128,7 +128,7 @@ impl<'t> Manifest<'t> {
         found
     }
 
-    /// The features that are named after a challenge, and that the code has a solution for.
+    /// The Cargo features whose name refers to a challenge that the crate's code implements.
     fn challenge_features(&self, tree: &Tree) -> Vec<(&str, Hint)> {
         let code = || tree.with_extension(&["rs"]);
         let is_mentioned = |reply: &str| code().any(|file| file.mentions(reply));

@@ -41,14 +41,14 @@ impl Swaps {
         Ok(["--plugin".into(), link.into(), "--report-swaps".into()])
     }
 
-    /// Prepares a swap to the successor. Returns whether the node must get the signal.
+    /// Points a node's symlink at the successor plugin. Returns whether the node must be signalled to swap.
     pub fn forward(&mut self, node: usize, again: bool) -> io::Result<bool> {
         let was_returning = mem::take(&mut self.nodes[node].is_returning);
         let is_needed = again || was_returning || !self.nodes[node].runs_successor;
         self.link(node, true).map(|_| is_needed)
     }
 
-    /// Prepares a swap to the first plugin. Returns whether the node must get the signal.
+    /// Points a node's symlink back at its first plugin. Returns whether the node must be signalled to swap.
     pub fn back(&mut self, node: usize) -> io::Result<bool> {
         if !self.nodes[node].runs_successor {
             return Ok(false);
@@ -97,7 +97,8 @@ impl Swaps {
         None
     }
 
-    /// Notes that a node's running version has ended.
+    /// Handles the end of a node's running plugin version, and records an incident if it had crashed without
+    /// recovering.
     pub fn end(&mut self, node: usize) {
         let crash = self.nodes[node].crash.take();
         self.incidents.extend(crash.map(|crash| (node, SwapIncident::Stopped(death(crash), None))));

@@ -8,14 +8,14 @@ use glomers_simulator::nemesis::{Fault, Span};
 const SLOWDOWNS: [Fault; 2] = [Fault::SlowDisk, Fault::Slow];
 const OUTAGES: [Fault; 4] = [Fault::Partition, Fault::Kill, Fault::KillProcess, Fault::Pause];
 
-/// The names of a slowdown and an outage.
+/// A pair of fault names: one that slows a node down, and one that takes another node out.
 pub type Combination = [&'static str; 2];
 
 fn all() -> impl Iterator<Item = [Fault; 2]> {
     SLOWDOWNS.into_iter().flat_map(|slowdown| OUTAGES.map(|outage| [slowdown, outage]))
 }
 
-/// The combinations that the faults and the nodes of a test allow.
+/// The pairs of a slowdown and an outage that `test` can inject. A single node allows none.
 pub(super) fn possible(test: &Test) -> BTreeSet<Combination> {
     let faults = test.all_faults();
     let is_possible =
@@ -23,7 +23,7 @@ pub(super) fn possible(test: &Test) -> BTreeSet<Combination> {
     all().filter(is_possible).map(|pair| pair.map(Fault::as_str)).collect()
 }
 
-/// The combinations among the faults of a run.
+/// The pairs of a slowdown and an outage that overlapped on different nodes in a run.
 pub(super) fn reached(spans: &[Span]) -> Vec<Combination> {
     let named = |name: &'static str| spans.iter().filter(move |span| span.family == name);
     let is_reached = |&[slowdown, outage]: &Combination| {

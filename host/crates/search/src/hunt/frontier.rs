@@ -25,7 +25,8 @@ const MAX_BRANCHES: usize = 6;
 /// The approximate number of events that a run takes after its last branch.
 const CONTINUATION_EVENTS: u64 = 600;
 
-/// The situations that runs have reached.
+/// The situations (assertions and message patterns) that runs have reached, each with a run from which the
+/// hunt can continue.
 #[derive(Default)]
 pub(super) struct Frontier {
     classes: BTreeMap<Class, Situations>,
@@ -45,7 +46,7 @@ struct Situation {
     least_cost: u64,
 }
 
-/// A run that reaches a situation.
+/// A run that reaches a situation, and that a continuation replays up to that point.
 struct Example {
     attempt: Arc<Attempt>,
     time_ns: u64,
@@ -54,7 +55,8 @@ struct Example {
 }
 
 impl Frontier {
-    /// Adds the situations that a run has reached after its last branch.
+    /// Records the situations that a run reached after its last change of seed, as starting points for later
+    /// runs.
     pub fn add(&mut self, attempt: &Attempt, visits: &[Visit]) {
         if attempt.branches.len() >= MAX_BRANCHES {
             return;
@@ -67,7 +69,8 @@ impl Frontier {
             let example = Example { attempt: attempt.clone(), time_ns: visit.time_ns, cost };
             if let Some(known) = places.get(&visit.situation).map(|place| &mut all[*place]) {
                 (known.runs, known.least_cost) = (known.runs + 1, known.least_cost.min(cost));
-                // Newer examples vary the circumstances, unless they cost much more.
+                // Prefer the newer example, so that continuations start from varied states, unless it costs
+                // over 1.5 times the cheapest one.
                 if 2 * cost <= 3 * known.least_cost {
                     known.example = example;
                 }
@@ -78,8 +81,8 @@ impl Frontier {
         }
     }
 
-    /// A run that `seed` continues from a situation. The rarer and the cheaper a situation is, the likelier
-    /// it is chosen.
+    /// Plans a run that replays an earlier one up to a recorded situation, and continues with `seed`. Rare
+    /// and cheap situations are chosen more often.
     pub fn continuation(&mut self, seed: Seed) -> Option<Attempt> {
         let rng = &mut seed.stream("continuation", 0);
         let class = *self.classes.keys().copied().collect::<Vec<_>>().choose(rng)?;

@@ -40,7 +40,7 @@ impl Volume {
         }
     }
 
-    /// Whether the next run should have a high volume.
+    /// Whether the next run should have a high volume of operations.
     pub fn is_due(&self) -> bool {
         let missed: Vec<bool> =
             self.reached.values().filter(|[ordinary, _]| !ordinary).map(|[_, high]| *high).collect();

@@ -16,8 +16,8 @@ use smol_str::SmolStr;
 
 use super::Candidate;
 
-/// A node's turns and syncs are numbered as messages to these pseudo-receivers. No server can have such a
-/// name.
+/// A node's scheduling delays and syncs are numbered as messages to these pseudo-receivers. No server can
+/// have such a name.
 const TURN: &str = "\0turn";
 const SYNC: &str = "\0sync";
 
@@ -26,8 +26,8 @@ const SYNC: &str = "\0sync";
 pub(super) struct Numbering {
     /// The number of events in the run.
     pub events: u64,
-    /// The messages of each link that has a message fault, in order. A node's turns and syncs count as links
-    /// too.
+    /// The messages of each link that has a message fault, in order. A node's scheduling delays and syncs
+    /// count as links too.
     sent: HashMap<Link, Vec<Fingerprint>>,
     /// The crashes with unsynced writes, in order. Empty unless the schedule has a crash entry.
     crashes: Vec<Crash>,
@@ -107,7 +107,7 @@ impl Numbering {
         numbering
     }
 
-    /// For each entry of a candidate, the message that it disturbed in this run, if any.
+    /// For each entry of a candidate, the fingerprint of the message that it affected in this run, if any.
     pub fn fingerprints(&self, candidate: &Candidate) -> Vec<Option<Fingerprint>> {
         let fingerprint = |entry| {
             let (link, nth) = place(&candidate.test, entry)?;
@@ -116,8 +116,8 @@ impl Numbering {
         candidate.entries.iter().map(fingerprint).collect()
     }
 
-    /// Renumbers a candidate's entries for the run `now`, so that they disturb the messages `fingerprints`
-    /// and keep the same writes as in this run.
+    /// Renumbers a candidate's entries for the run `now`, so that they affect the messages in `fingerprints`,
+    /// and so that crashes keep the same writes as in this run.
     pub fn aim(
         &self,
         candidate: &Candidate,
@@ -207,7 +207,7 @@ impl Crash {
     }
 }
 
-/// The link of the message, turn or sync that an entry names, and its number on that link.
+/// The link of the message, scheduling delay or sync that an entry names, and its number on that link.
 fn place(test: &Test, entry: &Entry) -> Option<(Link, u32)> {
     let name = |place: u32| server(&test.options.nodes, place as usize).into();
     match *entry {

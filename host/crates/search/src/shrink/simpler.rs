@@ -43,8 +43,8 @@ impl Candidate {
         (1..operations).step_by(operations.div_ceil(16).max(1)).map(with).collect()
     }
 
-    /// If the message at `place` has several faults, the variants without its delay and without its
-    /// duplicate.
+    /// Returns simpler candidates for a message at `place` that has several faults: one without its delay,
+    /// and one without its duplicate.
     pub(super) fn with_simpler_fate(&self, place: usize) -> Vec<Candidate> {
         let Some(Entry::Message(Message { name, fate })) = self.entries.get(place) else { return Vec::new() };
         let with = |fate: Fate| {

@@ -19,8 +19,9 @@ const NS_PER_MS: u64 = 1_000_000;
 const MAX_LEAD_NS: u64 = 1_500 * NS_PER_MS;
 
 impl Candidate {
-    /// A random variant with fewer entries. `fingerprints` identifies the message of each entry, and the
-    /// variant is returned with its own. The caller must still retarget its message faults.
+    /// Draws a random variant of the candidate with fewer entries. `fingerprints` identifies the message of
+    /// each entry, and the result includes the variant's fingerprints. The caller must still retarget its
+    /// message faults.
     pub(super) fn variant(
         &self,
         fingerprints: &[Option<Fingerprint>],
@@ -42,7 +43,7 @@ impl Candidate {
         Some((variant, fingerprints))
     }
 
-    /// Changes something at random that may have the effect of a removed entry. No invocation is copied,
+    /// Makes a random change that may substitute for a removed schedule entry. No invocation is copied,
     /// because workloads rely on unique values.
     fn make_up_for(&mut self, removed: Entry, rng: &mut Stream) {
         let (nodes, workers) = (self.test.options.nodes.len(), self.test.options.concurrency);
@@ -86,7 +87,7 @@ impl Candidate {
         let nodes = self.test.options.nodes.len();
         let pair = [(); 2].map(|()| rng.random_range(0..nodes));
 
-        // The first operation stays if nodes wait for one before they start.
+        // Keep the first operation if the nodes' timers start only with their first message.
         let first = timed.iter().position(|(_, entry, _)| matches!(entry, Entry::Operation(_)));
         let first = first.filter(|_| !self.test.variation.starts_timers);
         let kept = timed

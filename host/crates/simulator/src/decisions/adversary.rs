@@ -37,13 +37,13 @@ const LATE_MS: Range = Range { least: 1, most: 64 };
 /// A message is rare if its node has sent this many others since the last one of its shape.
 const RARE_AFTER: u64 = 30;
 
-/// One in this many messages triggers an ambush even if it is not rare.
+/// One in this many messages triggers a targeted fault even if it is not rare.
 const TRIGGER_ONE_IN: u32 = 16;
 
 /// The traffic counts are halved after this many messages, so that they reflect recent traffic.
 const DECAY_MESSAGES: u32 = 64;
 
-/// Faults whose ambushes are skipped outside a search, because injecting them would change the runs of
+/// The faults that the adversary skips outside a search, because injecting them would change the runs of
 /// released seeds.
 const SKIPPED: [Fault; 5] = [Fault::Wipe, Fault::Corrupt, Fault::Skew, Fault::KillServer, Fault::PauseServer];
 
@@ -56,7 +56,7 @@ pub struct Options {
     pub bursts: bool,
     /// The probability that a rare message triggers a fault.
     pub ambushes: Probability,
-    /// The faults that ambushes inject. The nemesis must not inject faults of the same families.
+    /// The faults that a rare message can trigger. The nemesis must not inject faults of the same families.
     pub faults: Faults,
 }
 
@@ -81,13 +81,13 @@ pub(super) struct Adversary {
     links: FxHashMap<(u32, u32), LinkDelay>,
     load: Load,
     load_until_ns: u64,
-    /// How many messages each node has sent, which is its clock in `shapes`.
+    /// How many messages each node has sent. `shapes` measures the age of a message shape in these counts.
     sent: Vec<u64>,
     shapes: Shapes,
     /// Recent messages between nodes, counted for the sender and the receiver.
     traffic: Traffic,
     messages: u32,
-    /// For each family of faults, the earliest time of its next ambush.
+    /// For each family of faults, the earliest time at which a message may trigger the next one.
     cooldown_until_ns: FxHashMap<&'static str, u64>,
 }
 
@@ -150,7 +150,7 @@ impl Adversary {
         }
     }
 
-    /// Disables all further delays, bursts and ambushes.
+    /// Disables all further link delays, load bursts and targeted faults.
     pub fn disable(&mut self) {
         self.options = Options::default();
     }
@@ -234,7 +234,8 @@ impl Adversary {
         self.shapes.note(self.sent[src], src, shape) == Rarity::Rare
     }
 
-    /// A fault that hits this node or, one time in three, random nodes. `None` if the fault is skipped.
+    /// Builds the action that starts `fault` on `victim` or, one time in three, on random nodes. Returns
+    /// `None` if the fault is skipped.
     fn action(&mut self, fault: Fault, victim: usize) -> Option<FaultAction> {
         let (count, rng) = (self.sent.len(), &mut self.rng);
         let others = rng.random_ratio(1, 3).then(|| Targets::draw(count, rng));

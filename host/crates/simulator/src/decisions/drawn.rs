@@ -22,7 +22,8 @@ use crate::workload::{Draws, Invocation};
 pub(super) struct Drawn {
     streams: Streams,
     nemesis: Nemesis,
-    /// The rounds, if they replace the nemesis and the steady load. Cleared when the load ends.
+    /// The planner of fault rounds, if they replace the nemesis and the steady load. Cleared when the load
+    /// ends.
     pub rounds: Option<Rounds>,
     pub adversary: Adversary,
     swaps: Option<Swaps>,
@@ -111,7 +112,7 @@ impl Drawn {
         Drawn { nemesis, rounds: None, adversary, swaps: None, streams: Streams::of(seed, nodes) }
     }
 
-    /// Continues the rounds in progress with the choices of `seed`.
+    /// Reseeds the random streams and the planner of fault rounds in the middle of a run.
     pub fn branch(&mut self, test: &Test, seed: Seed) {
         self.streams = Streams::of(seed, self.streams.turns.len());
         self.rounds.iter_mut().for_each(|rounds| rounds.reseed(test, seed));
@@ -122,7 +123,7 @@ impl Drawn {
         seed == self.streams.seed
     }
 
-    /// A new stream for the operations of rounds.
+    /// Creates the random stream from which client operations are drawn during fault rounds.
     pub fn rounds_load(&self) -> Draws {
         self.streams.seed.stream("rounds/load", 0)
     }

@@ -46,7 +46,7 @@ pub struct Decisions {
     healing: Vec<FaultAction>,
     /// The number of messages sent so far, by source and destination server.
     sent: FxHashMap<(u32, u32), u32>,
-    /// How many turns each node has waited for.
+    /// For each node, the number of scheduling delays so far.
     turns: Vec<u32>,
     /// For each node, the number of syncs, and of crashes with unsynced writes.
     disks: Vec<(u32, u32)>,
@@ -157,7 +157,8 @@ impl Decisions {
             return steps;
         };
         if let Some((fork_ns, _)) = self.fork.filter(|_| self.drawn.rounds.is_none()) {
-            // The seed's planners keep pace with the schedule, which decides everything before the fork.
+            // Notify the seed's planners too, so that they can take over at the fork. Discard their steps
+            // before it, because the schedule decides those.
             self.drawn.observe(now_ns, observation, &mut steps);
             steps.retain(|(at_ns, step)| *at_ns >= fork_ns && !matches!(step, Step::Next(_)));
         }
@@ -184,7 +185,8 @@ impl Decisions {
         (self.noted, self.script.map(Script::into_unused).unwrap_or_default())
     }
 
-    /// The recorded fate of the message that was just sent. Appends an entry for it if there is none.
+    /// The recorded delivery decisions of the message that was just sent. Appends an entry for it if there is
+    /// none.
     fn noted_fate(&mut self, name: MessageName) -> &mut MessageFate {
         if !matches!(self.noted.last(), Some(Decision::Message(last, _)) if *last == name) {
             self.noted.push(Decision::Message(name, MessageFate::default()));
@@ -195,19 +197,17 @@ impl Decisions {
         fate
     }
 
-    // Rounds
-
-    /// Whether rounds plan the load now.
+    /// Whether fault rounds currently plan the load, in place of the nemesis and the steady request rate.
     pub(crate) fn has_rounds(&self) -> bool {
         self.script.is_none() && self.drawn.rounds.is_some()
     }
 
-    /// The random stream from which rounds generate operations.
+    /// The random stream from which client operations are drawn during fault rounds.
     pub(crate) fn rounds_load(&self) -> Draws {
         self.drawn.rounds_load()
     }
 
-    /// Draws all further choices of rounds from `seed`.
+    /// Reseeds the run, so that its remaining fault rounds are drawn from `seed`.
     pub(crate) fn branch(&mut self, test: &Test, seed: Seed) {
         self.drawn.branch(test, seed);
     }
@@ -216,7 +216,8 @@ impl Decisions {
         self.drawn.rounds = None;
     }
 
-    /// Decides whether rounds defer the message that was sent last between these servers.
+    /// Decides whether the current fault round holds back the last message between these servers, or may
+    /// deliver it again later.
     pub(crate) fn defer(&mut self, (src, dest): (u32, u32), can_repeat: bool) -> Option<Deferral> {
         let rounds = self.drawn.rounds.as_mut()?;
         let is_held = rounds.holds(src as usize, dest as usize);
@@ -234,8 +235,6 @@ impl Decisions {
         let latency = if deferral.is_held { &mut fate.latency_ms } else { &mut fate.again_ms };
         *latency = Some(latency_ms);
     }
-
-    // Individual decisions
 
     /// The delay between the start of the run and the start of a node.
     pub fn start_after_ns(&mut self, node: usize, mean_ns: u64) -> u64 {
@@ -331,7 +330,7 @@ impl Decisions {
         }
     }
 
-    /// The scheduling delay before a runnable node's next turn.
+    /// The scheduling delay before a runnable node next handles its events.
     pub fn turn_after_ns(&mut self, node: usize, mean_ns: u64) -> u64 {
         self.turns[node] += 1;
         let nth = self.turns[node];
@@ -387,7 +386,8 @@ impl Decisions {
         Some(failure)
     }
 
-    /// Attributes a service's next choices to the reply that it is about to send.
+    /// Attributes a service's next random choices to the reply that it is about to send, so that the schedule
+    /// records them with that message.
     pub fn prepare_reply(&mut self, service: &str, ends: Option<(u32, u32)>) {
         let name = ends.map(|(src, dest)| {
             let sent = self.sent.get(&(src, dest)).copied().unwrap_or_default();

@@ -32,13 +32,13 @@ pub(crate) enum Observation {
     Output { node: usize, is_call: bool },
     /// A node syncs its disk, so its durable state has changed.
     Sync { node: usize },
-    /// A client begins a write that rounds have planned.
+    /// A client begins a write that the planner of fault rounds requested.
     Write,
     /// A node acknowledges a client's write.
     Acknowledgement { node: usize },
     /// A node reaches a state that its code marks with a `sometimes` or `reachable` assertion.
     Assertion { node: usize },
-    /// Another seed has taken over the rounds, right after an event of this node.
+    /// The run has switched to another seed, right after an event of this node.
     Branch { node: usize },
 }
 
@@ -47,7 +47,7 @@ pub(crate) enum Observation {
 pub(crate) enum Step {
     /// Carries out an action. A stop action ends all faults of its kind.
     Act(FaultAction),
-    /// Carries out an action of a sequence, and then asks the planner for the next one.
+    /// Carries out one fault action of a sequence, and then asks the planner for the next one.
     Next(FaultAction),
     /// Ends the fault that this action began, and leaves others of its kind.
     End(FaultAction),
@@ -73,7 +73,7 @@ pub(super) struct Fork<'a> {
     pub remaining: &'a [(u64, FaultAction)],
 }
 
-/// Plans the next action of a sequence, if the observation calls for it.
+/// Plans the next fault action of a sequence, at the start of the load or after the previous action.
 pub(super) fn advance(
     observation: Observation,
     steps: &mut Steps,

@@ -31,7 +31,7 @@ use crate::random::{Seed, Stream, heavy_tail};
 
 const NS_PER_MS: u64 = 1_000_000;
 
-/// A delayed step is late by up to this much more, so that no two steps have the same time.
+/// The most random jitter that is added to a delayed step, so that no two steps have the same time.
 const MAX_JITTER_NS: u64 = 100_000;
 
 /// The round in progress.
@@ -41,16 +41,16 @@ struct Round {
     began_ns: u64,
     disruption: Disruption,
     victims: Vec<usize>,
-    /// A node besides the victims whose disk or links are slow.
+    /// A node that the round slows down (its disk or its links) while it disrupts the victims.
     straggler: Option<usize>,
     faults: Vec<FaultAction>,
     /// The trigger that ends the round early, and the time at which it is armed.
     trigger: Option<(Trigger, u64)>,
-    /// The node that set off the trigger.
+    /// The node whose event triggered the end of the round.
     actor: Option<usize>,
     /// Messages sent by each node.
     traffic: Traffic,
-    /// The number of bursts of timed requests in this round, by kind of window.
+    /// The number of request bursts in this round, for each kind of `Window`.
     bursts: PerWindow,
     /// The time of the request that the next round's fault will interrupt, once it is planned.
     last_request_ns: Option<u64>,
@@ -95,18 +95,20 @@ pub(super) struct Rounds {
     has_started: bool,
     /// The steps that follow from the current observation.
     steps: Steps,
-    /// The time of the last step that was planned to happen at once.
+    /// The time of the latest step that `at_once` planned. The next one is planned just after it, to avoid
+    /// ties.
     cursor_ns: u64,
     /// When a client last began a write.
     last_write_ns: u64,
 }
 
-/// A seed's values for [`Rounds::rng`] and [`Rounds::tails`].
+/// Derives the two random streams [`Rounds::rng`] and [`Rounds::tails`] from a seed.
 fn streams(seed: Seed) -> (Stream, Stream) {
     (seed.stream("rounds", 0), seed.stream("rounds/tails", 0))
 }
 
-/// Rounds make few service calls, and most rounds are partitions. In some runs, any call may therefore fail.
+/// Gives a quarter of the runs with the `service` fault a partial outage that lasts throughout. A run makes
+/// few service calls, so a short outage would rarely hit one.
 fn lasting_outage(test: &Test) -> Option<Outage> {
     let rng = &mut test.seed.stream("rounds/outage", 0);
     (test.faults.has(Fault::Service) && rng.random_ratio(1, 4)).then(|| Outage::draw_partial(rng))
@@ -129,7 +131,8 @@ impl Planner for Rounds {
         steps.append(&mut self.steps);
     }
 
-    /// Keeps the run's style. The faults in progress become those of the first round, and end with it.
+    /// Reseeds the planner, but keeps the run's style. The faults in progress become those of the first
+    /// round, and end with it.
     fn fork(&mut self, fork: &Fork) {
         (self.rng, self.tails) = streams(fork.seed);
         self.round.faults = fork.lasting.to_vec();
@@ -223,7 +226,7 @@ impl Rounds {
         is_cut_off || self.style.holds > 0 && self.percent(self.style.holds)
     }
 
-    /// Whether messages may be repeated later.
+    /// Whether this run may deliver copies of old messages later.
     pub fn repeats(&self) -> bool {
         self.style.can_repeat
     }
@@ -278,7 +281,8 @@ impl Rounds {
         victims
     }
 
-    /// Begins the new faults before the old ones end, so that the cluster is never whole.
+    /// Starts the new round's faults before it ends those of the last round, so that the cluster is never
+    /// free of faults.
     fn hand_over(&mut self, last: Round) {
         for &node in &last.victims {
             if self.percent(70) {
@@ -417,8 +421,8 @@ impl Rounds {
         }
     }
 
-    /// Plans a step right after the previous such step. Every step has a moment of its own, so that a replay
-    /// knows their order.
+    /// Plans a step a few microseconds after the previous such step. The times differ so that a replay knows
+    /// the order of the steps.
     fn at_once(&mut self, step: Step) {
         self.cursor_ns += self.rng.random_range(1..10_000);
         self.steps.push((self.cursor_ns, step));

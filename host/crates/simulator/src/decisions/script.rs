@@ -37,8 +37,8 @@ pub(super) struct Script {
     is_used: Vec<bool>,
 }
 
-/// When an action of a fault happens, and when that fault began. A run is recorded in the order in which its
-/// faults began.
+/// The sort key of a fault action: its own time, and then the start time of its fault. The second keeps ties
+/// in the recorded order.
 type Moment = (u64, u64);
 
 /// A decision, and the index of its entry in the schedule.
@@ -260,7 +260,7 @@ impl Planner for Script {
         planner::advance(observation, steps, || self.next_fault());
     }
 
-    /// A schedule ends at a fork, and the seed's planners continue.
+    /// Does nothing, because a schedule ends at a fork and the seed's planners continue.
     fn fork(&mut self, _: &Fork) {}
 }
 

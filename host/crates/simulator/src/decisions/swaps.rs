@@ -22,7 +22,7 @@ const MIN_GAP_NS: u64 = 10_000_000;
 pub(super) struct Swaps {
     nodes: usize,
     mean_gap_ns: u64,
-    /// From this time on, the next call sets off a swap.
+    /// The time from which the next call that a node sends triggers a swap.
     due_ns: u64,
     rng: Stream,
 }
@@ -48,7 +48,7 @@ impl Swaps {
             true => FaultAction::SwapBack(Targets { share: None, nodes: vec![node] }),
             false => FaultAction::Swap(node),
         };
-        // Every step has a moment of its own, so that a replay knows their order.
+        // Space the swaps a nanosecond apart, so that a replay knows their order.
         steps.extend((now_ns + 1..).zip(nodes.map(action).map(Step::Act)));
         self.wait(now_ns);
     }
@@ -58,7 +58,8 @@ impl Planner for Swaps {
     fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps) {
         match observation {
             Observation::Start => self.wait(now_ns),
-            // If no node has made a call for a whole gap, any message will do.
+            // If no node has made a call for a whole interval between swaps, let any message trigger the
+            // swap.
             Observation::Output { node, is_call }
                 if now_ns >= self.due_ns.saturating_add(if is_call { 0 } else { self.mean_gap_ns }) =>
             {

@@ -8,9 +8,9 @@ use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, L
 /// The kind of value to which an expression evaluates.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    /// A value that depends only on the fields found so far.
+    /// A value that contains no node state other than the fields that are already known to be read.
     Plain,
-    /// A node, or lists of nodes.
+    /// An element of the variable `nodes`, or a list of such elements.
     Nodes,
     /// The state of a node.
     State,

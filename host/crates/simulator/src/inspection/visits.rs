@@ -26,7 +26,7 @@ pub enum Class {
 pub struct Visit {
     /// The kind of situation.
     pub class: Class,
-    /// A number that identifies the situation across runs.
+    /// A number that identifies the assertion or message pattern across runs.
     pub situation: u64,
     /// Nanoseconds since the load began.
     pub time_ns: u64,
@@ -42,7 +42,7 @@ pub(crate) struct Visits {
     firsts: FxHashMap<(Class, u64), Moment>,
     /// The idle time after which repeating an action begins a new episode (a burst of that action).
     pause_ns: u64,
-    /// For each node and action, the number of episodes and the time of the latest action.
+    /// For each node and action, the number of bursts so far and the time of the latest action.
     episodes: FxHashMap<(usize, u64), (u32, u64)>,
     assertion_counts: FxHashMap<u64, u32>,
 }
@@ -57,7 +57,8 @@ impl Visits {
         self.firsts.entry((class, situation)).or_insert(moment);
     }
 
-    /// Adds a message of this `shape`. `cause` is the shape of the message that the node reacted to.
+    /// Records the situations that a message of this `shape` reaches. `cause` is the shape of the message
+    /// that the node reacted to.
     pub fn add_message(&mut self, node: usize, cause: Option<u64>, shape: u64, moment: Moment) {
         self.add(Class::Exchange, feature((cause, shape)), moment);
         let (time_ns, _) = moment;

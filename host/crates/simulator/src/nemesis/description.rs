@@ -1,4 +1,4 @@
-//! The columns of the fault table.
+//! The properties that the fault table records for each kind of fault.
 
 use super::{Fault, FaultAction, Targets};
 use crate::network::{Links, Partition};

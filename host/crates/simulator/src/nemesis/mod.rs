@@ -173,7 +173,7 @@ impl Nemesis {
     }
 }
 
-/// The faults by family, in the order of the table.
+/// Groups the enabled faults by family, in the order of the fault table. Swaps form the last family.
 fn families(faults: &Faults) -> Vec<(&'static str, Vec<Kind>)> {
     let rows: Vec<_> = TABLE.iter().filter(|row| faults.has(row.fault)).collect();
     let families = rows.chunk_by(|one, other| one.family == other.family).map(|family| {

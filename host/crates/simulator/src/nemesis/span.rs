@@ -1,4 +1,4 @@
-//! Faults as spans of time.
+//! Records each injected fault with its start and end time, for schedules and reports.
 
 use std::collections::BTreeMap;
 

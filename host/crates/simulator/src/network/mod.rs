@@ -54,7 +54,7 @@ impl Receiver {
 /// nodes. Apart from latency, clients and services have perfect links, even during partitions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Options {
-    /// How long messages between servers travel.
+    /// The one-way latency of messages between nodes and services.
     pub latency: Latency,
     /// The probability that a message is lost.
     pub loss: Probability,

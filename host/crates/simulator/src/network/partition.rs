@@ -24,7 +24,7 @@ pub enum Partition {
 }
 
 impl Partition {
-    /// The kinds Maelstrom has.
+    /// The four kinds of partition that Maelstrom injects.
     pub const MAELSTROMS: [Partition; 4] =
         [Partition::One, Partition::MinorityThird, Partition::Majority, Partition::MajoritiesRing];
 

@@ -56,7 +56,7 @@ fn due_ns(network: &mut Decided, src: &str, dest: &str) -> u64 {
     network.send(0, src, dest).unwrap().due_ns
 }
 
-/// Only `src` → `dest` is cut.
+/// Builds a set that contains only the link from `src` to `dest`, in a cluster of four nodes.
 fn one_link(src: usize, dest: usize) -> Links {
     let mut cut = Links::none(4);
     cut.insert(src, dest);

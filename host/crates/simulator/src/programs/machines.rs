@@ -26,7 +26,8 @@ impl ProgramCluster<'_> {
         stack.and_then(receive).is_some()
     }
 
-    /// Marks a node whose stacks or client may have something to send.
+    /// Marks a node for the next flush, because its network stacks or client program may have something to
+    /// send.
     pub(super) fn touch(&mut self, node: usize) {
         if self.has_sockets && self.touched.last() != Some(&node) {
             self.touched.push(node);

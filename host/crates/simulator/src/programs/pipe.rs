@@ -45,7 +45,7 @@ impl Pipe {
         has_more && sharing % SEPARATE_ONE_IN != 0 || self.wake_up_ns.is_some()
     }
 
-    /// How much of a line the process sees at a time.
+    /// How many bytes of a line become visible to the process at a time.
     pub fn part_bytes(&self, now_ns: u64, line_bytes: usize) -> usize {
         self.choices(now_ns)
             .map_or(line_bytes, |[.., part]| if part % 2 == 0 { WRITE_BYTES } else { PIPE_BYTES })

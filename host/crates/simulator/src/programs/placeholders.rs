@@ -36,7 +36,7 @@ impl<'t> Placeholder<'t> {
             None => (None, rest),
         };
         let length = text.len() - rest.strip_prefix('}')?.len();
-        // Lists inside lists would grow without a limit.
+        // Reject a node list inside another, because its expansion would grow without a limit.
         let is_nested = format.is_some_and(|format| format.contains("{nodes") || format.contains("{peers"));
         (!is_nested).then_some(Placeholder { name, separator, is_spread, format, length })
     }

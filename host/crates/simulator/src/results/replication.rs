@@ -57,9 +57,10 @@ type Counts = [usize; Evidence::ALL.len()];
 /// The reads of one node.
 #[derive(Default)]
 struct Reads {
-    /// For each kind of write, the reads outside faults that began after one was acknowledged.
+    /// For each kind of write, the number of reads outside faults that began after such a write was
+    /// acknowledged.
     chances: Counts,
-    /// For each kind of write, the reads that returned one.
+    /// For each kind of write, the number of reads that returned such a write.
     hits: Counts,
 }
 

@@ -10,7 +10,8 @@ use crate::readiness::server::Start;
 use crate::schedule::Decision;
 use crate::{Run, readiness};
 
-/// The results that follow-up requests would change, because the scheduler and the cluster hold them.
+/// The totals of the recorded run. They are saved before follow-up requests, which would change them in the
+/// scheduler and the cluster.
 #[derive(Clone, Copy)]
 pub(super) struct Totals {
     events: u64,

@@ -51,8 +51,8 @@ pub(super) struct Watch {
     max_messages: f64,
     checkpoints: VecDeque<Checkpoint>,
     next_checkpoint: u64,
-    /// The traffic that must be reached, together with `next_rate`, before the next search for a loop. Both
-    /// rise, so that a run that is merely wasteful is rarely examined.
+    /// The total traffic at which the run is next examined for a loop, provided that the message rate has
+    /// reached `next_rate`. Both rise, so that a run that is merely wasteful is rarely examined.
     next_examination: u64,
     next_rate: f64,
     pause: u64,
@@ -238,7 +238,7 @@ impl Loop<'_> {
         rules::find(&trace, &context)
     }
 
-    /// The trace of the messages since this many checkpoints ago.
+    /// Builds the causal trace of the messages that were sent during the last `checkpoints` checkpoints.
     fn trace(&self, checkpoints: usize) -> Trace {
         let (watch, world) = (&self.loops, &self.world);
         Trace::of(

@@ -265,8 +265,6 @@ impl<'t> Loop<'t> {
             && self.world.planned() >= START_EVENTS_PER_NODE * self.nodes.len() as u64
     }
 
-    // Phases
-
     /// Starts and initialises all nodes, and sets them up.
     fn prepare(&mut self) {
         let mut latest_ns = 0;
@@ -388,7 +386,7 @@ impl<'t> Loop<'t> {
         self.world.network.is_fast = self.has_ended(Delay::Latency);
     }
 
-    /// Whether a delay counted as a fault, and the faults have ended.
+    /// Whether this kind of delay is transient, and has ended together with the faults.
     fn has_ended(&self, delay: Delay) -> bool {
         self.has_ended_delays && self.test.variation.transient_delays.contains(&delay)
     }
@@ -418,8 +416,6 @@ impl<'t> Loop<'t> {
             this.operations.are_done() && this.operations.workers.iter().all(|worker| worker.is_done)
         });
     }
-
-    // The loop
 
     /// Processes events until `is_done` returns true, the clock reaches `until_ns`, or the run ends early.
     fn advance(&mut self, until_ns: u64, is_done: impl Fn(&Self) -> bool) {

@@ -60,7 +60,7 @@ pub(super) enum Life {
     Dead,
 }
 
-/// A node as the run loop sees it.
+/// The event loop's state for one node.
 #[derive(Debug, Default)]
 pub(super) struct Node {
     pub life: Life,

@@ -30,7 +30,7 @@ impl Loop<'_> {
     }
 }
 
-/// The notes on the decisions about starts, links and messages, once the run is over.
+/// Builds the timeline notes for a finished run's late starts, flawed links and message faults.
 pub(super) fn of_decisions(
     test: &Test,
     decisions: &[Decision],

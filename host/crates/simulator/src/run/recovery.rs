@@ -77,7 +77,7 @@ struct Probe {
     due_ns: Option<u64>,
     attempts: u32,
     last_failure: Option<Op>,
-    /// The results of the requests that are done.
+    /// The results of the probe's completed requests.
     results: Vec<Option<Value>>,
 }
 
@@ -110,7 +110,7 @@ struct Check {
 }
 
 impl Check {
-    /// A check that draws from the random stream of this name.
+    /// Creates the state of a liveness check, whose random choices come from the stream named `stream`.
     fn new(run: &Loop<'_>, stream: &str) -> Check {
         let refusals = Refusals::of(run.test);
         Check {
@@ -204,7 +204,8 @@ impl Loop<'_> {
     fn recover(&mut self, check: &mut Check, lasting: &[FaultAction]) -> Result<(), Failure> {
         let scope = self.test.liveness.scope;
         self.calm_network();
-        // After a removal, a majority of all nodes need not be a quorum.
+        // Skip the majority probe if the operator has removed a node, because a majority of all nodes then
+        // need not be a quorum.
         let probes_majority = scope == Some(Scope::Majority) && self.removed_nodes().is_empty();
         if probes_majority {
             self.await_late_values(check);
@@ -317,7 +318,8 @@ impl Loop<'_> {
         Probe::new(node, read.into_iter().chain(write).collect())
     }
 
-    /// An operation that a healthy cluster can complete.
+    /// Generates a worker's next operation. Returns `None` if there is none, or if even a healthy cluster
+    /// could not complete it.
     fn generate(&mut self, check: &mut Check, worker: usize) -> Option<Invocation> {
         let workload = &mut *self.operations.workload;
         workload.next(worker, 0, &mut check.rng).filter(|invocation| check.data.can_complete(invocation))
@@ -487,7 +489,8 @@ impl Loop<'_> {
     }
 }
 
-/// The part of a fault that spares the `core` nodes and the links between them.
+/// Restricts a fault so that it spares the `core` nodes and the links between them. Returns `None` if nothing
+/// remains of it.
 fn outside(fault: &FaultAction, core: &[usize], nodes: usize) -> Option<FaultAction> {
     if let FaultAction::StartPartition(_, cut) = fault {
         let is_inside = |src, dest| core.contains(&src) && core.contains(&dest);

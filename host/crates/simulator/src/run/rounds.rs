@@ -1,4 +1,5 @@
-//! The steps that only rounds plan: sparse operations, and the late delivery of held and repeated messages.
+//! Carries out the steps that only fault rounds plan: sparse operations, and the late delivery of held and
+//! repeated messages.
 
 use std::mem;
 
@@ -16,7 +17,8 @@ use crate::workload::Draws;
 use crate::workload::probes::{Data, SparseLoad};
 use crate::workload::recent_keys::RecentKeys;
 
-/// The load and the deferred messages of rounds, while they last.
+/// The state of the event loop during fault rounds: their operation generator, and the messages that they
+/// defer.
 pub(super) struct Director {
     load: SparseLoad,
     recent_keys: RecentKeys,
@@ -26,21 +28,21 @@ pub(super) struct Director {
     repeatable: Vec<Sent>,
 }
 
-/// A message whose fate is still open.
+/// A message that is held back, or that may be delivered again later.
 #[derive(Clone, Copy)]
 struct Sent {
     message: MessageId,
     dest: usize,
-    /// The time from which its latency counts.
+    /// The time from which the message's latency is measured.
     sent_ns: u64,
     transit: Transit,
     deferral: Deferral,
-    /// Its place in the order of events.
+    /// The message's reserved position in the scheduler, which orders events that have the same time.
     ticket: u64,
 }
 
 impl World {
-    /// Prepares for rounds, if they plan the load from now on.
+    /// Creates the [`Director`] if fault rounds plan the load from now on, and removes it otherwise.
     pub(super) fn begin_rounds(&mut self) {
         self.director = self.decisions.has_rounds().then(|| Director {
             load: SparseLoad::default(),
@@ -57,7 +59,7 @@ impl World {
         self.decisions.end_rounds();
     }
 
-    /// Lets the rounds continue with another seed. `node` has just acted.
+    /// Switches the remaining fault rounds to another seed. `node` handled the latest event.
     pub(super) fn branch(&mut self, test: &Test, seed: Seed, node: usize) {
         let Some(director) = &mut self.director else { return };
         self.decisions.branch(test, seed);
@@ -69,7 +71,8 @@ impl World {
         self.director.is_some()
     }
 
-    /// Looks at a message that is about to be dispatched. Returns whether a round holds it instead.
+    /// Offers a message to the current fault round before it is dispatched. Returns true if the round holds
+    /// it back.
     pub(super) fn intercept(&mut self, message: MessageId, sent_ns: u64, transit: Transit) -> bool {
         let (src, dest) = (self.journal.src(message), self.journal.dest(message));
         let is_between_nodes = self.network.node(src).and(self.network.node(dest)).is_some() && src != dest;
@@ -117,8 +120,8 @@ impl Loop<'_> {
         self.begin_generated(node, is_write, None);
     }
 
-    /// Begins an operation on the keys that a node has touched last. A node that is down gets none, because
-    /// the worker would be busy until its timeout. Nor does one that has yet to answer `init`.
+    /// Begins an operation on the keys that a node has written last. It skips a node that is down or has not
+    /// answered `init`, because the worker would be busy until its timeout.
     pub(super) fn operate_on_recent_keys(&mut self, node: usize, is_write: bool) {
         if !self.nodes.all[node].is_alive() || !self.nodes.all[node].is_ready {
             return;

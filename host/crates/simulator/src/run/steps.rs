@@ -21,7 +21,8 @@ impl World {
 impl Loop<'_> {
     /// Carries out a step that was planned after `forks` forks, unless the load has ended or a later fork has cancelled it.
     pub(super) fn take_step(&mut self, step: Step, forks: u32) {
-        // A schedule may end a fault exactly at the time limit, but rounds stop before it.
+        // Skip steps of fault rounds at or after the time limit. Only a schedule may end a fault exactly at
+        // that limit.
         let is_late = self.world.has_rounds() && self.world.since_load_ns() >= self.test.time_limit_ns;
         if self.phase != Phase::Load || is_late || forks != self.world.forks {
             return;

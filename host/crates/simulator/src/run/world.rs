@@ -94,8 +94,6 @@ impl World {
         }
     }
 
-    // Time
-
     /// Nanoseconds since the load began. During preparation, this is the time since the run began.
     pub fn since_load_ns(&self) -> u64 {
         self.now_ns.saturating_sub(self.load_began_ns)
@@ -124,7 +122,7 @@ impl World {
         self.scheduler.next_ns()
     }
 
-    /// Takes out the next event if it is due now, and not after `until_ns`.
+    /// Removes and returns the next event, if it is due by both the current time and `until_ns`.
     pub fn pop_due(&mut self, until_ns: u64) -> Option<Event> {
         self.scheduler.pop_due(self.now_ns.min(until_ns))
     }
@@ -138,8 +136,6 @@ impl World {
     pub fn unthrottled_events(&self) -> u64 {
         self.planned() + self.throttle.as_ref().map_or(0, |throttle| throttle.saved_events)
     }
-
-    // Messages
 
     /// Records a message in the journal and schedules its delivery.
     pub fn post(&mut self, src: &str, dest: &str, body: &str) -> MessageId {
@@ -229,7 +225,7 @@ impl World {
         self.journal.send(self.now_ns, src, dest, body)
     }
 
-    /// Shows a node's message to the planners, if one of them reacts to messages.
+    /// Reports a node's message to the planners, if fault rounds or the adversary need to observe it.
     fn notice_message(&mut self, src: &str, dest: &str, message: MessageId) {
         let is_wanted = self.has_rounds() || self.is_ambushing;
         if is_wanted && let Some(node) = self.network.node(src) {

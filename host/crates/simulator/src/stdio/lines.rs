@@ -68,7 +68,7 @@ fn read_text(line: &str, take: &mut dyn FnMut(Output<'_>)) -> Option<String> {
         }
         Err(reason) => (None, Some(reason.to_string())),
     };
-    // The offence comes first, because Maelstrom would not read this message either.
+    // Report the protocol violation before the message, because Maelstrom would not read this message either.
     if let Some(fault) = &fault {
         take(offence(Kind::NotAMessage, format!("a line of its output is not a message: {fault}"), line));
     }

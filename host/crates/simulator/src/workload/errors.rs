@@ -194,7 +194,7 @@ impl Failures {
     }
 
     fn finding(&self, f: &str, deaths: &[String], history: &History) -> Finding {
-        // Errors that a correct node returns too are listed only if there are no others.
+        // List the errors that a correct node also returns only if there are no others.
         let is_unexpected =
             |answer: &&Answer| !answer.code.is_some_and(|code| is_expected(f, ErrorCode(code)));
         let omitted = if self.all() > self.expected_count { self.expected_count } else { 0 };

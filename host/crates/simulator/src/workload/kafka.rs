@@ -188,7 +188,7 @@ impl Kafka {
         assign(&keys)
     }
 
-    /// The highest offset known of each key.
+    /// The highest offset of each key that any send or poll has returned.
     fn highest(&self) -> Offsets {
         let mut highest = self.sent.clone();
         raise(&mut highest, &self.polled);
@@ -407,7 +407,7 @@ fn keys_of(assigned: &Value) -> impl Iterator<Item = &str> {
     assigned.as_list().unwrap_or_default().iter().filter_map(Value::as_str)
 }
 
-/// Key and message of a `send`.
+/// Extracts the key and the message from the invocation of a `send`.
 fn sending(invocation: &Invocation) -> (Value, Value) {
     let micro_op = invocation.value.as_list().and_then(|micro_ops| micro_ops.first()?.as_list());
     match micro_op {

@@ -47,7 +47,7 @@ const MIN_TIMEOUT_MS: u64 = 1_000;
 /// for 11 or more nodes. Here the limit rises to 2n in that case.
 const PROCESSES_PER_KEY: usize = 20;
 
-/// A key that the load does not reach.
+/// A key that is too large for the load to reach, so that a probe can write it without affecting the checks.
 const SPARE_KEY: i64 = 1_000_000;
 
 /// The flags of this workload.
@@ -376,8 +376,7 @@ mod tests {
         for op in silent.history().completions().filter(|op| op.kind == Kind::Info) {
             *crashes_of.entry(op.value.as_list().unwrap()[0].as_i64().unwrap()).or_default() += 1;
         }
-        // A key begins with the group's six workers, and each write that is never answered brings one process
-        // more.
+        // A key starts with the group's six processes, and each unanswered write adds one, up to the limit.
         assert!(crashes_of.len() > 3);
         assert!((0..3).all(|key| crashes_of[&key] == 21 - 6), "{crashes_of:?}");
     }

@@ -9,7 +9,7 @@ pub struct Watched {
     pub states: bool,
 }
 
-/// Something that happened in the cluster.
+/// An internal event of the cluster that a monitor can observe.
 #[derive(Clone, Copy, Debug)]
 pub enum Event<'e> {
     /// A message was sent.

@@ -1,4 +1,4 @@
-//! Client operations, and the steps that carry them out.
+//! The types that describe a client operation: its kind, its invocation, and the client's steps.
 
 use std::borrow::Cow;
 

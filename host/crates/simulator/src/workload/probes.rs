@@ -32,7 +32,8 @@ pub(crate) trait Probes: Sync {
         true
     }
 
-    /// Whether [`reads`](Probes::reads) needs the written keys.
+    /// Whether [`reads`](Probes::reads) needs the written keys, because the workload reads its data key by
+    /// key.
     fn has_keys(&self) -> bool {
         false
     }
@@ -182,8 +183,8 @@ pub(crate) struct SparseLoad {
 }
 
 impl SparseLoad {
-    /// A write or a read for one of these workers, if the workload has an operation for any. A write
-    /// changes `key` if one of the first draws does.
+    /// Generates a write or a read for one of these workers, if the workload has an operation for any. A
+    /// write to `key` is preferred if one of the first draws gives one.
     pub fn next(
         &mut self,
         (data, workload): (Data, &mut dyn Workload),

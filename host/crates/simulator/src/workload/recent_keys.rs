@@ -25,8 +25,8 @@ impl RecentKeys {
         }
     }
 
-    /// The keys of the node's latest write, and those of the cluster's, which it may be replicating. Either
-    /// may come last.
+    /// The keys of the latest write at this node, and of the latest write in the cluster, which the node may
+    /// be replicating. Either group may come last.
     pub fn of(&self, node: usize, draws: &mut Draws) -> Vec<Value> {
         let writers = if draws.random() { [node, self.last_writer] } else { [self.last_writer, node] };
         let mut keys = Vec::new();

@@ -22,7 +22,7 @@ pub struct Schema {
 pub enum Type {
     /// Any value, including `null`.
     Any,
-    /// `null`.
+    /// Only the JSON value `null`.
     Null,
     /// An integer of any size. `3.0` does not qualify.
     Integer,
@@ -263,7 +263,7 @@ pub fn told_error(body: &Value) -> Option<String> {
     Some(format!("error{code}{}", text.unwrap_or_default()))
 }
 
-/// A value as JSON, shortened.
+/// Formats a value as JSON for an error message, and truncates it if it is long.
 fn shown(value: &Value) -> String {
     excerpt(&value.to_string(), EXCERPT)
 }

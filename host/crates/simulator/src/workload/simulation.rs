@@ -22,7 +22,7 @@ pub(super) enum Answer {
     Silence,
 }
 
-/// Three nodes and six workers, everything else as Maelstrom's defaults.
+/// Maelstrom's default options, with three nodes and six workers.
 pub(super) fn options() -> Options {
     Options {
         nodes: ["n0", "n1", "n2"].map(str::to_owned).to_vec(),
@@ -47,7 +47,7 @@ pub(super) struct Simulation {
 }
 
 impl Simulation {
-    /// A workload with the options of [`options`].
+    /// Creates a simulation of a workload with the default [`options`].
     pub fn of(name: &str) -> Simulation {
         Simulation::with(name, options(), 0)
     }

@@ -134,7 +134,7 @@ impl Generator {
         }
     }
 
-    /// The next transaction.
+    /// Generates the next transaction.
     pub fn transaction(&mut self, rng: &mut dyn Rng) -> Vec<MicroOp> {
         let length = rng.random_range(1..=self.max_txn_length);
         (0..length).map(|_| self.micro_op(rng)).collect()
@@ -173,7 +173,7 @@ impl Generator {
         }
     }
 
-    /// An active key, drawn as for a micro-operation.
+    /// Draws an active key, with the same distribution as for a micro-operation.
     pub fn key(&self, rng: &mut dyn Rng) -> i64 {
         self.active[self.slot(rng)].key
     }

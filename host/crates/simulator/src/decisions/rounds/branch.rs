@@ -1,4 +1,4 @@
-//! Continues rounds with another seed, from a rare situation that a search wants to explore.
+//! Continues a run's fault rounds with another seed, from a rare state that a search wants to explore.
 
 use rand::RngExt;
 

@@ -32,7 +32,8 @@ pub(super) enum Disruption {
 }
 
 impl Disruption {
-    /// The disruptions of one run: a random subset of those that `faults` allow, the likelier ones repeated.
+    /// Draws the disruptions of one run: a random subset of those that `faults` allow. Duplicates in the list
+    /// make a disruption more likely.
     pub fn choose(faults: &Faults, can_hold: bool, rng: &mut Stream) -> Vec<Disruption> {
         let can_cut = faults.has(Fault::Partition);
         let single = |fault: Fault, percent: u32| (Disruption::Fault(fault), faults.has(fault), percent);
@@ -54,7 +55,8 @@ impl Disruption {
             single(Fault::Slow, 10),
         ];
         for &fault in faults.kinds() {
-            // A run's style may slow one disk throughout, and repeat held messages.
+            // Leave out slow disks, and duplicates if messages can be held, because the run's `Style` injects
+            // those.
             let is_in_style = fault == Fault::SlowDisk || fault == Fault::Duplicate && can_hold;
             let is_offered = offered.iter().any(|(disruption, ..)| *disruption == Disruption::Fault(fault));
             if !is_in_style && !is_offered && fault != Fault::Partition {

@@ -22,14 +22,15 @@ impl Rounds {
         self.round.straggler = Some(node);
     }
 
-    /// A node that the current round neither disrupts nor slows down, if it has a straggler.
+    /// Picks a node that the current round neither disrupts nor slows down. Returns `None` if the round slows
+    /// no node.
     pub(super) fn node_ahead(&mut self) -> Option<usize> {
         let straggler = self.round.straggler?;
         let others = (0..self.nodes).filter(|node| *node != straggler && !self.round.victims.contains(node));
         others.choose(&mut self.tails)
     }
 
-    /// Usually restarts the straggler of the round that has ended, which loses what it has not synced.
+    /// Usually restarts the node that the previous round slowed down, so that it loses its unsynced writes.
     pub(super) fn restart_straggler(&mut self, straggler: Option<usize>) {
         if let Some(node) = straggler.filter(|_| self.style.can_restart && self.tails.random_ratio(3, 4)) {
             self.restart(vec![node]);

@@ -24,7 +24,8 @@ impl Episodes {
         self.latest.insert(node, shape);
     }
 
-    /// The starts of the earlier episodes with the same message shape as the node's latest one.
+    /// The earlier times at which this node began to send the message shape that it began to send most
+    /// recently.
     fn earlier(&self, node: usize) -> &[u64] {
         let starts = self.latest.get(&node).map_or(&[][..], |shape| &self.starts_ns[&(node, *shape)]);
         starts.split_last().map_or(starts, |(_, earlier)| earlier)
@@ -32,7 +33,8 @@ impl Episodes {
 }
 
 impl Rounds {
-    /// Repeats what a node received in an earlier episode like its latest one, if it had one.
+    /// Redelivers the messages that a node received after an earlier burst of the message shape that it now
+    /// sends, such as the votes of an old election.
     pub(super) fn repeat_episode(&mut self, node: usize) {
         let Some(start_ns) = self.episodes.earlier(node).choose(&mut self.tails) else { return };
         let hop_ns = self.style.hop_ns;

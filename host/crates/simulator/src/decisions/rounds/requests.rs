@@ -1,6 +1,7 @@
-//! Times clients' requests as triggers time faults. Many bugs need a request inside a window of a few
-//! milliseconds, which a sparse load almost never hits. In some runs, a node therefore gets a short burst of
-//! requests when such a window opens. It may then crash, which exposes a reply that was not durable.
+//! Sends client requests right after events such as a sync or an acknowledgement. Many bugs need a request
+//! inside a window of a few milliseconds, which a sparse load almost never hits. In some runs, a node
+//! therefore gets a short burst of requests when such a window opens. It may then crash, which exposes a
+//! reply that was not durable.
 
 use rand::RngExt;
 
@@ -9,13 +10,14 @@ use super::{MAX_JITTER_NS, Rounds, one_of};
 use crate::decisions::planner::Step;
 use crate::random::Stream;
 
-/// The most bursts per round for each kind of window. A write opens further windows, so they need a limit.
+/// The most request bursts per round for each kind of [`Window`]. A write opens further windows, so they need
+/// a limit.
 const MAX_BURSTS: u32 = 3;
 
 const READ: bool = false;
 const WRITE: bool = true;
 
-/// The sequences of requests that a node can get in a window.
+/// The sequences of reads and writes from which a burst of requests is chosen.
 const BURSTS: [&[bool]; 8] =
     [&[READ], &[READ], &[READ], &[WRITE], &[READ, WRITE], &[WRITE, READ], &[WRITE, WRITE], &[READ, READ]];
 
@@ -45,10 +47,10 @@ impl From<Cue> for Window {
 /// A number for each kind of [`Window`], in the order of its variants.
 pub(super) type PerWindow = [u32; 4];
 
-/// How one run times its requests.
+/// When one run sends bursts of requests, relative to the nodes' syncs, acknowledgements and faults.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Timing {
-    /// The percentage of windows that get a burst.
+    /// For each kind of [`Window`], the percentage of occurrences that get a burst of requests.
     bursts: PerWindow,
     /// The percentage of bursts after which the node restarts.
     restarts: PerWindow,
@@ -57,13 +59,14 @@ pub(super) struct Timing {
 }
 
 impl Timing {
-    /// Sends requests only as faults begin and end. More load would keep the victims' clients busy.
+    /// Draws a timing that sends requests mainly as faults begin and end. More load would keep the victims'
+    /// clients busy.
     pub fn around_faults(rng: &mut Stream) -> Timing {
         let bursts = [0, one_of(&[0, 0, 70], rng), 0, 100];
         Timing { bursts, restarts: [0; 4], interruptions: one_of(&[30, 100, 100], rng) }
     }
 
-    /// Sends requests into windows of every kind.
+    /// Draws a timing that can send requests in every kind of [`Window`].
     pub fn draw(can_restart: bool, rng: &mut Stream) -> Timing {
         let bursts = [[30, 80, 80], [0, 0, 70], [0, 0, 30], [50, 100, 100]];
         let restarts = [[0, 30, 70], [0, 0, 50], [0, 0, 20], [0, 0, 0]];
@@ -76,7 +79,8 @@ impl Timing {
 }
 
 impl Rounds {
-    /// May send requests into a window that has just opened at `node`, if the run times its requests.
+    /// May send a burst of requests to `node`, which has just entered a [`Window`]. Does nothing unless the
+    /// run times its requests.
     pub(super) fn open_window(&mut self, now_ns: u64, window: Window, node: usize) {
         let Some(timing) = self.style.timing else { return };
         if window == Window::Sync && self.round.crashes_in_sync.take_if(|other| *other == node).is_some() {
@@ -107,7 +111,7 @@ impl Rounds {
     }
 
     /// May extend a round that is due to end, and send a request to the busiest node. The next round's fault
-    /// then hits that node while it serves it. Returns whether the round was extended.
+    /// then hits that node while it serves the request. Returns whether the round was extended.
     pub(super) fn plan_interruption(&mut self) -> bool {
         let Some(timing) = self.style.timing else { return false };
         if self.round.last_request_ns.is_some() || !self.percent(timing.interruptions) {
@@ -125,7 +129,8 @@ impl Rounds {
         true
     }
 
-    /// Ends an extended round when its node sends a message, so that the fault comes before the reply.
+    /// Ends the round as soon as the node that got its last request sends a message, so that the next fault
+    /// comes before the reply.
     pub(super) fn interrupt_sender(&mut self, now_ns: u64, node: usize) {
         if self.round.actor == Some(node) && self.round.last_request_ns.is_some_and(|at_ns| at_ns <= now_ns) {
             self.cursor_ns = self.cursor_ns.max(now_ns);
@@ -140,7 +145,8 @@ impl Rounds {
         self.round.crashes_in_sync = Some(node);
     }
 
-    /// Reads what a crash may lose, and afterwards writes a value that would take its place.
+    /// Plans a read, a restart and then a write at `node`. The read observes data that the crash may lose,
+    /// and the write would take its place.
     fn restart_between_requests(&mut self, node: usize) {
         self.request(node, READ, 0);
         self.restart(vec![node]);
@@ -164,7 +170,7 @@ impl Rounds {
         if after_ns == 0 { self.at_once(step) } else { self.after(after_ns, step) }
     }
 
-    /// A random delay of up to one of these numbers of hops.
+    /// Draws a delay of at most `n` message hops, where `n` is a random element of `hops`.
     fn delay_ns(&mut self, hops: &[u64]) -> u64 {
         let limit_ns = self.style.hop_ns * one_of(hops, &mut self.rng);
         self.rng.random_range(0..=limit_ns)

@@ -24,7 +24,8 @@ pub(super) struct Style {
     pub scale_ns: u64,
     /// The duration of a hop: the mean latency of a message plus that of a sync.
     pub hop_ns: u64,
-    /// The percentage of rounds that have the usual disruption, the usual trigger, and the likeliest victim.
+    /// The percentage of rounds that use the run's preferred disruption, trigger and victim instead of random
+    /// ones.
     pub focus: u32,
     pub usual_disruption: Disruption,
     pub disruptions: Vec<Disruption>,
@@ -42,7 +43,8 @@ pub(super) struct Style {
     pub repeats: u32,
     /// Held messages are released at only one in this many opportunities.
     pub patience: u32,
-    /// The percentage of rare messages whose sender receives again what it got after the last such message.
+    /// The percentage of rare messages after which the sender receives copies of the messages that followed
+    /// its last such message.
     pub repeated_episodes: u32,
     /// The percentage of syncs during which the node restarts.
     pub interrupted_syncs: u32,
@@ -56,7 +58,7 @@ pub(super) struct Style {
     pub slowdowns: Vec<Fault>,
     /// Whether rounds swap the plugin of a node.
     pub swaps: bool,
-    /// How requests are timed, in the runs that time them.
+    /// When bursts of requests are sent, or `None` if the run does not time its requests.
     pub timing: Option<Timing>,
 }
 
@@ -124,7 +126,7 @@ impl Style {
         if outages.is_empty() || rng.random_ratio(1, 3) {
             return Style { slowdowns, ..self };
         }
-        // A bare quorum acknowledges a write, and then loses both of its copies.
+        // Aim for a write that only a bare quorum acknowledges, and then remove both of its copies.
         let usual_disruption = if one_of(&outages, rng) == Fault::Kill {
             Disruption::Fault(Fault::Kill)
         } else {
@@ -185,7 +187,8 @@ impl Style {
         }
     }
 
-    /// A theme in which each node that takes the initiative is cut off, with writes that only it has.
+    /// Adapts the style to isolate each node that acts like a new leader, together with writes that only it
+    /// has.
     fn succession(self, rng: &mut Stream) -> Style {
         let trigger = match rng.random() {
             true => Trigger { cue: Cue::Assertion, nth: 1 },
@@ -195,7 +198,7 @@ impl Style {
         Style { usual_disruption, usual_trigger, victim_writes: 85, repeats: 0, ..self.focused() }
     }
 
-    /// A theme in which a node returns just after the others have acknowledged a write, and is read.
+    /// Adapts the style so that a node rejoins, and is read, just after the others have acknowledged a write.
     fn comeback(self, can_pause: bool, rng: &mut Stream) -> Style {
         let usual_disruption =
             if can_pause && rng.random() { Disruption::Freeze } else { Disruption::Isolate };
@@ -203,7 +206,8 @@ impl Style {
         Style { usual_disruption, usual_trigger, victim_writes: 0, ..self.focused() }
     }
 
-    /// A theme in which all nodes time out together and then compete, while one of them keeps restarting.
+    /// Adapts the style so that all nodes time out together and then compete, while the node `flaky` keeps
+    /// restarting.
     fn contention(self, flaky: usize) -> Style {
         let (usual_disruption, flaky) = (Disruption::Shatter, Some(flaky));
         Style { usual_disruption, usual_trigger: None, victim_writes: 0, repeats: 0, flaky, ..self.focused() }

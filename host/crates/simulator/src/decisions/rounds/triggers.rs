@@ -19,7 +19,7 @@ pub(super) enum Cue {
     Assertion,
 }
 
-/// Ends a round at the `nth` cue of a kind.
+/// A condition that ends a round early: the `nth` event of one kind.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Trigger {
     pub cue: Cue,
@@ -40,14 +40,15 @@ impl Trigger {
         Some(Trigger { cue, nth: rng.random_range(1..=most) })
     }
 
-    /// Whether the cue only occurs when a client writes.
+    /// Whether this kind of event occurs only when a client writes.
     pub fn needs_writes(self) -> bool {
         matches!(self.cue, Cue::Sync | Cue::Acknowledgement)
     }
 }
 
 impl Cue {
-    /// The node that an observation concerns, and its cue if it is one. Messages to clients do not count.
+    /// Returns the node that an observation concerns, and the kind of event if it can end a round. Messages
+    /// to clients do not count.
     pub fn of(observation: Observation, now_ns: u64, shapes: &mut Shapes) -> Option<(usize, Option<Cue>)> {
         Some(match observation {
             Observation::Sync { node } => (node, Some(Cue::Sync)),

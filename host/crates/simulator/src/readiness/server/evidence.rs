@@ -84,7 +84,7 @@ fn dial(route: &Route) -> String {
     format!("{from} → {}: {result}{silence}", route.target())
 }
 
-/// The latest exchange of a client for each kind of reply.
+/// Formats a client's latest request and reply, once for each distinct reply.
 fn exchanges(facts: &Facts<'_>, client: &str) -> Vec<String> {
     let mut kinds: Vec<(String, [String; 2])> = Vec::new();
     for route in facts.routes.iter().filter(|route| route.from == client) {

@@ -191,8 +191,8 @@ impl<'r> Trace<'r> {
         self.attempts_of(scalar).filter_map(decisive).collect()
     }
 
-    /// For each server that received an element only from other servers, the first message that carried it
-    /// there.
+    /// For each server that received the element `scalar` from another server and not from a client, the
+    /// first delivery that carried it.
     fn deliveries(&self, scalar: &str) -> Vec<Moment> {
         let first = |attempts: &Attempts| {
             let carriers = attempts.received.iter().filter(|(field, _)| !self.unrelated.contains(field));

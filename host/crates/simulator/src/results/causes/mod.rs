@@ -111,13 +111,13 @@ fn add_of<'h>(finding: &Finding, history: &'h History) -> Option<Cow<'h, Op>> {
     history.op(first.op_index).filter(|op| op.f != "read")
 }
 
-/// A remark in parentheses that names other nodes, if there are any.
+/// Formats " (likewise n1, n2)", or an empty string if there are no nodes.
 fn likewise<'n>(nodes: impl Iterator<Item = &'n str>) -> String {
     let nodes: Vec<&str> = nodes.collect();
     if nodes.is_empty() { String::new() } else { format!(" (likewise {})", listed(&nodes)) }
 }
 
-/// The first few names, and how many more there are.
+/// Joins the first four names with commas, and appends the number of the others.
 fn listed(names: &[&str]) -> String {
     const NAMED: usize = 4;
     match names.len().saturating_sub(NAMED) {

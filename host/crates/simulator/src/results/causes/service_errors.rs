@@ -23,7 +23,7 @@ const WINDOW: MessageId = 8192;
 const FIELDS_OF_CAS: [&str; 7] =
     ["type", "msg_id", "in_reply_to", "key", "from", "to", "create_if_not_exists"];
 
-/// The latest of many calls that all failed.
+/// The last request and error reply of a series of service calls that all failed.
 pub(super) struct FailingCall {
     request: MessageId,
     reply: MessageId,
@@ -38,7 +38,7 @@ pub(crate) fn of_loop(journal: &Journal, observed: &Observations, service: &str)
         .unwrap_or_default()
 }
 
-/// A call that keeps failing in a way that no correct program relies on.
+/// Reports a service call that keeps failing, unless a correct program might be polling with it.
 pub(super) fn of_run(run: &Run) -> Option<Finding> {
     let journal = &run.journal;
     let mut details = FailingCall::find(journal, run.observed(), |_| true)

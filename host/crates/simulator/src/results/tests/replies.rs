@@ -1,4 +1,4 @@
-//! Wrong replies that Maelstrom's checkers never see.
+//! Tests that a strict verdict rejects the wrong replies that Maelstrom's checkers ignore.
 
 use serde_json::Value;
 

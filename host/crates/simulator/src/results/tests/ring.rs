@@ -64,7 +64,7 @@ impl Node {
         self.output.push((to.src.clone(), body));
     }
 
-    /// Takes a lock that is never released.
+    /// Queues a request for a lock that is never released. Returns true only for the first request.
     pub fn lock(&mut self, message: &Message) -> bool {
         self.open.push(message.clone());
         self.open.len() == 1

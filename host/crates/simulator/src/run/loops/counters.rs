@@ -14,7 +14,7 @@ use super::trace::Trace;
 pub(super) struct Counters(FxHashSet<(u64, u64)>);
 
 impl Counters {
-    /// Sets `has_counter` in all hops.
+    /// Marks each message of the trace that appears to carry a counter, by setting its `has_counter`.
     pub fn mark(&mut self, trace: &mut Trace) {
         let (mut sent, mut received) = (FxHashSet::default(), FxHashSet::default());
         for hop in &mut trace.hops {

@@ -14,7 +14,7 @@ use super::trace::{Hop, Key, Trace};
 /// seconds.
 pub(super) const MIN_MESSAGES: usize = 12_000;
 
-/// The most hops in one iteration of a loop.
+/// The most messages in one iteration of a loop.
 const MAX_LAP: usize = 32;
 
 /// The facts about a run that the loop rules need besides its trace.
@@ -93,7 +93,7 @@ fn are_mostly_copies<'h>(hops: impl Iterator<Item = &'h Hop>) -> bool {
     4 * repeated >= 3 * copies.values().sum::<usize>()
 }
 
-/// The causal ancestors of a hop, nearest first, up to the longest cycle that is detected.
+/// The causal ancestors of a message, nearest first, up to the longest cycle that is detected.
 fn causes(trace: &Trace, at: usize) -> impl Iterator<Item = &Hop> {
     trace.ancestry(at).skip(1).take(MAX_LAP).map(|at| &trace.hops[at])
 }
@@ -101,14 +101,14 @@ fn causes(trace: &Trace, at: usize) -> impl Iterator<Item = &Hop> {
 /// The suffix of a causal chain in which every message repeats an earlier one.
 #[derive(Clone, Copy, Default)]
 struct Streak {
-    /// The index of the chain's last hop with new content.
+    /// The index of the chain's last message with new content.
     since: usize,
     length: usize,
     /// The weighted length. A reply to a reply counts several times, because it is never a retry.
     strength: usize,
 }
 
-/// The first and the last hop, so far, with one link and content.
+/// The trace indices of the first and the latest message that have the same link and content.
 struct Copies {
     first: usize,
     last: usize,
@@ -137,7 +137,7 @@ impl Progress {
     }
 }
 
-/// For each hop, the streak of repeated messages that ends at it.
+/// For each message of the trace, the chain of repeated messages that ends at it.
 fn streaks(hops: &[Hop]) -> Vec<Streak> {
     const REPLY_TO_REPLY: usize = 16;
     const LONG: usize = 8;
@@ -155,8 +155,8 @@ fn streaks(hops: &[Hop]) -> Vec<Streak> {
             {
                 return None;
             }
-            // The trace may have confused two long chains. The previous copy then shows which one this hop
-            // belongs to.
+            // The inferred causes may have confused two long chains. The previous copy of this message then
+            // shows which chain it belongs to.
             let own =
                 previous.filter(|_| streak.length >= LONG && !copies.have_overlapped).map(|at| streaks[at]);
             let candidates = [streak].into_iter().chain(own).filter(|streak| copies.first <= streak.since);
@@ -246,7 +246,7 @@ fn multiplying_retries(trace: &Trace) -> Option<Finding> {
     }
     let is_exponential = |copies: &&Vec<usize>| {
         let times = [64, 16, 4, 1].map(|share| hops[copies[copies.len() / share - 1]].time_ns);
-        // The time that each of the last three quadruplings took.
+        // Measure how long the number of copies took to quadruple, for the last three times that it did.
         let [first, second, third] = [0, 1, 2].map(|at| (times[at + 1] - times[at]) as f64);
         let (shortest, longest) = (first.min(second).min(third), first.max(second).max(third));
         let is_current = (now_ns - times[3]) as f64 <= shortest;

@@ -57,7 +57,7 @@ impl Throttle {
         self.allowance = allowance.map(|base| base + ALLOWANCE_PER_REQUEST * self.requests);
     }
 
-    /// Sets the cause of the next messages.
+    /// Sets the causal depth of the next messages to one more than that of `cause`, or to 0 without a cause.
     pub fn follow(&mut self, cause: Option<MessageId>) {
         self.depth = cause.map_or(0, |message| self.depths[message as usize].saturating_add(1));
     }

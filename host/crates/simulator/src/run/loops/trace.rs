@@ -42,16 +42,16 @@ pub(super) struct Hop {
     pub dest: u32,
     pub content: Content,
     pub bytes: usize,
-    /// The index of the hop that caused this one. It is `None` for the effect of a timer or of a client's
+    /// The index of the message that caused this one. It is `None` for the effect of a timer or of a client's
     /// request.
     pub cause: Option<usize>,
-    /// The index of the first hop in this causal chain. `depth` is the distance from that hop.
+    /// The index of the first message in this causal chain. `depth` is the distance from that message.
     pub root: usize,
     pub depth: u32,
     /// Whether the message is in flight, or may still be unread.
     pub is_pending: bool,
     pub is_with_service: bool,
-    /// How many hops had been sent when this one arrived or was lost.
+    /// How many messages of the trace had been sent when this one arrived or was lost.
     pub ended_at: usize,
     /// Whether the sender received a client's request just before it sent this message.
     pub follows_request: bool,
@@ -110,7 +110,8 @@ impl Batch {
         }
         let hash = [content.whole, !content.outline].into_iter().find(|hash| self.alike.contains_key(hash));
         match hash.and_then(|hash| self.alike.get_mut(&hash)) {
-            // Most floods do not send a message back to where it came from.
+            // Prefer a cause that did not come from this message's destination, because most floods do not
+            // send a message back to its source.
             Some(alike) => iter::from_fn(|| rotate(alike))
                 .take(4)
                 .find(|at| hops[*at].src != hop.dest)
@@ -167,7 +168,7 @@ impl Builder {
         }
     }
 
-    /// Notes that a hop has arrived or is lost.
+    /// Marks the message at index `at` as no longer in flight, because it has arrived or was lost.
     fn end(&mut self, at: usize) {
         (self.hops[at].is_pending, self.hops[at].ended_at) = (false, self.hops.len());
     }
@@ -247,17 +248,18 @@ impl Trace {
         Trace { hops: builder.finish(now_ns), last: journal.messages().end - 1 }
     }
 
-    /// A hop's index, followed by those of its causes.
+    /// Yields a message's index, followed by those of its causal ancestors.
     pub fn ancestry(&self, at: usize) -> impl Iterator<Item = usize> {
         iter::successors(Some(at), |at| self.hops[*at].cause)
     }
 
-    /// The indices of the pending hops.
+    /// The indices of the messages that are in flight or may be unread.
     pub fn pending(&self) -> impl Iterator<Item = usize> {
         (0..self.hops.len()).filter(|at| self.hops[*at].is_pending)
     }
 
-    /// Whether most pending messages are far from their first cause.
+    /// Whether most pending messages end a causal chain that is longer than a request, its reply and a few
+    /// forwards.
     pub fn has_long_chains(&self) -> bool {
         2 * self.pending().filter(|at| self.hops[*at].depth >= SHORT_CHAIN).count() > self.pending().count()
     }

@@ -14,7 +14,8 @@ impl Loop<'_> {
         let mut check = Check::new(self, "refusals");
         let [writes, reads] = [true, false].map(|is_write| {
             let mut probes = self.draw_probes_of_kind(&mut check, is_write);
-            // If no node serves, the cluster is broken, and nothing is excused.
+            // Count refusals as part of the design only if some node serves. If none does, the cluster is
+            // broken.
             let is_partial = self.complete_all(&mut check, &mut probes).is_err()
                 && probes.iter().any(Probe::is_done)
                 && !self.is_cut_short();

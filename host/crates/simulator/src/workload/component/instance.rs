@@ -62,7 +62,8 @@ impl Instance {
         }
     }
 
-    /// Calls a function. None if the workload fails, or has failed before.
+    /// Calls one of the component's functions. Returns `None` if the call fails, or if an earlier one has
+    /// failed.
     pub fn call<R>(
         &self,
         act: impl FnOnce(&Functions, &mut Store<State<World>>) -> wasmtime::Result<R>,

@@ -36,7 +36,7 @@ const MIN_MEMORY: usize = 1 << 30;
 /// to set a default.
 const CONVERGENT_READ: &str = "convergent-read";
 
-/// A component, compiled and checked: everything that its instances share.
+/// A compiled and validated workload component, which all of its instances share.
 pub struct Component {
     name: String,
     pre: InstancePre<State<World>>,

@@ -240,7 +240,7 @@ fn the_first_client_crashes_when_the_load_begins() {
 
 #[test]
 fn each_client_crashes_about_every_thirty_seconds() {
-    // Operations are 10 ms apart, so these are 600 s of six clients: 120 crashes.
+    // The operations are 10 ms apart, so the run lasts 600 s, in which six clients crash about 120 times.
     let simulation = run(60_000, Fault::None);
     let crashes = simulation.history().invocations().filter(|op| op.f == "crash" && !op.is_final).count();
     assert!((95..145).contains(&crashes), "{crashes}");

@@ -23,7 +23,8 @@ const READ_KEYS: i64 = 3;
 
 /// Generates operations. All workers write to the same key.
 pub(super) struct FreshKeys {
-    /// The first value of each key is below this. Later ones count up, so no key gets a value twice.
+    /// The exclusive upper bound of each key's first value. Later values count up, so no key gets a value
+    /// twice.
     first_values: i64,
     current: Option<Key>,
     /// Whether any `cas` has succeeded. Until then, every `cas` expects the latest value, so that even a
@@ -77,7 +78,7 @@ impl FreshKeys {
         key.acknowledged.extend(value.as_i64().filter(|_| name.as_i64() == Some(key.name)));
     }
 
-    /// The key that takes the next write.
+    /// Returns the key for the next write. If the current key has had enough writes, it starts a new one.
     fn open_key(&mut self, rng: &mut Draws) -> &mut Key {
         let is_full = |key: &mut Key| key.acknowledged.len() >= key.wanted_writes || key.attempts_left == 0;
         let name = self.current.take_if(is_full).map_or(0, |full| full.name + 1);

@@ -31,7 +31,8 @@ const MAX_FRAMES: usize = 3;
 /// The first hang of a run. The finding's messages are the chain.
 pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
     let max_delay_ns = run.observed().waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
-    // Nodes have recovered from any earlier request that they ignored.
+    // Start at the request after which a node stopped answering, because the nodes have recovered from any
+    // earlier one.
     let since_ns = run.observed().stopped.as_ref().map_or(0, |stopped| stopped.since_ns);
     let chain = Chain::find(calls, since_ns, max_delay_ns)?;
     let is_hang = is_blocked_by_dropped_call(&chain, calls, run)
