@@ -87,6 +87,7 @@ fn full_objects_refuse_values_and_accounts() {
 }
 
 #[test]
+#[ignore = "suite: bundled-loads"]
 fn full_sets_refuse_elements() {
     let read = json!({"type": "read"});
     for plugin in ["broadcast", "broadcast-flood"] {

@@ -71,6 +71,7 @@ fn check_store(place: &TempDir, bug: &str) {
 }
 
 #[test]
+#[ignore = "suite: long-runs"]
 fn every_stored_run_equals_its_replay_and_passes_once_the_bug_is_fixed() {
     let subjects = [
         ("broadcast", "--set fault=lose", "--rate 40 --nemesis partition,pause,loss,duplicate,slow"),

@@ -108,6 +108,7 @@ fn a_hunt_raises_the_volume_for_an_assertion_that_stays_unreached() {
 }
 
 #[test]
+#[ignore = "suite: long-runs"]
 fn continuations_climb_a_chain_of_rare_states_on_any_number_of_cores() {
     let flags = "--set depth=10 --runs 3000";
     let found = hunt(flags, &[]);

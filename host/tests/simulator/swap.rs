@@ -63,12 +63,14 @@ fn ids_stay_unique_and_every_request_is_answered() {
 }
 
 #[test]
+#[ignore = "suite: bundled-loads"]
 fn logs_keep_their_messages_and_offsets() {
     survives("kafka", "kafka", "kafka", "--rate 50 --concurrency 2n", EVERYTHING);
     survives("kafka", "kafka-lin-kv", "kafka-lin-kv", "--rate 20", "partition,kill,loss,duplicate,skew");
 }
 
 #[test]
+#[ignore = "suite: bundled-loads"]
 fn transactions_stay_read_atomic_and_available() {
     let more =
         "--rate 50 --concurrency 2n --node-count 3 --consistency-models read-atomic --availability total";
@@ -82,12 +84,14 @@ fn transactions_stay_read_atomic_and_available() {
 }
 
 #[test]
+#[ignore = "suite: bundled-loads"]
 fn a_lock_has_one_holder() {
     survives("lock", "objects", "objects", "--rate 20", "partition,pause,loss");
 }
 
 /// What Raft promises always is the workload's own verdict; see `faults`.
 #[test]
+#[ignore = "suite: bundled-loads"]
 fn raft_stays_safe_and_keeps_its_votes_and_its_log() {
     for (workload, more) in [("lin-kv", "--concurrency 4n"), ("txn-list-append", "--concurrency 2n")] {
         for seed in 1..=10 {

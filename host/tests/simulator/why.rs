@@ -76,6 +76,7 @@ fn an_element_is_lost_from_the_moment_its_only_disk_is_wiped() {
 }
 
 #[test]
+#[ignore = "suite: long-runs"]
 fn a_write_is_forgotten_when_the_majority_that_knows_it_dies() {
     let explained = why(&scenario("lin-kv-forgets.json"), 2);
     let told = explained.told();
