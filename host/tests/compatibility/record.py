@@ -143,7 +143,7 @@ cas_ok = '200 {"Value": "{from}"}'
 cas_failed = '200 {"Status": "mismatch"}'
 """
 # The invariant is violated so rarely that a continuation can be the first run to do so.
-DEEP_HUNT = "hunt -w broadcast --plugin flood --node-count 3 --invariant nodes.map(n,n.state.values)!=[12,9,14]"
+DEEP_HUNT = "hunt -w broadcast --plugin flood --node-count 3 --invariant nodes.map(n,n.state.values)!=[19,12,16]"
 MAX_FILE_BYTES = 400_000
 INIT = {"type": "init", "node_id": "n1", "node_ids": ["n1"]}
 READ = {"type": "read"}
@@ -254,8 +254,9 @@ def record_runs() -> None:
 
 def record_continuations() -> None:
     """Records the corpus of a hunt whose finding is a continuation, and that run before shrinking."""
-    for seed in range(9000, 100_000, 1000):
-        hunt = f"{DEEP_HUNT} --seed {seed} --runs 96 --no-report"
+    for seed in range(21_000, 100_000, 1000):
+        # Continuations begin after 128 runs.
+        hunt = f"{DEEP_HUNT} --seed {seed} --runs 512 --no-report"
         if replay := re.search(r"replay: host (.* --branch .*)", host(f"{hunt} --first", status=None)):
             host(replay[1], status=1)
             save_run("continued")
