@@ -91,6 +91,17 @@ MODEL_RUNS = {
     # With this seed, no node is up to serve one type of request.
     "outage": "--plugin flood --time-limit 2 --nemesis kill --nemesis-interval 5 --seed 5",
 }
+JOBS = "-w echo --plugin jobs-A --rate 3 --time-limit 8"
+# Runs with protected jobs whose journals differ under swap model 5.
+# With these seeds, a kill shows whether the writes of an event were one batch.
+JOB_RUNS = {
+    "kills": f"{JOBS} --nemesis kill,swap=jobs-B",
+    "outage": f"{JOBS} {OUTAGE}=jobs-B,kill --seed 4",
+    "long": f"{JOBS} --set design=long --time-limit 30 --nemesis-interval 8 --nemesis kill,swap=jobs-B --seed 2",
+    "crash-in-job": f"{JOBS} --set crash=job --nemesis kill,swap=jobs-B",
+    "long-poll": f"{JOBS} --set design=follower --set crash=request {CALM}=jobs-B",
+    "memory": f"{JOBS} --set design=hungry --max-memory 16MiB {CALM}=jobs-B",
+}
 OVERLAPS = "-w broadcast --plugin flood --node-count 3 --nemesis partition,kill,slow,slow-disk --strategies=rounds,restarts"
 SLOW_NETWORK = "--time-limit 8 --rate 10 --latency 800 --latency-dist exponential"
 # Runs whose verdict does not follow from `valid?`, with their exit statuses.
@@ -223,7 +234,7 @@ def record_plugins() -> None:
     """Builds the plugins in a new project, without local paths in their panic messages."""
     host("new flood")
     sources = {"flood": source(MIGRATING["lib.rs"]), "designs": DESIGNS.read_text()}
-    sources["clocks"] = DESIGNS.with_name("clocks.rs").read_text()
+    sources |= {name: DESIGNS.with_name(f"{name}.rs").read_text() for name in ("clocks", "jobs")}
     sources |= {name: source(f"host/tests/plugins/{name}/src/lib.rs") for name in ("operated", "unstable")}
     registries = Path(os.environ.get("CARGO_HOME", Path.home() / ".cargo")).glob("registry/src/*")
     os.environ["RUSTFLAGS"] = " ".join(f"--remap-path-prefix={path}=" for path in [Path.home(), *registries])
@@ -232,8 +243,10 @@ def record_plugins() -> None:
         build_plugin(name, text)
     split_versions("unstable", "ABD")
     split_versions("designs", "ABC")
+    split_versions("jobs", "AB")
     for plugin in Path("plugins").iterdir():
         save_compressed(plugin, str(plugin))
+    build_plugin("capture", DESIGNS.with_name("capture.rs").read_text())
     shutil.copy(UNLISTED, OUTPUT / "plugins")
     Path("plugins", UNLISTED.stem).write_bytes(gzip.decompress(UNLISTED.read_bytes()))
     shutil.rmtree("flood")
@@ -346,13 +359,43 @@ def record_rejection() -> None:
     pipe = subprocess.PIPE
     with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True) as node:
         call(node, 0, INIT)
-        shutil.copy("plugins/designs-B.wasm", "live.wasm")
-        node.send_signal(signal.SIGHUP)
-        next(line for line in node.stderr if "swapped the plugin" in line)
+        swap(node, "designs-B")
         call(node, 1, {"type": "broadcast", "message": 7})
         node.communicate()
     for file in filter(Path.is_file, Path("rejected").rglob("*")):
         save_compressed(file, str(file))
+
+
+def record_states() -> None:
+    """Records the bytes that `node.state` saves, the plugin's source, and its description of the state before it was saved."""
+    for language, name in (("js", "state.js"), ("python", "state.py")):
+        host(f"new released --lang {language}")
+        directory = OUTPUT / "states" / language
+        directory.mkdir(parents=True)
+        for parent in (Path("released"), directory):
+            shutil.copy(DESIGNS.with_name(name), parent / PROJECTS[language])
+        host("build --draft released")
+        shutil.move("released/plugins/released.wasm", "live.wasm")
+        shutil.rmtree("released")
+        pipe = subprocess.PIPE
+        with subprocess.Popen([HOST, "--plugin", "live.wasm"], stdin=pipe, stdout=pipe, stderr=pipe, text=True) as node:
+            call(node, 0, INIT)
+            call(node, 1, {"type": "fill"})
+            (directory / "shown.txt").write_bytes(call(node, 2, {"type": "show"})["text"].encode())
+            swap(node, "capture")
+            Path("saved.json").write_bytes(call(node, 3, {"type": "show"})["text"].encode())
+            node.communicate()
+        # Compression also keeps editors from trimming the trailing whitespace, which holds the types.
+        save_compressed(Path("saved.json"), f"states/{language}/saved.json")
+
+
+def swap(node: subprocess.Popen[str], plugin: str) -> None:
+    """Swaps a node that runs `live.wasm`."""
+    shutil.copy(f"plugins/{plugin}.wasm", "live.wasm")
+    node.send_signal(signal.SIGHUP)
+    outcome = next(line for line in node.stderr if "swapped the plugin" in line or "hot swap failed" in line)
+    if "hot swap failed" in outcome:
+        sys.exit(f"{node.args}: {outcome}")
 
 
 def call(node: subprocess.Popen[str], number: int, body: dict) -> dict:
@@ -419,6 +462,7 @@ if __name__ == "__main__":
         record_journals("swap-runs", SWAP_RUNS)
         record_journals("fault-runs", FAULT_RUNS)
         record_journals("model-runs", MODEL_RUNS)
+        record_journals("job-runs", JOB_RUNS)
         record_overlaps()
         record_verdicts()
         record_rejection()
@@ -426,5 +470,6 @@ if __name__ == "__main__":
         record_client_table()
         record_sources()
         record_projects()
+        record_states()
         record_disks()
         check_output()
