@@ -10,10 +10,18 @@ use glomers_test_support::{host_executable, scratch};
 use tempfile::TempDir;
 
 /// The releases that `record.py` has recorded, oldest first.
-pub const RELEASES: [&str; 7] =
-    ["6000b72", "725df5b", "4795894", "a4b294de", "c4e64b01", "939cb437", "be001423"];
+pub const RELEASES: [&str; 8] =
+    ["6000b72", "725df5b", "4795894", "a4b294de", "c4e64b01", "939cb437", "be001423", "ac518f71"];
 
-pub struct Fixtures(TempDir);
+pub struct Fixtures {
+    scratch: TempDir,
+    /// The index in [`RELEASES`].
+    index: usize,
+}
+
+fn index_of(release: &str) -> usize {
+    RELEASES.iter().position(|known| *known == release).expect(release)
+}
 
 impl Fixtures {
     /// The files that a release wrote, including those that are stored with an earlier release.
@@ -28,7 +36,7 @@ impl Fixtures {
             let (_, name) = original.split_once('/').expect(original);
             unpack(&releases.join(original), &scratch.path().join(name));
         }
-        Fixtures(scratch)
+        Fixtures { scratch, index: index_of(release) }
     }
 
     /// The fixtures of every release.
@@ -38,12 +46,17 @@ impl Fixtures {
 
     /// The fixtures of `release` and of every later one.
     pub fn since(release: &str) -> impl Iterator<Item = Fixtures> {
-        let first = RELEASES.iter().position(|known| *known == release).expect(release);
-        RELEASES[first..].iter().map(|release| Fixtures::of(release))
+        RELEASES[index_of(release)..].iter().map(|release| Fixtures::of(release))
+    }
+
+    /// Whether the fixtures are older than `release`.
+    #[cfg(unix)]
+    pub fn is_before(&self, release: &str) -> bool {
+        self.index < index_of(release)
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
-        self.0.path().join(name)
+        self.scratch.path().join(name)
     }
 
     /// Reads a text file, or its compressed form in a store.
@@ -68,7 +81,7 @@ impl Fixtures {
 
     pub fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(host_executable());
-        command.args(arguments.split_whitespace()).current_dir(&self.0);
+        command.args(arguments.split_whitespace()).current_dir(&self.scratch);
         // Shared with the language tests, so that the SDK's dependencies are compiled once.
         command.env("CARGO_TARGET_DIR", scratch().join("projects"));
         command

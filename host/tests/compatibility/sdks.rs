@@ -36,9 +36,10 @@ fn assert_swaps(language: &str, source: &str) {
         let (released, current) = ("plugins/released.wasm", "plugins/current.wasm");
         for (from, to) in [(released, released), (released, current), (current, released)] {
             assert_swaps_in_outage(fixtures, from, to, "");
-            // Only a released Go SDK cannot defer its timers.
+            // Only an older Go SDK cannot defer its timers.
+            let stops_clock = language == "go" && from == released && fixtures.is_before("ac518f71");
             let log = fixtures.read("store/latest/node-logs/n0.log");
-            assert_eq!(log.contains("and rebuild it"), language == "go" && from == released, "{log}");
+            assert_eq!(log.contains("and rebuild it"), stops_clock, "{log}");
         }
     });
 }
