@@ -10,6 +10,7 @@ mod faults;
 mod fixtures;
 #[cfg(unix)]
 mod flags;
+mod jobs;
 mod library;
 #[cfg(unix)]
 mod migration;
@@ -25,6 +26,8 @@ mod schedules;
 mod sdks;
 #[cfg(target_os = "linux")]
 mod servers;
+#[cfg(unix)]
+mod states;
 mod swaps;
 
 glomers_test_support::prepare_process!();

@@ -1,4 +1,4 @@
-//! Schedules of swap models 2 to 5 replay with the history, the swaps and the rollbacks that the release recorded.
+//! Schedules of swap models 2 to 6 replay with the history, the swaps and the rollbacks that the release recorded.
 
 use std::fs;
 
@@ -8,7 +8,7 @@ use super::fixtures::Fixtures;
 use super::runs::replay_journal;
 
 /// The swaps and crashes of a run, without their prose.
-fn incidents(results: &Value) -> [Vec<Value>; 2] {
+pub fn incidents(results: &Value) -> [Vec<Value>; 2] {
     ["swaps", "crashes"].map(|key| {
         let mut incidents = results["nodes"][key].as_array().cloned().unwrap_or_default();
         for incident in &mut incidents {
