@@ -17,6 +17,7 @@ pub mod segment;
 pub mod services;
 mod shape;
 mod specials;
+pub mod watch;
 
 pub use body::{Body, MsgId, Stamp, write_error_body, write_message};
 pub use command_name::{CommandName, HOST, with_command_name};

@@ -6,9 +6,10 @@ use std::{env, fs, io};
 /// The root of the repository around `path`, which need not exist. A home directory that is under version
 /// control does not count, because its projects are unrelated.
 pub fn root_of(path: &Path) -> Option<PathBuf> {
-    let (path, home) = (std::path::absolute(path).ok()?, env::home_dir());
+    let (path, home) =
+        (std::path::absolute(path).ok()?, env::home_dir().and_then(|home| home.canonicalize().ok()));
     let is_root = |dir: &&Path| [".git", ".hg", ".jj"].iter().any(|name| dir.join(name).exists());
-    path.ancestors().find(is_root).filter(|root| Some(*root) != home.as_deref()).map(Path::to_owned)
+    path.ancestors().find(is_root).filter(|root| root.canonicalize().ok() != home).map(Path::to_owned)
 }
 
 /// Creates a directory for output. If it is new and in a repository, Git ignores the files in it that match

@@ -1,43 +1,19 @@
-//! Notices that a plugin's file has changed, by polling its path.
-//!
-//! File system events belong to directories, not paths: they stop when any ancestor or link is replaced, and
-//! network and container mounts may not deliver them. One `stat` resolves the whole path each time.
+//! Notices that a plugin's file has changed.
 
-use std::io;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
-use std::thread;
-use std::time::Duration;
+use std::{io, thread};
 
-/// The time between two polls.
-const INTERVAL: Duration = Duration::from_millis(40);
-
-/// A change is reported again after this many polls, because some file systems give two writes within 2 s the
-/// same time.
-const POLLS_UNTIL_RECHECK: u64 = 60;
+use glomers_protocol::watch::{Stamp, until};
 
 /// Calls `changed` now and whenever the file may have changed, until it returns false.
 pub(super) fn start(path: PathBuf, changed: impl Fn() -> bool + Send + 'static) -> io::Result<()> {
     let poll = move || {
-        let (mut known, mut quiet_polls) = (None, 0);
-        loop {
-            let stamp = Some(stamp(&path));
-            quiet_polls = if stamp == known { quiet_polls + 1 } else { 0 };
-            known = stamp;
-            if matches!(quiet_polls, 0 | POLLS_UNTIL_RECHECK) && !changed() {
-                return;
-            }
-            thread::sleep(INTERVAL);
+        let mut known = Stamp::of(&path);
+        while changed() {
+            known = until(|_| Some(Stamp::of(&path)).filter(|stamp| *stamp != known));
         }
     };
     thread::Builder::new().name("watch".into()).spawn(poll).map(drop)
-}
-
-/// A value that differs after the file at `path` was written or replaced.
-fn stamp(path: &Path) -> Result<([u64; 3], [i64; 4]), io::ErrorKind> {
-    let file = path.metadata().map_err(|error| error.kind())?;
-    let times = [file.mtime(), file.mtime_nsec(), file.ctime(), file.ctime_nsec()];
-    Ok(([file.dev(), file.ino(), file.size()], times))
 }
 
 /// An absolute form of `path` that stays valid if the working directory is deleted or created again. Links
