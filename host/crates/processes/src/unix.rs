@@ -162,7 +162,7 @@ impl Processes {
             .args(&self.nodes[node].arguments)
             .args(version.into_iter().flatten())
             .current_dir(std::env::temp_dir())
-            .envs(std::env::current_dir().map(|here| (START_DIRECTORY, here)))
+            .envs(std::env::current_dir().iter().flat_map(|here| [(START_DIRECTORY, here), ("PWD", here)]))
             .envs(self.data.as_ref().map(|data| (DATA, data.path())))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
