@@ -83,9 +83,7 @@ fn build_plugin(dir: &Path, profile: Profile) -> Result<Built> {
     if is_module(dir) {
         return from_module(dir, &std::path::absolute("plugins")?);
     }
-    let is_crate = dir.join("Cargo.toml").is_file();
-    // A plugin crate is never a program, and asking Cargo takes time.
-    if !(is_crate && glomers_toolchains::is_plugin(dir)) {
+    if !glomers_toolchains::is_project(dir) {
         program::refuse_as_plugin(dir)?;
     }
     with_spinner(&format!("building {}", dir.display()), || glomers_toolchains::one_with(dir, None, profile))

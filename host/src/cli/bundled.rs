@@ -11,7 +11,7 @@ use anyhow::{Context, Result};
 use glomers_runtime::sandbox::{Cache, cache};
 use glomers_toolchains::Profile;
 
-pub(super) use self::checkout::Source;
+pub(super) use self::checkout::{first_use, is_own_checkout, is_source};
 
 /// The names of the plugins that this executable carries.
 pub(super) fn names() -> Vec<String> {
@@ -21,7 +21,7 @@ pub(super) fn names() -> Vec<String> {
 /// The profile for a build of a project that a command starts by itself. The bundled plugins share the dependencies
 /// that `cargo demo` has compiled.
 pub(super) fn profile_of(source: &Path) -> Profile {
-    if Source::at(source).is_some() { Profile::Draft } else { Profile::Test }
+    if is_source(source) { Profile::Draft } else { Profile::Test }
 }
 
 /// Unpacks a plugin into the cache and returns its path, if this executable carries it.

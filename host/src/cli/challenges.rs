@@ -16,7 +16,7 @@ use clap::{ArgAction, ArgGroup, Args};
 use glomers_campaign::project_file;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_grading::list::{self, CHALLENGES, Challenge};
-use glomers_grading::{Origin, Pipeline, Solution, Summary, lessons};
+use glomers_grading::{Origin, Pipeline, Row, Solution, Summary, lessons};
 use glomers_protocol::HOST;
 use glomers_toolchains::part_of_workspace;
 
@@ -24,6 +24,7 @@ use self::frontend::Console;
 pub(super) use self::output::{print_grades, print_remarks, total};
 use super::advice::value_of;
 use super::plugin::setting;
+use super::plugin::{self, Location, Rebuild};
 use super::status::{self, BAD_ARGUMENTS};
 use super::terminal::{note, note_details, print_line, print_verbatim, shows_progress, with_spinner};
 use super::{demo, host_test, junit};
@@ -192,7 +193,12 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         let names: Vec<_> = names.chain(demo::PLUGINS.into_iter().filter(|_| arguments.demo)).collect();
         let is_needed = |dir: &Path| names.iter().any(|name| dir.ends_with(name));
         let build = || part_of_workspace(Path::new("."), glomers_toolchains::Profile::Draft, &is_needed);
-        with_spinner("building the bundled plugins", build)?;
+        // A plugin of the user's may have the same name.
+        for built in with_spinner("building the bundled plugins", build)? {
+            let source = built.wasm.with_extension("");
+            let location = Location::Named { source, component: Some(built.wasm) };
+            plugin::find_with(&built.name, Rebuild::Always, || Ok(location))?;
+        }
     }
     let summary = match grade(arguments) {
         Ok(summary) => summary,
@@ -208,6 +214,11 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         print_verbatim(&serde_json::to_string_pretty(summary.rows())?)?;
     } else {
         output::print_rows(summary.rows(), &total(&summary))?;
+        let is_named =
+            |row: &Row| matches!(&row.solution, Some(Solution::Plugin { name, .. }) if plugin::is_name(name));
+        if summary.rows().iter().any(|row| row.has_run() && is_named(row)) {
+            super::tested::note();
+        }
         if summary.rows().iter().any(|row| row.cached) {
             note("the cached rows passed before, with the same code and flags; --no-cache runs them again");
         }

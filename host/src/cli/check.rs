@@ -54,7 +54,7 @@ struct CheckLoader;
 
 impl Loader for CheckLoader {
     fn workload(&self, name: &str, limits: Limits) -> Result<Definition> {
-        super::workload::load(name, limits, super::plugin::Rebuild::IfChanged)
+        super::workload::load(name, limits, super::plugin::Rebuild::Always)
     }
 
     fn note(&self, text: &str) {

@@ -42,7 +42,7 @@ pub(super) struct Arguments {
 
     /// Plugin to test: a name such as `echo`, a directory or a component.
     ///
-    /// The name `echo` stands for `plugins/echo.wasm`. A name or a directory is built if its sources have changed.
+    /// The name `echo` stands for `plugins/echo.wasm`. A name or a directory is built first.
     #[arg(long, value_name = "FILE")]
     plugin: String,
 
@@ -68,7 +68,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let Arguments { file, plugin, settings, cluster_wait, request_timeout } = arguments;
     let timeouts = Timeouts { cluster_wait, request_timeout };
     let text = read_text(&file).with_context(|| format!("cannot read {}", file.display()))?;
-    let plugin = plugin::load_for_node(&plugin::find(&plugin, plugin::Rebuild::IfChanged)?)?;
+    let plugin = plugin::load_for_node(&plugin::find(&plugin, plugin::Rebuild::Always)?)?;
     let messages = conversation::hold(&plugin, Limits::default(), timeouts, settings, &text)
         .with_context(|| file.display().to_string())?;
     ensure!(
@@ -76,6 +76,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
         "{} checks nothing: it expects no message from the node; add a `>` line with `init` and a `<` line with the reply",
         file.display()
     );
+    super::tested::note();
     print_line(&format!("{}: passed, {messages} messages from the node matched", file.display()))?;
     Ok(ExitCode::SUCCESS)
 }

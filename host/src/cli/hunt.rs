@@ -180,7 +180,7 @@ fn hunt(
         print_line(&format!("inconclusive: {}", lines.trim_end()))?;
     } else {
         let (summary, coverage) = (summary(&hunt, &plan.trial), coverage.told());
-        let any_run = format!("  replay any run: {}", one_run(flags, "N"));
+        let any_run = format!("{}\n  replay any run: {}", super::tested::line(), one_run(flags, "N"));
         if hunt.findings.is_empty() {
             mark_answer(&summary, &any_run);
             print_line(format!("{summary}\n{coverage}").trim_end())?;

@@ -60,7 +60,7 @@ fn describe(sandbox: &Sandbox, wasm: &[u8]) -> Result<Workload, String> {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
-    let file = plugin::find(&arguments.file, plugin::Rebuild::IfChanged)?;
+    let file = plugin::find(&arguments.file, plugin::Rebuild::Always)?;
     let wasm = std::fs::read(&file).with_context(|| format!("cannot read {}", file.display()))?;
     let sandbox =
         Sandbox::new().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))?;

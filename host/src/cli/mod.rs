@@ -46,6 +46,7 @@ mod serve;
 mod shrink;
 mod status;
 mod terminal;
+mod tested;
 mod toolchains;
 mod why;
 mod workload;

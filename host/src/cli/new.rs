@@ -34,7 +34,7 @@ use super::terminal::{note, print_line};
 pub(super) struct Arguments {
     /// Name or path of the new directory, a Go program's directory, or `.` to update the SDK
     ///
-    /// A plugin's name consists of lower-case letters, digits and hyphens, and starts with a letter. With
+    /// A plugin's name consists of lower-case letters, digits and hyphens. With
     /// --challenge, the default is a name such as `challenge-3c`. With --server, it is the server's existing
     /// directory, by default the current one.
     #[arg(value_name = "NAME", required_unless_present_any = ["challenge", "server"])]
@@ -141,7 +141,7 @@ fn create_project(arguments: &Arguments) -> Result<()> {
     let dir = project::create(path, language)?;
     let kind = if arguments.workload { "workload" } else { "plugin" };
     print_line(&format!("{}: created a {} {kind}", dir.display(), language.title))?;
-    let own_test = with_command_name(language.own_test).replace("{{name}}", &name(&dir));
+    let own_test = with_command_name(language.own_test);
     print_line(&format!("Next: cd {}; {HOST} build .; {own_test}", quoted_path(&dir)))?;
     if !arguments.workload {
         print_line(&format!("To rebuild and test on every save: {HOST} dev"))?;
@@ -160,8 +160,4 @@ fn note_missing_tools(language: &Language) {
             note(format_args!("{missing}"));
         }
     }
-}
-
-fn name(dir: &Path) -> String {
-    dir.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }

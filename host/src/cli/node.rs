@@ -15,25 +15,27 @@ use bytesize::ByteSize;
 use clap::Args;
 use glomers_campaign::subject::program::{DEFAULT_MEMORY, command_line};
 use glomers_campaign::trial::spec::shell::quoted_path;
-use glomers_drivers::process::{Data, End, Log, LogFormat, Options, Reload, warn_unless_swappable};
+use glomers_drivers::process::{Data, End, Log, LogFormat, Options, Reload, rehearsal};
 use glomers_drivers::stdio;
-use glomers_protocol::HOST;
+use glomers_protocol::{HOST, watch};
 use glomers_runtime::guest::{Level, Limits, Origin, Plugin};
 use glomers_runtime::node::disk::DiskLimits;
 use glomers_runtime::node::{Otherwise, Timeouts};
-use glomers_runtime::program::{Exit, Stop};
+use glomers_runtime::program::{Exit, ProcessModel, Stop};
 use glomers_runtime::sandbox::shortage;
-use glomers_toolchains::program::Program;
+use glomers_toolchains::program::{Program, Variant, is_program};
+use glomers_toolchains::{OLD_BUILD, Purpose, mark_watched, source_of};
 
-use self::callers::Callers;
+use self::callers::Caller;
 use self::deadline::Deadline;
 use super::build_log::{self, BuildLog};
-use super::plugin::{
-    self, Location, LogLevel, NotBuilt, Rebuild, Resolved, UserDirectories, from_here, setting,
-};
+use super::plugin::{self, Location, LogLevel, Rebuild, Resolved, from_here, setting};
 use super::terminal::take_caveats;
 use super::units::{duration, duration_or_zero};
 use super::{bundled, program};
+
+/// Just below the 5 s for which Maelstrom's clients wait.
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(4900);
 
 const NATIVE_ADVICE: &str = "Pass the native executable to Maelstrom instead";
 
@@ -75,14 +77,11 @@ pub(super) struct Stdio {
 pub(super) struct Running {
     /// Plugin to run: a name, a directory or a component.
     ///
-    /// A project's directory is built if its sources have changed. The name `broadcast` stands for
-    /// `plugins/broadcast.wasm`, which runs as it is, with a warning if it is older than its sources.
+    /// A project's directory is built first. The name `broadcast` stands for the component of the plugin with
+    /// that name, which runs as it is, with a warning if it is older than its sources.
     ///
-    /// The search order is $PWD, the working directory, $GLOMERS_PLUGINS, the parent directories of the first two
-    /// (only for a name, or a path that starts with `plugins`), the directories of the command that started the
-    /// node and of its wrapper script, and each directory above this executable. `host serve` omits $PWD and the
-    /// command's directories. A path into your own `plugins` directory skips the last step. Finally, a name selects a
-    /// plugin that an installed executable carries. In a checkout, a bundled plugin is built on its first use.
+    /// A name is looked up in your directory, in $GLOMERS_PLUGINS, in your repository, and then among the
+    /// bundled plugins. Under Maelstrom, your directory is the one in which you started the test.
     #[arg(long, value_name = "FILE", required = true)]
     plugin: Option<String>,
 
@@ -100,8 +99,10 @@ pub(super) struct Running {
     ///
     /// A later reply is dropped. Maelstrom's clients time out after 5 seconds, and Maelstrom permanently
     /// stops reading from a node that writes to a client that has gone. `0s` disables the timeout.
-    #[arg(long, value_name = "TIME", default_value = "4900ms", value_parser = duration_or_zero)]
-    request_timeout: Duration,
+    ///
+    /// The default is 4900ms. A request's wait in the input pipe counts only under Maelstrom, or with this flag.
+    #[arg(long, value_name = "TIME", value_parser = duration_or_zero)]
+    request_timeout: Option<Duration>,
 
     /// Store the node's disk in DIR.
     ///
@@ -181,51 +182,46 @@ impl Running {
     pub fn load(self) -> Result<Loaded> {
         // Unlike Maelstrom, NATS tolerates messages to a node that has not started, so there is no need to
         // wait for the cluster.
-        self.load_with(Duration::ZERO, UserDirectories::default(), None)
+        self.load_with(Duration::ZERO, None)
     }
 
     /// Finds the plugin, and builds it if it was given by its directory. Returns that directory too. A user's
     /// plugin that was given by its name is never built, because a node may be anywhere, and should start at once.
-    fn resolve(
-        &self,
-        user: UserDirectories<'_>,
-        deadline: Option<&Deadline>,
-    ) -> Result<(Resolved, Option<PathBuf>)> {
-        let name = self.plugin.as_deref().unwrap_or_default();
-        let location = plugin::locate(name, user)?;
-        let (source, is_directory) = match &location {
-            Location::File(_) => return Ok((plugin::resolve(location, Rebuild::Never)?, None)),
-            Location::Named { source, component: None } if bundled::Source::at(source).is_none() => {
-                bail!(NotBuilt { plugin: name.to_owned(), source: source.clone() })
-            }
-            Location::Named { source, .. } => (dunce::canonicalize(source)?, false),
-            Location::Directory(source) => (dunce::canonicalize(source)?, true),
-        };
+    fn resolve(&self, deadline: Option<&Deadline>) -> Result<(Resolved, Option<PathBuf>)> {
+        let (name, began) = (self.plugin.as_deref().unwrap_or_default(), watch::now());
+        let location = plugin::locate(name)?;
+        let path = dunce::canonicalize(location.path())?;
         if let Some(deadline) = deadline {
-            deadline.set_cause("building its plugin", &format!("{HOST} build {}", quoted_path(&source)));
+            deadline.set_cause("building its plugin", &format!("{HOST} build {}", quoted_path(&path)));
         }
-        let rebuild = if is_directory { Rebuild::IfChanged } else { Rebuild::Never };
-        let (resolved, BuildLog { warnings, .. }) = build_log::collect(|| plugin::resolve(location, rebuild));
-        warnings.iter().for_each(|text| self.log().write("", Level::Warn, Origin::Host, text));
-        Ok((resolved?, is_directory.then_some(source)))
+        match location {
+            Location::Directory(_) => Ok((plugin::build(&path, Purpose::Node(began))?, Some(path))),
+            Location::Named { component: Some(file), .. } => Ok((plugin::as_it_is(Some(&path), &file), None)),
+            Location::Named { source, .. } if !bundled::is_source(&path) => {
+                Err(plugin::not_built(name, &source))
+            }
+            _ => Ok((plugin::resolve(&location, Rebuild::Never)?, None)),
+        }
     }
 
     /// Loads the plugin. Only a node on standard input and output has a `deadline`.
-    fn load_with(
-        self,
-        cluster_wait: Duration,
-        user: UserDirectories<'_>,
-        deadline: Option<&Deadline>,
-    ) -> Result<Loaded> {
-        let (Resolved { component: path, staleness }, project) = self.resolve(user, deadline)?;
+    fn load_with(self, cluster_wait: Duration, deadline: Option<Deadline>) -> Result<Loaded> {
+        let (resolved, BuildLog { warnings, inputs }) =
+            build_log::collect(|| self.resolve(deadline.as_ref()));
+        warnings.iter().for_each(|text| self.log().write("", Level::Warn, Origin::Host, text));
+        let (Resolved { component: path, caveat }, project) = resolved?;
         let (wasm, absolute, log) = (plugin::read(&path)?, std::path::absolute(&path)?, self.log());
-        if let Some(deadline) = deadline {
+        if let Some(deadline) = &deadline {
             deadline.set_cause("compiling its plugin", &format!("{HOST} inspect {}", quoted_path(&absolute)));
         }
+        let tries_swap = self.watch && !(deadline.is_some() && stdio::has_piped_input());
         let load = load::loader(absolute, log, deadline.is_some())?;
         let plugin = load(&wasm).with_context(|| format!("cannot use {}", path.display()))?;
-        let caveats = staleness.into_iter().chain(take_caveats());
-        caveats.for_each(|text| log.write("", Level::Warn, Origin::Host, &callers::for_user(&text)));
+        drop(deadline);
+        for text in caveat.into_iter().chain(take_caveats()) {
+            let text = text.trim_start_matches(OLD_BUILD).trim_start_matches("warning: ");
+            log.write("", Level::Warn, Origin::Host, &callers::for_user(text));
+        }
         let otherwise = if self.swap_fresh { Otherwise::StartCold } else { Otherwise::Refuse };
         let reload = if self.watch {
             Reload::watch(&path, &wasm, load, otherwise)?
@@ -234,7 +230,10 @@ impl Running {
         };
         let options = Options {
             limits: self.limits(Limits::default().memory_bytes),
-            timeouts: Timeouts { cluster_wait, request_timeout: self.request_timeout },
+            timeouts: Timeouts {
+                cluster_wait,
+                request_timeout: self.request_timeout.unwrap_or(REQUEST_TIMEOUT),
+            },
             settings: self.settings,
             data: Data {
                 directory: self.data.or_else(|| std::env::var_os(glomers_processes::DATA).map(PathBuf::from)),
@@ -243,9 +242,12 @@ impl Running {
             log,
             reload,
         };
+        if tries_swap {
+            rehearsal(&plugin, &options)();
+        }
         if self.watch {
-            warn_unless_swappable(&plugin, &options);
-            let watched = project.map(|source| saves::watch(source, path.clone(), log));
+            project.clone().or_else(|| source_of(&path)).iter().for_each(|source| mark_watched(source));
+            let watched = project.map(|source| saves::watch(source, path.clone(), inputs, log));
             watched.transpose().context("cannot watch the plugin's sources")?;
         }
         Ok(Loaded { path, wasm, plugin, options })
@@ -253,48 +255,48 @@ impl Running {
 }
 
 pub(super) fn run(node: Running, flags: &Stdio) -> Result<ExitCode> {
-    let callers = Callers::new();
-    if stdio::has_piped_input() || callers.shell.is_some() {
+    let caller = Caller::get();
+    if caller.is_remote {
         glomers_toolchains::show_absolute_paths();
     }
     let for_user = |error: anyhow::Error| anyhow!(callers::for_user(&format!("{error:#}")));
     let deadline = Deadline::start(node.log());
     if let Some(path) = &flags.program {
-        let path = find_program(path, &callers);
+        let path = find_program(path, caller);
         let command = format!("{HOST} --program {} </dev/null", quoted_path(from_here(&path)));
         deadline.set_cause("building its program", &command);
-        let built = program::build(&path, |_| NATIVE_ADVICE.to_owned()).map_err(for_user)?;
+        let built = program::build_for(&path, None, ProcessModel::LATEST, |_| NATIVE_ADVICE.to_owned())
+            .map_err(for_user)?;
         drop(deadline);
         return run_program(&built, &node, flags);
     }
-    let user = UserDirectories {
-        shell: callers.shell.as_deref(),
-        is_moved: callers.has_moved_node(),
-        callers: Some(&|| callers.directories()),
+    plugin::search_from(caller.directories.clone());
+    let mode = stdio::Mode {
+        ages_requests: caller.is_maelstrom || node.request_timeout.is_some(),
+        reports_swaps: flags.report_swaps,
+        // A program that writes the input is waiting for `init_ok`.
+        tries_swap: node.watch && stdio::has_piped_input(),
     };
     let Loaded { plugin, options, .. } =
-        node.load_with(flags.cluster_wait, user, Some(&deadline)).map_err(for_user)?;
-    drop(deadline);
-    let run = if flags.report_swaps { stdio::run_reporting_swaps } else { stdio::run };
-    exit_status(|| run(&plugin, options).context("cannot read or write messages"))
+        node.load_with(flags.cluster_wait, Some(deadline)).map_err(for_user)?;
+    exit_status(|| stdio::run_with(&plugin, options, mode).context("cannot read or write messages"))
 }
 
 /// What to do if Maelstrom has started this executable without arguments.
 pub(super) fn advice_without_arguments() -> Option<&'static str> {
-    Callers::new()
-        .is_maelstrom()
+    Caller::get()
+        .is_maelstrom
         .then_some("this node has no plugin; end the test's command with: -- --plugin NAME")
 }
 
 /// Resolves the path of `--program` against the user's directories.
-fn find_program(path: &Path, callers: &Callers) -> PathBuf {
-    let in_shell = callers.shell.as_ref().map(|dir| dir.join(path)).filter(|path| path.exists());
-    // The temporary directory has `.` too, but no program in it.
-    let is_here =
-        || path.exists() && (path.file_name().is_some() || glomers_toolchains::program::is_program(path));
-    let of_callers =
-        || callers.directories().into_iter().map(|dir| dir.join(path)).find(|path| path.exists());
-    in_shell.or_else(|| (!is_here()).then(of_callers)?).unwrap_or_else(|| path.to_owned())
+fn find_program(path: &Path, caller: &Caller) -> PathBuf {
+    // Every directory has `.`, but not a program in it.
+    let is_meant = |found: &PathBuf| {
+        if path.file_name().is_some() { Variant::find(found).is_ok() } else { is_program(found) }
+    };
+    let mut candidates = caller.directories.iter().map(|dir| dir.join(path));
+    candidates.clone().find(is_meant).or_else(|| candidates.find(|it| it.exists())).unwrap_or(path.to_owned())
 }
 
 fn run_program(built: &Program, node: &Running, flags: &Stdio) -> Result<ExitCode> {

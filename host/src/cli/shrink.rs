@@ -65,6 +65,7 @@ fn shrink_file(arguments: &Arguments) -> Result<()> {
     if let Some(reason) = why_large(&problem) {
         bail!("{}: {reason}", ready.scenario.path.display());
     }
+    super::tested::note();
     let first = Candidate::of(&trial.test, &outcome);
     shrink(&ready.plan, first, &problem, arguments.budget.unwrap_or_else(|| default_budget(&ready.plan)))
 }

@@ -105,7 +105,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
         || problem.to_string(),
         |finding| findings::violation("", finding, Some(&outcome.run.history)),
     );
-    print_line(violation.trim_end())?;
+    print_line(&format!("{}\n{}", violation.trim_end(), super::tested::line()))?;
     print_faults(trial, &outcome)?;
 
     let is_small = ready.scenario.header.expect.is_some() || why_large(&problem).is_some();

@@ -1,7 +1,7 @@
 //! Resolves `--workload` to a built-in workload, or to a component in the plugins' search path.
 
 use std::ffi::OsStr;
-use std::path::PathBuf;
+use std::path::Path;
 
 use anyhow::{Context, Result};
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -11,46 +11,35 @@ use glomers_checker::checker::catalog;
 use glomers_runtime::sandbox::Limits;
 use glomers_simulator::workload::component::Component;
 use glomers_simulator::workload::{Definition, Descriptor};
+use glomers_toolchains::existing_component;
 
-use super::plugin::{self, Location, NotBuilt, Rebuild, UserDirectories};
+use super::bundled;
+use super::plugin::{self, Location, Rebuild};
 
 /// Loads a built-in workload or a component. For example, `lock` selects `plugins/lock-workload.wasm`.
 pub(super) fn load(name: &str, limits: Limits, rebuild: Rebuild) -> Result<Definition> {
     if let Ok(definition) = Definition::named(name) {
         return Ok(definition);
     }
-    let location = locate(name).with_context(|| format!("cannot find the workload {name}"))?;
-    load::workload(&plugin::component_of(location, rebuild)?, limits)
+    let locate = || search(name, is_workload)?.map_or_else(|| plugin::locate(name), Ok);
+    let locate = || locate().with_context(|| format!("cannot find the workload {name}"));
+    load::workload(&plugin::find_with(&format!("-w {name}"), rebuild, locate)?, limits)
 }
 
-fn locate(name: &str) -> Result<Location> {
-    let search = |name: &str| plugin::locate(name, UserDirectories::default());
-    if !plugin::is_bare_name(name) {
-        return search(name);
-    }
-    let suffixed = format!("{name}{WORKLOAD_SUFFIX}");
-    // Try both names in each directory, so that a project's workload takes precedence over a bundled one.
-    let is_workload = |path: &PathBuf| plugin::read(path).is_ok_and(|wasm| Component::is_meant(&wasm));
-    let has_source = |path: &PathBuf| glomers_toolchains::source_of(path).is_some();
-    for (long, short) in plugin::candidate_paths(&suffixed).into_iter().zip(plugin::candidate_paths(name)) {
-        if long.is_file() {
-            return Ok(Location::of_name(long));
-        }
-        if is_workload(&short) {
-            return Ok(Location::of_name(short));
-        }
-        // A workload that is not built yet must not fall back to the host's workload of the same name.
-        if has_source(if name.ends_with(WORKLOAD_SUFFIX) { &short } else { &long }) {
-            break;
-        }
-    }
-    let found = search(&suffixed);
-    if exists(&found) { found } else { search(name) }
+/// Tries the name with and without the suffix in each place, so that a project's workload precedes a bundled one.
+fn search(name: &str, is_wanted: fn(&str, &Path) -> bool) -> Result<Option<Location>> {
+    let names = [&format!("{name}{WORKLOAD_SUFFIX}"), name];
+    if plugin::is_name(name) { plugin::locate_names(&names, is_wanted) } else { Ok(None) }
 }
 
-/// Whether the search found a component or its source.
-fn exists(found: &Result<Location>) -> bool {
-    found.as_ref().err().is_none_or(|error| error.is::<NotBuilt>())
+/// Whether a component or a project is a workload.
+fn is_workload(name: &str, path: &Path) -> bool {
+    let is_meant = |file: &Path| plugin::read(file).is_ok_and(|wasm| Component::is_meant(&wasm));
+    name.ends_with(WORKLOAD_SUFFIX)
+        || is_meant(path)
+        || path.join("workload.py").is_file()
+        || std::fs::read_to_string(path.join("Cargo.toml")).is_ok_and(|text| text.contains("\"workload\""))
+        || !bundled::is_source(path) && existing_component(path).is_some_and(|file| is_meant(&file))
 }
 
 /// Parses the name of a built-in workload, or the name or path of a workload component.
@@ -96,7 +85,7 @@ fn parse(
     value: &OsStr,
 ) -> Result<String, clap::Error> {
     // A wrong path is reported later, with all the places that were tried.
-    let is_component = |name: &&str| !plugin::is_bare_name(name) || exists(&locate(name));
+    let is_component = |name: &&str| !plugin::is_name(name) || !matches!(search(name, |_, _| true), Ok(None));
     let parser = PossibleValuesParser::new(known.into_iter().map(PossibleValue::new));
     let built_in = parser.parse_ref(command, arg, value);
     built_in.or_else(|error| value.to_str().filter(is_component).map(str::to_owned).ok_or(error))

@@ -27,9 +27,7 @@ fn echo_stays_within_its_limits(language: &'static Language) {
     });
     // Otherwise a large plugin would start unoptimized.
     assert!(Command::new(host_executable()).arg("inspect").arg(&plugin).output().unwrap().status.success());
-    let mut node = Process::start(
-        Command::new(host_executable()).args(["--request-timeout=0s", "--plugin"]).arg(plugin),
-    );
+    let mut node = Process::start(Command::new(host_executable()).arg("--plugin").arg(plugin));
     node.say(&request(r#""type":"init","node_id":"n1","node_ids":["n1"]"#));
     node.hear();
 

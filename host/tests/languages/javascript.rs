@@ -28,10 +28,7 @@ fn trial() -> PathBuf {
 /// What becomes of a node that gets `init` and one request: all it says up to its answer, or its end, and its log.
 fn node(dir: &Path, request: &str, words: &[&str]) -> (String, String) {
     let mut node = Process::start(
-        Command::new(host_executable())
-            .args(["--plugin", "trial", "--request-timeout=0s"])
-            .args(words)
-            .current_dir(dir),
+        Command::new(host_executable()).args(["--plugin", "trial"]).args(words).current_dir(dir),
     );
     node.say(INIT);
     node.say(request);

@@ -84,8 +84,8 @@ fn a_change_that_was_not_built_is_told(dir: &Path, language: &Language) {
         text.lines().filter(|line| !line.contains("waiting for another process")).collect::<String>()
     };
     assert_eq!(stderr("plugins/parrot.wasm"), "");
-    let marker = fs::File::options().append(true).open(dir.join(language.markers[0])).unwrap();
-    marker.set_modified(std::time::SystemTime::now() + std::time::Duration::from_secs(60)).unwrap();
+    let marker = dir.join(language.markers[0]);
+    fs::write(&marker, fs::read_to_string(&marker).unwrap() + "\n").unwrap();
     let told = stderr("plugins/parrot.wasm");
     assert!(told.contains("plugins/parrot.wasm is older than ") && told.contains("host build ."), "{told}");
     assert_eq!([stderr("parrot"), stderr("plugins/parrot.wasm")], ["", ""], "a name is built");
@@ -151,7 +151,7 @@ fn nothing_that_is_there_is_overwritten() {
 #[test]
 fn a_name_that_no_package_may_have_is_refused_before_anything_is_made() {
     let place = tempfile::tempdir().unwrap();
-    for name in ["Parrot", "a b", "-x", "1st", "..", "a_b"] {
+    for name in ["Parrot", "a b", "-x", "..", "a_b"] {
         let output = host(place.path(), &["new", "--lang", "c", "--", name]);
         assert_eq!(output.status.code(), Some(1), "{name}");
         assert_eq!(String::from_utf8_lossy(&output.stderr).lines().count(), 1, "{name}");

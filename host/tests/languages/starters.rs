@@ -279,7 +279,7 @@ fn bad_arguments_are_explained_and_create_nothing() {
         ("mine --plugin", "--challenge"),
         ("--lang go", "<NAME>"),
         (". --challenge 3c", "pass a name such as challenge-3c"),
-        ("3c --challenge 3c --plugin", "start with a letter"),
+        ("3C --challenge 3c --plugin", "use lower-case letters"),
     ] {
         let output = host(place.path(), &["new"].into_iter().chain(words.split(' ')).collect::<Vec<_>>());
         let error = String::from_utf8_lossy(&output.stderr);

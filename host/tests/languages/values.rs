@@ -48,7 +48,7 @@ fn acknowledged_values_are_unchanged(language: &'static Language) {
 
 /// Starts a cluster of one node.
 pub fn start(host: &mut Command) -> Process {
-    let mut node = Process::start(host.arg("--request-timeout=0s"));
+    let mut node = Process::start(host);
     ask(&mut node, r#""type":"init","node_id":"n1","node_ids":["n1"]"#);
     node
 }

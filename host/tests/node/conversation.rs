@@ -9,9 +9,6 @@ use glomers_test_support::process::Process;
 /// A node in a process of its own.
 pub type Node = Process;
 
-/// Keeps a busy machine from making a reply late. A later flag overrides it.
-pub const PATIENT_CLIENTS: &str = "--request-timeout=100s";
-
 /// The host binary, with its working directory far away from the project, as Maelstrom has it. It is not the
 /// temporary directory, where a slow start would end the node.
 pub fn host() -> Command {
@@ -58,7 +55,7 @@ pub trait Conversation {
 
 impl Conversation for Node {
     fn with(name: &str, arguments: &[&str]) -> Node {
-        Node::start(host().arg("--plugin").arg(plugin(name)).arg(PATIENT_CLIENTS).args(arguments))
+        Node::start(host().arg("--plugin").arg(plugin(name)).args(arguments))
     }
 
     fn initialised(name: &str, arguments: &[&str]) -> Node {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use glomers_test_support::plugins::plugin;
 use rustix::process::Signal;
 
-use super::conversation::{Conversation, Node, PATIENT_CLIENTS, with_ulimit};
+use super::conversation::{Conversation, Node, with_ulimit};
 
 /// Kills of the process at random moments, between which it may lose nothing that it had synced.
 const KILLS: u64 = 1000;
@@ -168,11 +168,7 @@ fn a_full_disk_ends_the_node_with_or_without_a_sync() {
     for deeds in [format!("{large},{SYNC}"), large] {
         let data = tempfile::tempdir().unwrap();
         let mut node = Node::start(
-            with_ulimit("-f 16384")
-                .args([PATIENT_CLIENTS, "--plugin"])
-                .arg(plugin("puppet"))
-                .arg("--data")
-                .arg(data.path()),
+            with_ulimit("-f 16384").arg("--plugin").arg(plugin("puppet")).arg("--data").arg(data.path()),
         );
         node.say(
             r#"{"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1"],"msg_id":1}}"#,

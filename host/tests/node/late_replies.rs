@@ -3,9 +3,10 @@
 use std::thread::sleep;
 use std::time::Duration;
 
+use glomers_test_support::plugins::plugin;
 use rustix::process::Signal;
 
-use super::conversation::{Conversation, Node};
+use super::conversation::{Conversation, Node, host};
 
 const REPLY: &str = r#"{"script":[{"do":"reply","body":"{}"}]}"#;
 
@@ -96,4 +97,29 @@ fn a_script_that_has_closed_the_input_gets_every_reply() {
     node.say(&format!("{SLOW_PEER_REQUEST}\n{QUICK_REQUEST}"));
     let ending = node.finish();
     assert_eq!(ending.stdout.len(), 2, "{}", ending.stderr);
+}
+
+#[test]
+#[ignore = "suite: processes"]
+fn without_the_flag_only_maelstroms_requests_age_in_the_pipe() {
+    for (directory, is_maelstrom) in [("/".into(), false), (std::env::temp_dir(), true)] {
+        let mut node = Node::start(host().current_dir(directory).arg("--plugin").arg(plugin("puppet")));
+        node.request(1, r#"{"type":"init","node_id":"n1","node_ids":["n1","n2"]}"#);
+        while !node.hear().contains("init_ok") {}
+        pause(&mut node, 5000, 1, REPLY);
+        if !is_maelstrom {
+            node.expect_reply(r#"{"in_reply_to":100}"#);
+        }
+        expect_only_peer_reply(&mut node);
+    }
+}
+
+#[test]
+fn a_request_that_is_open_at_the_end_of_the_input_gets_a_warning() {
+    for (request, is_open) in [(REPLY, false), (r#"{"script":[]}"#, true)] {
+        let mut node = Node::initialised("puppet", &[]);
+        node.request(100, request);
+        let log = node.finish().stderr;
+        assert_eq!(log.contains("the input ended while a request was open"), is_open, "{log}");
+    }
 }

@@ -11,7 +11,7 @@ use glomers_test_support::unstable;
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use super::conversation::{Conversation, Node, PATIENT_CLIENTS, after_load, host};
+use super::conversation::{Conversation, Node, after_load, host};
 
 /// A node whose plugin is a file of its own.
 struct Watched {
@@ -33,7 +33,7 @@ impl Watched {
         prepare(directory.path());
         let file = directory.path().join(path);
         let mut host = host();
-        host.arg("--plugin").arg(&file).arg(PATIENT_CLIENTS).args(arguments);
+        host.arg("--plugin").arg(&file).args(arguments);
         let mut node = Node::start(&mut host);
         node.say(r#"{"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1","n2"],"msg_id":1}}"#);
         node.expect(r#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#);

@@ -6,6 +6,7 @@
 //! in `read` instead of `poll`, so a batch costs two system calls.
 
 mod ages;
+mod arrivals;
 mod input;
 mod observer;
 mod output;
@@ -13,6 +14,7 @@ mod swap_reports;
 
 use std::io;
 use std::ops::Range;
+use std::time::Duration;
 
 use glomers_protocol::{Envelope, json};
 use glomers_runtime::guest::{Level, Plugin};
@@ -35,20 +37,29 @@ pub use crate::process::{End, Load, Options, Process, Reload};
 /// Runs a node until its input ends, SIGTERM or SIGINT arrives, the reader closes standard output, or the
 /// plugin traps.
 pub fn run(plugin: &Plugin, options: Options) -> io::Result<End> {
-    run_with(plugin, options, None)
+    run_with(plugin, options, Mode { ages_requests: true, reports_swaps: false, tries_swap: false })
 }
 
-/// Like [`run`], but also writes a [`SwapReport`] for each outcome of a swap.
-pub fn run_reporting_swaps(plugin: &Plugin, options: Options) -> io::Result<End> {
-    run_with(plugin, options, Some(Reporter::default()))
+/// What the caller of a node needs.
+#[derive(Clone, Copy)]
+pub struct Mode {
+    /// Whether the time that a request waits in the pipe counts towards its timeout.
+    pub ages_requests: bool,
+    /// Whether to write a [`SwapReport`] for each outcome of a swap.
+    pub reports_swaps: bool,
+    /// Whether to warn, after `init_ok`, if the plugin cannot be swapped.
+    pub tries_swap: bool,
 }
 
-fn run_with(plugin: &Plugin, options: Options, reporter: Option<Reporter>) -> io::Result<End> {
+/// Like [`run`], in any mode.
+pub fn run_with(plugin: &Plugin, options: Options, mode: Mode) -> io::Result<End> {
+    let rehearsal = mode.tries_swap.then(|| process::rehearsal(plugin, &options));
     let mut stop = Stop::on_signals()?;
-    let request_timeout = options.timeouts.request_timeout;
+    let request_timeout = if mode.ages_requests { options.timeouts.request_timeout } else { Duration::ZERO };
     let Some((mut node, reload)) = process::start(plugin, options) else { return Ok(End::Trapped) };
     let output = Output::new(node.environment(), request_timeout)?;
-    match serve(&mut node, &mut stop, &reload, output, reporter) {
+    let reporter = mode.reports_swaps.then(Reporter::default);
+    match serve(&mut node, &mut stop, &reload, output, reporter, rehearsal) {
         Ok(end) => Ok(end),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(End::Finished),
         Err(error) => Err(error),
@@ -74,9 +85,10 @@ fn serve(
     reload: &Reload,
     mut output: Output,
     mut reporter: Option<Reporter>,
+    mut rehearsal: Option<impl FnOnce() + Send + 'static>,
 ) -> io::Result<End> {
     let mut input = Input::default();
-    let mut woken = Woken::Alarm;
+    let (mut woken, mut trial) = (Woken::Alarm, None);
     let mut keyboard = Keyboard::detect();
     if keyboard.is_some() {
         node.log(Level::Info, keyboard::HINT);
@@ -92,7 +104,9 @@ fn serve(
             handled =
                 handle_lines(node, &mut input, reload, &mut keyboard, &output).map(|more| has_lines = more);
             // Write before the timers fire, because their handlers may be slow.
-            output.flush(node, reload)?;
+            if output.may_write_early(node) {
+                output.flush(node, reload)?;
+            }
         }
         handled = handled.and_then(|()| fire(node));
         output.flush(node, reload)?;
@@ -102,13 +116,17 @@ fn serve(
             node.environment().report(&id, &occasion, &trap);
             return Ok(End::Trapped);
         }
+        if let Some(run) = rehearsal.take_if(|_| !node.id().is_empty() || input.has_ended()) {
+            trial = std::thread::Builder::new().name("rehearsal".into()).stack_size(8 << 20).spawn(run).ok();
+        }
         if input.has_ended() {
-            warn_if_uninitialised(node);
+            warn_of_abandoned_requests(node);
+            let _ = trial.map(|thread| thread.join());
             return Ok(End::Finished);
         }
         output.before_wait();
         if waits_for_input_only(node, reload) {
-            match stop.while_idle(|| read(node, &mut input, &mut output))? {
+            match stop.while_idle(|| output.read(node, &mut input))? {
                 None => return Ok(End::Finished),
                 Some(true) => continue,
                 Some(false) => output.before_wait(),
@@ -116,23 +134,20 @@ fn serve(
         }
         woken = wait(node, stop, reload)?;
         match woken {
-            Woken::Input => drop(read(node, &mut input, &mut output)?),
+            Woken::Input => drop(output.read(node, &mut input)?),
             Woken::Alarm | Woken::Version => {}
             Woken::Stop => return Ok(End::Finished),
         }
     }
 }
 
-/// Reads once. Returns false if a non-blocking input was empty, or if a signal interrupted the read.
-fn read(node: &mut Node<Process>, input: &mut Input, output: &mut Output) -> io::Result<bool> {
-    let bytes = input.read(rustix::stdio::stdin())?;
-    bytes.iter().for_each(|bytes| output.after_read(node.environment().now_ns(), *bytes));
-    Ok(bytes.is_some())
-}
-
-/// Warns about messages that are still queued for `init`. Otherwise the node would appear to have ignored
-/// them.
-fn warn_if_uninitialised(node: &mut Node<Process>) {
+/// Warns about requests that are open, or still queued for `init`. Otherwise the node would appear to have
+/// ignored them.
+fn warn_of_abandoned_requests(node: &mut Node<Process>) {
+    if node.is_awaited() {
+        let text = "the input ended while a request was open, so it gets no reply; keep the input open until all replies have arrived";
+        node.log(Level::Warn, text);
+    }
     let lost = match node.uninitialised() {
         0 => return,
         1 => "1 message was".to_owned(),
@@ -159,7 +174,7 @@ fn handle_lines(
         // No plugin code runs between the lines of a batch, so they share one reading of the clock.
         if gathered.is_empty() {
             now_ns = node.environment().now_ns();
-            if output.is_due(now_ns) && !node.outbox().is_empty() {
+            if output.is_due(now_ns) && output.may_write_early(node) {
                 return Ok(true);
             }
         }

@@ -1,8 +1,5 @@
 //! The callbacks through which grading resolves names, formats replay commands and reports progress.
 
-use std::path::Path;
-
-use anyhow::Result;
 use glomers_campaign::Loader;
 use glomers_simulator::Progress;
 
@@ -16,9 +13,6 @@ pub trait Frontend: Sync {
 
     /// The loader that plans `test`.
     fn loader_for(&self, test: &Invocation) -> Box<dyn Loader>;
-
-    /// Builds the plugin in a directory, once, and returns the name under which a loader finds it.
-    fn build_plugin(&self, directory: &Path) -> Result<String>;
 
     /// The command that runs `test`. Tests with the same command share one run, so it must cover every field.
     fn replay_command(&self, test: &Invocation) -> String;

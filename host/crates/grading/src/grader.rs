@@ -83,7 +83,7 @@ impl Grader<'_> {
             Some(_) => return skipped(),
             None => {}
         }
-        let test = solution.test(challenge.spec(), self.frontend)?;
+        let test = solution.test(challenge.spec());
         let purpose = format!("challenge {} with {} seeds", challenge.id, self.seeds);
         let key_now = || Key::of(&purpose, &test, self.frontend);
         // A challenge that the solution does not attempt is not a failure, so that outcome is cached too.
@@ -355,7 +355,7 @@ impl Grader<'_> {
 fn jobs(all: &[Series], solution: &Solution, spec: &TestSpec, frontend: &dyn Frontend) -> Result<Vec<Job>> {
     let mut jobs = Vec::new();
     for series in all {
-        let mut test = solution.test(spec.overlay(&series.flags.parse()?)?, frontend)?;
+        let mut test = solution.test(spec.overlay(&series.flags.parse()?)?);
         test.spec.nemesis =
             (series.pattern != Pattern::None).then(|| [Fault::Partition].into_iter().collect());
         let plan = Arc::new(test.plan(frontend)?);

@@ -149,7 +149,7 @@ fn cached<T: Serialize + DeserializeOwned>(
     probe: impl FnOnce() -> Result<T>,
     is_kept: impl FnOnce(&&T) -> bool,
 ) -> Result<T> {
-    let test = solution.test(CHALLENGES[0].spec(), frontend)?;
+    let test = solution.test(CHALLENGES[0].spec());
     let key = Key::of(purpose, &test, frontend);
     if let Some(result) = key.as_ref().filter(|_| frontend.reads_cache()).and_then(Key::load) {
         return Ok(result);
@@ -169,7 +169,7 @@ fn run_briefly(
     frontend: &dyn Frontend,
 ) -> Result<Outcome> {
     let spec = challenge.exact_spec().overlay(&flags.parse()?)?;
-    let mut plan = solution.test(spec, frontend)?.plan(frontend)?;
+    let mut plan = solution.test(spec).plan(frontend)?;
     plan.trial.test.max_events = MAX_EVENTS;
     let need = if solution.is_native() { Need::RealTime(&plan.trial.test) } else { Need::Core };
     let _slots = slots.reserve(need, Priority::Selection);

@@ -105,22 +105,13 @@ impl Solution {
         }
     }
 
-    /// The source directory of a plugin, if it is given by its path. The loader resolves a bare name.
-    fn plugin_source(&self) -> Option<&Path> {
-        let Solution::Plugin { name, .. } = self else { return None };
-        let is_path = name == "." || !is_bare_name(name);
-        Some(Path::new(name)).filter(|path| {
-            is_path && glomers_toolchains::is_plugin(path) && !glomers_toolchains::program::is_program(path)
-        })
-    }
-
     /// Builds and compiles the solution, so that its tests only have to load it. Errors suggest commands with
     /// the flags of `challenge`.
     pub(crate) fn build(&self, challenge: &Challenge, frontend: &dyn Frontend) -> Result<()> {
         if let Solution::Command { build: Some(line), directory, .. } = self {
             run_build(line, directory, frontend.loader())?;
         }
-        self.test(challenge.spec(), frontend)?.plan(frontend).map(drop)
+        self.test(challenge.spec()).plan(frontend).map(drop)
     }
 
     /// Whether both solutions run the same code with the same features, whatever their arguments. A directory
@@ -152,12 +143,11 @@ impl Solution {
     }
 
     /// Creates the test that runs this solution with the options in `spec`.
-    pub(crate) fn test(&self, mut spec: TestSpec, frontend: &dyn Frontend) -> Result<Invocation> {
+    pub(crate) fn test(&self, mut spec: TestSpec) -> Invocation {
         let (code, arguments) = match self {
             Solution::Plugin { name, settings } => {
-                let built = self.plugin_source().map(|source| frontend.build_plugin(source)).transpose()?;
                 spec.settings.clone_from(settings);
-                (Code::Plugin(built.unwrap_or_else(|| name.clone())), Vec::new())
+                (Code::Plugin(name.clone()), Vec::new())
             }
             Solution::Program { path, arguments, env } => {
                 spec.env.clone_from(env);
@@ -171,7 +161,7 @@ impl Solution {
                 (Code::Executable(SHELL.into()), vec!["-c".into(), script.into()])
             }
         };
-        Ok(Invocation { code, arguments, spec, seed: None, targets: Vec::new() })
+        Invocation { code, arguments, spec, seed: None, targets: Vec::new() }
     }
 
     /// Whether the solution can be started from `here`. A shell command runs only in the directory of its

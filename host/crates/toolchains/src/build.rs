@@ -1,76 +1,190 @@
-//! Builds one plugin without printing. The caller gets the compiler's messages and the files to watch, and decides where to show them.
+//! The build that a test or a node starts by itself. It asks the compiler, and prints nothing. The caller gets
+//! the compiler's messages, the files to watch, and a caveat if the result is not the plugin's new component.
 
+use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
-use std::time::SystemTime;
+use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use glomers_protocol::diagnostics::{self, Diagnostic};
+use glomers_protocol::{HOST, repository, watch};
+use glomers_runtime::guest::draft::is_draft;
 
 use super::compiler::CompileError;
-use super::inputs::state::InputState;
-use super::language::{Packaging, scratch_of};
-use super::last_build::{self, Failure, Success};
-use super::{Built, Inputs, Language, Profile, component_of, files, messages, one_with, sources, wasm32};
+use super::inputs::{Inputs, hash, modified};
+use super::language::{Language, Packaging, Source, scratch_of};
+use super::layout::{components_of, test_component};
+use super::program::quoted;
+use super::queue::Turn;
+use super::subprocess::Interrupted;
+use super::{Freshness, Profile, concerns_sources, from_here, install, messages, wasm32};
+
+/// Who needs a build.
+#[derive(Clone, Copy)]
+pub enum Purpose<'a> {
+    /// A test of a directory, or of a name that has led to this component.
+    Test(Option<&'a Path>),
+    /// A node. It accepts another node's build of the same sources that has ended since this time.
+    Node(Duration),
+}
 
 /// The outcome of one build of a plugin.
 #[non_exhaustive]
 pub struct Build {
-    /// The component. A compile error has the compiler's first diagnostic in its text.
-    pub result: Result<Built>,
+    /// The component to run. A compile error has the compiler's first diagnostic in its text.
+    pub result: Result<PathBuf>,
+    /// A line that the verdict must show.
+    pub caveat: Option<String>,
     /// The warnings of the compiler and the host, one line each.
     pub warnings: Vec<String>,
     /// The files that the build read. After a failure, these are all files in which the fix may be.
-    pub inputs: InputState,
+    pub inputs: Inputs,
+}
+
+/// The component from before the build.
+struct Existing<'a> {
+    source: &'a Path,
+    file: &'a Path,
+    freshness: Freshness,
 }
 
 impl Build {
     /// Builds the plugin in `source`, which is a canonical path. Only waits and progress go to [`diagnostics`].
-    pub fn run(source: &Path, profile: Profile) -> Build {
-        let _lock = last_build::lock(source);
-        Build::compile(source, profile)
-    }
-
-    fn compile(source: &Path, profile: Profile) -> Build {
-        let began = SystemTime::now();
-        let (result, output, mut warnings) = collect(|| one_with(source, None, profile));
-        let built = match result {
-            Ok(built) => built,
-            Err(error) => return Build::failed(source, error, &output, began),
+    pub fn run(source: &Path, profile: Profile, purpose: Purpose<'_>) -> Build {
+        let turn = Turn::wait(source, "plugin");
+        let (Purpose::Node(since), Some(turn)) = (purpose, &turn) else {
+            return Build::compile(source, profile, purpose);
         };
-        warnings.extend(messages::warnings(&output));
-        let inputs = Inputs::recorded(source).unwrap_or_else(|| possible_inputs(source, ""));
-        Build { result: Ok(built), warnings, inputs: InputState::after_build(inputs, began) }
+        if let Some((period, (result, caveat, inputs), _)) = turn.previous::<(Result<_, String>, _, Inputs)>()
+            && period.end > since
+            && inputs.saved().is_none()
+        {
+            let result = result.map_err(anyhow::Error::msg);
+            return Build { result, caveat, warnings: Vec::new(), inputs };
+        }
+        let build = Build::compile(source, profile, purpose);
+        let result = build.result.as_ref().map_err(|error| format!("{error:#}"));
+        turn.pass_on((result, &build.caveat, &build.inputs), &[]);
+        build
     }
 
-    /// Like [`Build::run`], unless some process has already built the same sources. A compile error is reused only if it occurred after
-    /// `since`, because installing a package can fix one.
-    pub fn shared(source: &Path, profile: Profile, since: SystemTime) -> Build {
-        // Without a cache, each process builds.
-        let _lock = last_build::lock(source);
-        let is_current = |last: &Success| last.wrote(&last.component) && last.inputs.changed().is_none();
-        if let Some(Success { name, component, inputs, .. }) = Success::read(source).filter(is_current) {
-            let bytes = component.metadata().map_or(0, |file| file.len());
-            let built = Built { name, wasm: component, bytes, is_new: true };
-            return Build { result: Ok(built), warnings: Vec::new(), inputs };
+    fn compile(source: &Path, profile: Profile, purpose: Purpose<'_>) -> Build {
+        let (began, components) = (watch::now(), components_of(source).unwrap_or_default());
+        let named = if let Purpose::Test(named) = purpose { named } else { None };
+        let file = named.or(components.iter().map(PathBuf::as_path).find(|file| file.is_file()));
+        let existing = file.map(|file| Existing { source, file, freshness: Freshness::of(source, file) });
+        let is_test = matches!(purpose, Purpose::Test(_));
+        if let Some(copy) = existing.as_ref().filter(|it| it.freshness == Freshness::CopiedIn)
+            && (named.is_some() || !is_test)
+        {
+            let caveat = Some(copy.caveat("warning: this used", "is not the latest build of its sources"));
+            let inputs = Inputs::recorded(source).unwrap_or_default().refreshed();
+            return Build { result: Ok(copy.file.to_owned()), caveat, warnings: Vec::new(), inputs };
         }
-        match Failure::read(source).filter(|last| last.ended >= since && last.inputs.changed().is_none()) {
-            Some(Failure { error, inputs, .. }) => {
-                Build { result: Err(anyhow!(error)), warnings: Vec::new(), inputs }
+        let profile =
+            if existing.as_ref().is_some_and(Existing::is_release) { Profile::Release } else { profile };
+        let (result, output, mut warnings) = collect(|| {
+            let plugin = Source::at(source, profile)?;
+            let (wasm, inputs) = plugin.compile()?;
+            let kept =
+                existing.as_ref().filter(|it| is_test && components.iter().any(|file| file == it.file));
+            let Some((kept, reason)) = kept.and_then(|it| Some((it, it.reason_to_keep(&wasm, &inputs)?)))
+            else {
+                return Ok((install::publish(&plugin, &components, &wasm, &inputs)?.wasm, None, inputs));
+            };
+            let built = install::install(&test_component(source, kept.file), &wasm)?;
+            Ok((built.wasm, Some(kept.caveat("note: the tested build differs from", reason)), inputs))
+        });
+        let mut error: anyhow::Error = match result {
+            Ok((component, caveat, inputs)) => {
+                warnings.extend(messages::warnings(&output));
+                return Build { result: Ok(component), caveat, warnings, inputs };
             }
-            None => Build::compile(source, profile),
+            Err(error) => error,
+        };
+        let text = format!("{output}{error:#}");
+        if let Some(CompileError { name, .. }) = error.downcast_ref() {
+            error = anyhow!("{name} does not compile:\n\n{}", messages::first_error(&output));
+        }
+        let caveat = existing.and_then(|existing| existing.excuse(&error, &text));
+        let result = file.filter(|_| caveat.is_some()).map(Path::to_owned).ok_or(error);
+        Build { result, caveat, warnings, inputs: Inputs::after_failure(source, &text).read_since(began) }
+    }
+}
+
+impl Existing<'_> {
+    fn is_release(&self) -> bool {
+        self.freshness == Freshness::Unchanged
+            && Language::marked(self.source).is_some_and(|language| ["rust", "go"].contains(&language.name))
+            && fs::read(self.file).is_ok_and(|wasm| !is_draft(&wasm))
+    }
+
+    /// Why a test must not replace the file with `wasm`. The same sources give other bytes with other settings,
+    /// and in JavaScript and Python also with an empty cache.
+    fn reason_to_keep(&self, wasm: &[u8], inputs: &Inputs) -> Option<&'static str> {
+        let has_same_files = || match Inputs::recorded(self.source) {
+            Some(recorded) => recorded.files().eq(inputs.files()),
+            None => inputs.files().all(|file| modified(file) <= modified(self.file)),
+        };
+        let is_watched =
+            || File::open(self.source).is_ok_and(|it| matches!(it.try_lock(), Err(TryLockError::WouldBlock)));
+        match self.freshness {
+            Freshness::Stale(_) => None,
+            _ if hash(self.file) == Some(blake3::hash(wasm).to_string()) => None,
+            Freshness::CopiedIn => Some("was copied in"),
+            _ if !has_same_files() => None,
+            _ if self.is_release() => Some("is a release build"),
+            _ => is_watched().then_some("a node is watching"),
         }
     }
 
-    fn failed(source: &Path, mut error: anyhow::Error, output: &str, began: SystemTime) -> Build {
-        let inputs = InputState::after_build(possible_inputs(source, &format!("{output}{error:#}")), began);
-        if let Some(CompileError { name, .. }) = error.downcast_ref() {
-            let text = format!("{name} does not compile:\n\n{}", messages::first_error(output));
-            Failure { ended: SystemTime::now(), error: text.clone(), inputs: inputs.clone() }.record(source);
-            error = anyhow!(text);
+    /// The caveat with which the file runs after a failed build, unless an edit may have caused the failure.
+    fn excuse(&self, error: &anyhow::Error, messages: &str) -> Option<String> {
+        let is_uninstalled = |file: &PathBuf| !file.exists() && file.iter().any(|it| it == "node_modules");
+        if let Freshness::Stale(changed) = &self.freshness
+            && let Some(edited) = changed.iter().find(|file| !is_uninstalled(file))
+        {
+            let advice = format!("{error:#}. Then run");
+            return lacks_toolchain(self.source).then(|| staleness(self.source, self.file, edited, &advice));
         }
-        Build { result: Err(error), warnings: Vec::new(), inputs }
+        let (recorded, root) = (Inputs::recorded(self.source), repository::root_of(self.source));
+        let is_new = |file: &Path| match &recorded {
+            Some(recorded) => {
+                !recorded.includes(file) && file.starts_with(root.as_deref().unwrap_or(self.source))
+            }
+            None => modified(file) > modified(self.file),
+        };
+        let mentioned = Inputs::mentioned(messages, self.source).without(&scratch_of(self.source));
+        if error.is::<Interrupted>() || mentioned.files().any(|file| concerns_sources(file) && is_new(file)) {
+            return None;
+        }
+        let (file, cause) =
+            (from_here(self.file), Vec::from_iter(format!("{error:#}").split_whitespace()).join(" "));
+        Some(format!("{OLD_BUILD}no known source of {file} has changed, but the build failed: {cause}"))
     }
+
+    fn caveat(&self, start: &str, clause: &str) -> String {
+        let (file, source) = (from_here(self.file), quoted(self.source));
+        format!("{start} {file}, which {clause}; to replace it, run: {HOST} build {source}")
+    }
+}
+
+/// How the caveat for an old component begins.
+pub const OLD_BUILD: &str = "warning: this used an old build: ";
+
+/// The caveat for a component whose input `edited` has changed. `advice` precedes the command that builds it.
+pub fn staleness(source: &Path, component: &Path, edited: &Path, advice: &str) -> String {
+    let relation = if edited.exists() { "is older than" } else { "was built from the deleted file" };
+    let (edited, wasm, source) = (from_here(edited), from_here(component), quoted(source));
+    format!(
+        "{OLD_BUILD}{wasm} {relation} {edited}, so it may lack your latest changes; {advice}: {HOST} build {source}"
+    )
+}
+
+/// Lets tests know, until this process ends, that a new component of the plugin in `source` causes a swap.
+pub fn mark_watched(source: &Path) {
+    std::mem::forget(File::open(source).inspect(|directory| _ = directory.try_lock_shared()));
 }
 
 /// Calls `work`, and also returns the output of its tools and the host's notes.
@@ -85,33 +199,8 @@ fn collect<T>(work: impl FnOnce() -> T) -> (T, String, Vec<String>) {
     (result, lines.try_iter().collect(), notes.try_iter().collect())
 }
 
-/// The inputs of a build whose toolchain has not listed them: those of an earlier build, the files that look like sources, and
-/// those that its messages mention.
-fn possible_inputs(source: &Path, messages: &str) -> Inputs {
-    let recorded = Inputs::recorded(source).unwrap_or_default();
-    let mut inputs = Inputs::default();
-    // Add each file again, because it may have been deleted since.
-    recorded.files().for_each(|file| inputs.add(file));
-    for directory in sources::source_dirs(source) {
-        let found = files::source_entries(&directory).filter(|path| path.is_file());
-        found.filter(|file| sources::concerns_sources(file)).for_each(|file| inputs.add(&file));
-        inputs.add_scan(&directory, "");
-    }
-    inputs.add_mentioned(messages, source);
-    inputs.without(&scratch_of(source))
-}
-
-/// The component of the plugin in a directory, if it has been built. This needs no toolchain.
-pub fn existing_component(source: &Path) -> Option<PathBuf> {
-    let without_cargo = || {
-        let name = Language::marked(source)?.name_of(source).ok()?;
-        source.ancestors().map(|above| above.join(format!("plugins/{name}.wasm"))).find(|file| file.is_file())
-    };
-    component_of(source).ok().or_else(without_cargo).filter(|file| file.is_file())
-}
-
 /// Whether a tool that the plugin in a directory needs is not installed.
-pub fn lacks_toolchain(source: &Path) -> bool {
+fn lacks_toolchain(source: &Path) -> bool {
     Language::marked(source).is_some_and(|language| match language.packaging {
         Packaging::Crate => !matches!(wasm32::installer(source, wasm32::TARGET), Ok(None)),
         Packaging::Directory => language.tools.iter().any(|tool| tool.find().is_none()),

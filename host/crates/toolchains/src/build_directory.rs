@@ -24,11 +24,6 @@ impl BuildDirectory {
         Ok(std::path::absolute(path.context("there is no cache directory to build in; set GLOMERS_CACHE")?)?)
     }
 
-    /// What stands for the source of a package that `directory` imports. No path contains a NUL, so no program shares its builds.
-    pub fn source_of_package(directory: &Path, package: &str) -> PathBuf {
-        directory.join(format!("\0{package}"))
-    }
-
     pub fn open(source: &Path) -> Result<BuildDirectory> {
         let path = BuildDirectory::path_of(source)?;
         let lock = || -> std::io::Result<FileLock> {

@@ -5,7 +5,7 @@ use anyhow::Result;
 use super::compiler::run_for_module;
 use super::files::{File, with_extension};
 use super::inputs::dep_info;
-use super::language::{Language, Packaging, Place, Source};
+use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::zig;
 
@@ -39,7 +39,7 @@ const COMPILE_FLAGS: &[&str] = &["-std=c17", "-O2", "-UNDEBUG", "-Wall", "-Wextr
 pub(super) const TRAP_FLAGS: &[&str] =
     &["-fsanitize=null,return,integer-divide-by-zero", "-fsanitize-trap=null,return,integer-divide-by-zero"];
 
-fn compile(source: &Source) -> Result<Vec<u8>> {
+fn compile(source: &Source) -> Result<Compiled> {
     let zig = C.require(&zig::COMPILER)?;
     let sdk = vendored_sdk::locate(source, FOLDERS)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
@@ -51,11 +51,10 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
     cc.args(with_extension(&source.dir, "c")?)
         .args(with_extension(&sdk, "c")?)
         .args(with_extension(&sdk.join("third_party"), "c")?);
-    let component = run_for_module(cc.arg("-o").arg(&module), source, &module)?;
     let mut preprocessor = zig.command();
     preprocessor.args(["cc", "--target=wasm32-wasi"]).args(COMPILE_FLAGS);
-    source.record(dep_info::of_clang(&mut preprocessor, &source.dir, &sdk, "c"));
-    Ok(component)
+    let (inputs, cache_flag) = dep_info::of_clang(&mut preprocessor, source, &sdk, "c")?;
+    Ok((run_for_module(cc.arg(cache_flag).arg("-o").arg(&module), source, &module)?, inputs))
 }
 
 /// Has `assert` name files by their paths in the plugin's directory: the same sources give the same bytes, wherever they lie.

@@ -43,47 +43,39 @@ pub(super) fn is_workspace(dir: &Path) -> bool {
     manifest(dir).is_ok_and(|manifest| manifest.workspace.is_some())
 }
 
-/// The directory of the SDK, if the crate in `dir` depends on it by a path.
-pub(super) fn sdk_path(dir: &Path) -> Option<PathBuf> {
-    Some(dir.join(manifest(dir).ok()?.dependencies.get("guest-sdk")?.get("path")?.as_str()?))
+/// The path by which the crate in `dir` depends on the SDK, as its manifest has it.
+pub(super) fn sdk_path(dir: &Path) -> Option<String> {
+    Some(manifest(dir).ok()?.dependencies.get("guest-sdk")?.get("path")?.as_str()?.to_owned())
 }
 
-fn has_sdk(root: &Path) -> bool {
+pub(super) fn has_sdk(root: &Path) -> bool {
     root.join("guest-sdk/Cargo.toml").is_file()
 }
 
-/// Makes a crate a member of a workspace. All else in the manifest stays as it is written.
+/// Makes a crate a member of a workspace, in place of a missing directory of its name. All else in the manifest
+/// stays as it is written.
 pub(super) fn add_member(root: &Path, member: &str) -> Result<()> {
     let path = root.join("Cargo.toml");
     let text = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    let with = with_member(&text, member).with_context(|| {
+    let is_former =
+        |entry: &str| entry.rsplit('/').next() == member.rsplit('/').next() && !root.join(entry).exists();
+    let with = with_member(&text, member, is_former).with_context(|| {
         format!("cannot edit {}; add {member:?} to its workspace.members", path.display())
     })?;
     super::files::replace_file(&path, with.as_bytes())
 }
 
-/// A manifest with one more member in its workspace; none if it is not written as people write it.
-fn with_member(manifest: &str, member: &str) -> Option<String> {
-    let members = |text: &str| {
-        let manifest: toml::Table = toml::from_str(text).ok()?;
-        Some(manifest.get("workspace")?.get("members").and_then(|members| members.as_array().cloned()))
-    };
-    let with = match members(manifest)? {
-        None => manifest.replacen("[workspace]", &format!("[workspace]\nmembers = [{member:?}]"), 1),
-        Some(known) if known.iter().filter_map(toml::Value::as_str).any(|it| covers(it, member)) => {
-            return Some(manifest.to_owned());
-        }
-        Some(_) => {
-            let (before, workspace) = manifest.split_once("[workspace]")?;
-            let starts_line = |at: &usize| workspace[..*at].trim_end_matches([' ', '\t']).ends_with('\n');
-            let list = workspace.match_indices("members").map(|(at, _)| at).find(starts_line)?;
-            let first = list + workspace[list..].find('[')? + 1;
-            let (begin, rest) = workspace.split_at(first);
-            format!("{before}[workspace]{begin}{member:?}, {rest}")
-        }
-    };
-    let is_member = members(&with)??.iter().any(|known| known.as_str() == Some(member));
-    is_member.then_some(with)
+/// A manifest with one more member. Returns `None` if it has no workspace.
+fn with_member(manifest: &str, member: &str, is_former: impl Fn(&str) -> bool) -> Option<String> {
+    let mut document: toml_edit::DocumentMut = manifest.parse().ok()?;
+    let members = document.as_table_mut().get_mut("workspace")?.as_table_like_mut()?.entry("members");
+    let members = members.or_insert(toml_edit::Array::new().into()).as_array_mut()?;
+    if !members.iter().any(|entry| entry.as_str().is_some_and(|entry| covers(entry, member))) {
+        members.push(member);
+    }
+    members.retain(|entry| !entry.as_str().is_some_and(&is_former));
+    let line_end = if manifest.contains("\r\n") { "\r\n" } else { "\n" };
+    Some(document.to_string().replace("\r\n", "\n").replace('\n', line_end))
 }
 
 /// Whether an entry of `members`, such as `crates/*`, includes this member.
@@ -109,9 +101,14 @@ pub(super) fn package_name(dir: &Path) -> Result<String> {
     Ok(package.with_context(|| format!("the Cargo.toml in {} has no [package] section", dir.display()))?.name)
 }
 
-/// Whether the crate in a directory has a build script.
-pub(super) fn has_build_script(dir: &Path) -> bool {
-    dir.join("build.rs").exists() || manifest(dir).ok().and_then(|manifest| manifest.package?.build).is_some()
+/// The name of the plugin in a crate. The name of a package cannot start with a digit, so `_3c` stands for `3c`.
+pub(super) fn plugin_name(dir: &Path) -> Result<String> {
+    let package = package_name(dir)?;
+    Ok(package
+        .strip_prefix('_')
+        .filter(|name| name.starts_with(char::is_numeric))
+        .unwrap_or(&package)
+        .to_owned())
 }
 
 /// A profile of the workspace's manifest.
@@ -148,7 +145,6 @@ struct Lib {
 #[derive(Deserialize)]
 struct Package {
     name: String,
-    build: Option<toml::Value>,
     metadata: Option<toml::Value>,
 }
 
@@ -165,10 +161,14 @@ mod tests {
     #[test]
     fn a_member_is_added_and_the_rest_stays() {
         let alone = "[package]\nname = \"a\"\n\n# Mine.\n[workspace]\n";
-        let two = with_member(alone, "plugins/b").unwrap();
+        let two = with_member(alone, "plugins/b", |_| false).unwrap();
         assert_eq!(two, format!("{alone}members = [\"plugins/b\"]\n"));
-        let three = with_member(&two, "plugins/c").unwrap();
-        assert_eq!(three, format!("{alone}members = [\"plugins/c\", \"plugins/b\"]\n"));
-        assert_eq!(with_member("[package]\nname = \"a\"\n", "plugins/b"), None, "it has no workspace");
+        let three = with_member(&two, "plugins/c", |_| false).unwrap();
+        assert_eq!(three, format!("{alone}members = [\"plugins/b\", \"plugins/c\"]\n"));
+        assert_eq!(
+            with_member("[package]\nname = \"a\"\n", "plugins/b", |_| false),
+            None,
+            "it has no workspace"
+        );
     }
 }

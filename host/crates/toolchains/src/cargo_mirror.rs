@@ -10,9 +10,10 @@ use std::path::{Component, Path, PathBuf};
 use anyhow::{Context, Result};
 use toml::Value;
 
-use super::files::{entries, source_entries, update};
+use super::files::{entries, source_entries, touch, update};
 use super::inputs::Inputs;
 use super::local_dependencies::with_local_dependencies;
+use super::sources::files_below;
 
 /// The directory of the copies. It must not be `source`: release 725df5b shares the cache, follows links there, and deletes the files
 /// that it finds.
@@ -141,6 +142,11 @@ impl Mirror {
                 .with_context(|| format!("cannot create {}", path.display()))?;
         }
         Ok(())
+    }
+
+    /// Makes Cargo compile the copied packages again.
+    pub fn touch_sources(&self) {
+        files_below(&self.base, &|path| !path.is_symlink()).iter().for_each(|file| touch(file));
     }
 
     /// The place of a file's copy. The whole absolute path is repeated, so relative paths between packages still work.

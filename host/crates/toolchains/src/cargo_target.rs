@@ -1,55 +1,84 @@
-//! Keeps projects apart that share Cargo's target directory, as with one `CARGO_TARGET_DIR` for all of them.
+//! Removes the builds from Cargo's target directory that Cargo would wrongly take for up to date.
 //!
 //! Cargo identifies a member by its name and its path within the workspace, and compares only the times of
-//! files. It therefore takes the build of another workspace's crate of the same name for an up-to-date one.
+//! files. It therefore misses a backdated source, and confuses the crates of workspaces that share the directory.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
 use glomers_runtime::sandbox::file_lock::FileLock;
 
-use super::cargo::cargo;
+use super::backdating::Backdating;
+use super::cargo::{cargo, package_name};
 use super::cargo_metadata::{Metadata, Package};
-use super::files::replace_file;
+use super::files::{read_json, write_json};
+use super::local_dependencies::with_local_dependencies;
 use super::profile::CargoProfile;
 use super::subprocess::run;
 use super::wasm32::TARGET;
 
-const LOCK: &str = "glomers.lock";
-
 /// The manifest from which each crate was last built, by the crate's name.
 type Owners = BTreeMap<String, PathBuf>;
 
-/// Removes the builds of other workspaces that Cargo would use for the one at `root`. Keep the lock until the
-/// new components have been read. A workspace with a target directory of its own needs none.
-pub(super) fn claim(root: &Path, profile: &CargoProfile) -> Result<Option<FileLock>> {
-    // If Cargo cannot list the members, the build fails too and says why.
-    let Ok(Metadata { packages, target_directory, .. }) = Metadata::of_workspace(root)? else {
-        return Ok(None);
-    };
-    let directory = target_directory.join(TARGET);
-    if directory.starts_with(root) && !directory.join(LOCK).exists() {
-        return Ok(None);
+/// Tells backup tools to skip a directory. Cargo writes it only into one that it has created itself.
+const CACHE_TAG: &str = "Signature: 8a477f597d28d172789f06886806bc55\n";
+
+/// A target directory that is ready for a build. Keep it until the new components have been read.
+pub(super) struct Claim {
+    pub backdating: Backdating,
+    _lock: FileLock,
+}
+
+impl Claim {
+    /// Returns `None` if Cargo cannot list the members of the workspace. The build then fails too, and says why.
+    pub fn new(root: &Path, profile: &CargoProfile) -> Result<Option<Claim>> {
+        let Ok(Metadata { packages, target_directory, .. }) = Metadata::of_workspace(root)? else {
+            return Ok(None);
+        };
+        let (directory, is_new) = (target_directory.join(TARGET), !target_directory.exists());
+        let purpose = "to finish its build in Cargo's target directory";
+        let lock = fs::create_dir_all(&directory)
+            .and_then(|()| FileLock::acquire(&directory.join("glomers.lock"), purpose))
+            .with_context(|| format!("cannot write to {}; check CARGO_TARGET_DIR", directory.display()))?;
+        if is_new {
+            fs::write(target_directory.join("CACHEDIR.TAG"), CACHE_TAG)?;
+        }
+        let record = directory.join(format!("glomers-{}.json", profile.name));
+        let workspace = blake3::hash(root.as_os_str().as_encoded_bytes());
+        let backdating = Backdating::check(record.with_extension("").join(workspace.to_string()));
+        let mut owners: Owners = read_json(&record).unwrap_or_default();
+        if directory.join(profile.name).exists() {
+            let clean = |names: &[String]| {
+                let mut clean = cargo(root);
+                clean.args(["clean", "--target", TARGET]).args(profile.arguments(root)?);
+                run(clean.args(names.iter().map(|name| format!("--package={name}"))))
+            };
+            let mut suspects = suspects(&packages, &backdating);
+            let is_stale =
+                |it: &&Package| suspects.remove(&it.name) || owners.get(&it.name) != Some(&it.manifest_path);
+            let stale: Vec<_> = packages.iter().filter(is_stale).map(|member| member.name.clone()).collect();
+            if !stale.is_empty() {
+                clean(&stale)?.map_err(|error| {
+                    anyhow!("Cargo cannot prepare {}:\n{error}", target_directory.display())
+                })?;
+            }
+            // Cargo refuses the name of an unused patch.
+            suspects.into_iter().try_for_each(|name| clean(&[name]).map(drop))?;
+        }
+        owners.extend(packages.into_iter().map(|member| (member.name, member.manifest_path)));
+        write_json(&record, &owners);
+        Ok(Some(Claim { backdating, _lock: lock }))
     }
-    let lock = fs::create_dir_all(&directory)
-        .and_then(|()| {
-            FileLock::acquire(&directory.join(LOCK), "to finish its build in Cargo's target directory")
-        })
-        .with_context(|| format!("cannot write to {}; check CARGO_TARGET_DIR", directory.display()))?;
-    let record = directory.join(format!("glomers-{}.json", profile.name));
-    let mut owners: Owners =
-        serde_json::from_slice(&fs::read(&record).unwrap_or_default()).unwrap_or_default();
-    let is_foreign = |member: &Package| owners.get(&member.name) != Some(&member.manifest_path);
-    let foreign: Vec<_> = packages.into_iter().filter(is_foreign).collect();
-    if !foreign.is_empty() {
-        let mut clean = cargo(root);
-        clean.args(["clean", "--target", TARGET]).args(profile.arguments(root)?);
-        run(clean.args(foreign.iter().map(|member| format!("--package={}", member.name))))?
-            .map_err(|error| anyhow!("Cargo cannot prepare {}:\n{error}", target_directory.display()))?;
-        owners.extend(foreign.into_iter().map(|member| (member.name, member.manifest_path)));
-        replace_file(&record, &serde_json::to_vec(&owners)?)?;
-    }
-    Ok(Some(lock))
+}
+
+/// The local packages that may include a backdated file. The SDK, which compiles slowly, includes only its own.
+fn suspects(members: &[Package], backdating: &Backdating) -> BTreeSet<String> {
+    let members = members.iter().filter(|_| backdating.is_suspected());
+    let local = members.filter_map(|member| member.manifest_path.parent()).flat_map(with_local_dependencies);
+    let has_file = |dir: &Path| backdating.files.iter().any(|file| file.starts_with(dir));
+    local
+        .filter_map(|dir| package_name(&dir).ok().filter(|name| name != "guest-sdk" || has_file(&dir)))
+        .collect()
 }

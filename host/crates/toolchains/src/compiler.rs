@@ -10,10 +10,11 @@ use std::{fmt, fs};
 
 use anyhow::{Context, Result, ensure};
 use glomers_protocol::diagnostics;
+use glomers_protocol::watch::Stamp;
 
 use super::component::componentize;
 use super::language::Source;
-use super::{messages, subprocess};
+use super::{Inputs, files, inputs, messages, subprocess};
 
 /// How long a plugin may take whose top level runs while it is built. That is seconds, in Python more than a minute if the
 /// machine has ten other things to do.
@@ -125,8 +126,39 @@ pub(super) fn failure(what: &str, messages: &str) -> anyhow::Error {
 /// Runs a compiler that writes a core module to a file, and makes a component of that.
 pub(super) fn run_for_module(compiler: &mut Command, source: &Source, module: &Path) -> Result<Vec<u8>> {
     run(compiler.current_dir(&source.dir), &source.name)?;
-    let module = fs::read(module).with_context(|| format!("cannot read {}", module.display()))?;
-    componentize(&module, "plugin")
+    // For a Go module, this takes as long as a call of Go that has nothing to do.
+    let host = format!("{:?}", std::env::current_exe().map(|own| Stamp::of(&own)));
+    unless_unchanged(&module.with_extension("component.bin"), &host, &Inputs::from_iter([module]), || {
+        componentize(
+            &fs::read(module).with_context(|| format!("cannot read {}", module.display()))?,
+            "plugin",
+        )
+    })
+}
+
+/// Calls `build`, unless the file `output` has its result for the same settings and contents. This serves the
+/// compilers that have no cache. `inputs` must list all that the compiler would read now, or be empty.
+pub(super) fn unless_unchanged(
+    output: &Path,
+    settings: &str,
+    inputs: &Inputs,
+    build: impl FnOnce() -> Result<Vec<u8>>,
+) -> Result<Vec<u8>> {
+    let contents = Vec::from_iter(inputs.paths().map(|file| (file, inputs::hash(file))));
+    let key = blake3::hash(format!("{settings} {contents:?}").as_bytes());
+    let (record, checksum) =
+        (output.with_extension("sum"), |wasm: &[u8]| blake3::keyed_hash(key.as_bytes(), wasm));
+    if let (Ok(wasm), Ok(recorded)) = (fs::read(output), fs::read(&record))
+        && checksum(&wasm) == *recorded
+    {
+        return Ok(wasm);
+    }
+    let wasm = build()?;
+    // A file may have been saved while the compiler ran.
+    if !contents.is_empty() && inputs.saved().is_none() {
+        let _ = files::update(output, &wasm).and_then(|()| files::write(&record, checksum(&wasm).as_bytes()));
+    }
+    Ok(wasm)
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use self::objects::Compiler;
 use super::compiler::run_for_module;
 use super::files::File;
 use super::inputs::dep_info;
-use super::language::{Language, Packaging, Place, Source};
+use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::tool::{Found, Registry, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::{c, subprocess, zig};
@@ -45,20 +45,20 @@ const NLOHMANN_JSON: Tool = Tool {
 
 const COMPILE_FLAGS: &[&str] = &["-std=c++20", "-fno-exceptions", "-O2", "-UNDEBUG", "-Wall", "-Wextra"];
 
-fn compile(source: &Source) -> Result<Vec<u8>> {
+fn compile(source: &Source) -> Result<Compiled> {
     let zig = CPP.require(&zig::COMPILER)?;
     let json = CPP.require(&NLOHMANN_JSON)?;
     let sdk = vendored_sdk::locate(source, FOLDERS)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
-    let objects = Compiler::new(&zig, &json_headers(&json)?, &json.version, &sdk)?.objects(source, &sdk)?;
+    let mut preprocessor = zig.command();
+    preprocessor.args(["c++", "--target=wasm32-wasi", "-nostdinc++"]).args(COMPILE_FLAGS);
+    let (inputs, cache_flag) = dep_info::of_clang(&mut preprocessor, source, &sdk, "cpp")?;
+    let objects = Compiler::new(&zig, &json_headers(&json)?, &json.version, &sdk, &cache_flag)?
+        .objects(source, &sdk)?;
     let mut linker = zig.command();
     // The flags of the compiler also select the build of the standard libraries.
     linker.args(["c++", "--target=wasm32-wasi"]).args(COMPILE_FLAGS).args(c::TRAP_FLAGS).args(c::LINK_FLAGS);
-    let component = run_for_module(linker.args(objects).arg("-o").arg(&module), source, &module)?;
-    let mut preprocessor = zig.command();
-    preprocessor.args(["c++", "--target=wasm32-wasi"]).args(COMPILE_FLAGS);
-    source.record(dep_info::of_clang(&mut preprocessor, &source.dir, &sdk, "cpp"));
-    Ok(component)
+    Ok((run_for_module(linker.args(objects).arg("-o").arg(&module), source, &module)?, inputs))
 }
 
 /// The contract as C sees it, and the SDK that stands on it.
@@ -66,9 +66,9 @@ const FOLDERS: &[&str] = &["abi", "cpp"];
 
 /// Where the package keeps its headers.
 fn json_headers(package: &Found) -> Result<PathBuf> {
-    let mut python = package.command();
-    let where_is_it = "import nlohmann_json, os; print(os.path.join(nlohmann_json.__path__[0], 'include'))";
-    let dir = PathBuf::from(subprocess::run(python.args(["-c", where_is_it]))?.unwrap_or_default());
+    let where_is_it = "from importlib.util import find_spec; print(find_spec('nlohmann_json').origin)";
+    let module = subprocess::run(package.command().args(["-c", where_is_it]))?.unwrap_or_default();
+    let dir = PathBuf::from(module).with_file_name("include");
     ensure!(
         dir.join("nlohmann/json.hpp").is_file(),
         "the Python package nlohmann-json lacks nlohmann/json.hpp; reinstall it"

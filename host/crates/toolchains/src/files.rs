@@ -6,8 +6,11 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::SystemTime;
 
 use anyhow::{Context, Result};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 /// A file that is to be written.
 #[derive(Clone)]
@@ -16,6 +19,11 @@ pub(super) struct File {
     pub path: PathBuf,
     /// What it says.
     pub text: String,
+}
+
+/// A path without links. The error names it.
+pub fn canonical(path: &Path) -> Result<PathBuf> {
+    dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))
 }
 
 /// Writes a file, in directories that need not exist.
@@ -47,6 +55,23 @@ pub fn replace_file(path: &Path, bytes: &[u8]) -> Result<()> {
     replace().with_context(|| format!("cannot write {}", path.display()))
 }
 
+/// Sets a file's modification time to now, if it is writable.
+pub(super) fn touch(path: &Path) {
+    let _ = fs::File::options().write(true).open(path).and_then(|file| file.set_modified(SystemTime::now()));
+}
+
+pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> Option<T> {
+    serde_json::from_slice(&fs::read(path).ok()?).ok()
+}
+
+/// Writes a record that its readers can do without. If that fails, it removes the outdated one.
+pub(super) fn write_json(path: &Path, record: &impl Serialize) {
+    let _ = path.parent().map(fs::create_dir_all);
+    if !serde_json::to_vec(record).is_ok_and(|json| replace_file(path, &json).is_ok()) {
+        let _ = fs::remove_file(path);
+    }
+}
+
 /// For what is made under another name first. Where there are modes it gets this one, as far as the user's mask allows, and not
 /// one for its owner alone.
 pub(super) fn unfinished(mode: u32) -> tempfile::Builder<'static, 'static> {
@@ -71,7 +96,7 @@ pub fn from_here(path: &Path) -> String {
     if SHOWS_ABSOLUTE_PATHS.load(Relaxed) {
         return std::path::absolute(path).as_deref().unwrap_or(path).display().to_string();
     }
-    let here = std::env::current_dir().unwrap_or_default();
+    let here = std::env::current_dir().ok().filter(|dir| dir.parent().is_some()).unwrap_or_default();
     let real = || dunce::canonicalize(&here).unwrap_or_default();
     match path.strip_prefix(&here).or_else(|_| path.strip_prefix(real())).unwrap_or(path) {
         path if path.as_os_str().is_empty() => ".".to_owned(),

@@ -14,7 +14,7 @@ use glomers_protocol::diagnostics;
 
 use super::compiler::run_for_module;
 use super::files::{File, update};
-use super::language::{Language, Packaging, Place, Source};
+use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::subprocess::run;
 use super::tool::{Found, Registry, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
@@ -124,7 +124,7 @@ impl Compiler {
     }
 }
 
-fn compile(source: &Source) -> Result<Vec<u8>> {
+fn compile(source: &Source) -> Result<Compiled> {
     let mut go = Compiler::for_plugin(&source.dir)?;
     let overlay = go.write_overlay(&source.scratch()?)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
@@ -134,13 +134,12 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
             command.args(BUILD).arg("-overlay").arg(&overlay);
             run_for_module(command.arg("-o").arg(&module).arg("."), source, &module)
         })?;
-    source.record(inputs::go::of(&mut go.command(), &[".".into()]).map(|mut inputs| {
-        inputs.files().for_each(warn_of_differences);
-        go.workspace.iter().for_each(|file| inputs.add(file));
-        inputs
-    }));
+    let mut inputs = inputs::go::of(go.command().arg("list"), &[".".into()])?;
+    inputs.files().for_each(warn_of_differences);
+    let workspaces = source.dir.ancestors().map(|above| above.join("go.work"));
+    workspaces.chain(go.workspace).for_each(|file| inputs.add(&file));
     source.profile.mark(&mut component);
-    Ok(component)
+    Ok((component, inputs))
 }
 
 /// Warns of code that works in a program, and silently behaves differently in a plugin.

@@ -3,13 +3,16 @@
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
 use anyhow::{Context, Result, anyhow};
+use glomers_protocol::repository::create_ignored;
 use glomers_runtime::guest::{Cache, Limits, Sandbox, draft};
 use glomers_simulator::workload::component::Component;
 
-use super::files;
+use super::inputs::{Inputs, modified};
+use super::language::Source;
+use super::record::Record;
+use super::{files, test_component};
 
 /// A plugin that has been built.
 #[derive(Clone, Debug)]
@@ -24,12 +27,10 @@ pub struct Built {
     pub is_new: bool,
 }
 
-pub(super) fn sandbox() -> Result<Sandbox> {
-    Sandbox::new().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))
-}
-
 /// Whether a component does for what it was made: as a node's algorithm, or as a workload.
-pub(super) fn check(sandbox: &Sandbox, name: &str, wasm: &[u8]) -> Result<()> {
+pub(super) fn check(name: &str, wasm: &[u8]) -> Result<()> {
+    let sandbox =
+        &Sandbox::new().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))?;
     let cache = Cache::for_user();
     if Component::is_meant(wasm) {
         let loaded =
@@ -39,23 +40,40 @@ pub(super) fn check(sandbox: &Sandbox, name: &str, wasm: &[u8]) -> Result<()> {
     draft::load_for_node(sandbox, &cache, wasm).map(drop).with_context(|| format!("{name} is not a plugin"))
 }
 
-/// Checks a component and writes it to where plugins are looked up, unless it is there already.
-pub(super) fn install(sandbox: &Sandbox, plugins: &Path, name: &str, wasm: &[u8]) -> Result<Built> {
-    let place = plugins.join(format!("{name}.wasm"));
-    let is_new = fs::read(&place).map_or(true, |old| old != wasm);
+/// Checks a component and writes it to `file`, unless it is there already.
+pub(super) fn install(file: &Path, wasm: &[u8]) -> Result<Built> {
+    let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    let is_new = fs::read(file).map_or(true, |old| old != wasm);
     if is_new {
-        check(sandbox, name, wasm)?;
+        check(&name, wasm)?;
+        let plugins = file.parent().context("a file lies in a directory")?;
+        create_ignored(plugins, "*.wasm").with_context(|| format!("cannot create {}", plugins.display()))?;
         // A node that starts meanwhile must find the old file or the new one, never half of one.
-        fs::create_dir_all(plugins).with_context(|| format!("cannot create {}", plugins.display()))?;
-        let mut file = files::unfinished(0o666).tempfile_in(plugins)?;
-        file.write_all(wasm)?;
-        file.persist(&place).with_context(|| format!("cannot write {}", place.display()))?;
-    } else {
-        // It is up to date, and its time says so. If that cannot be written, there will be a needless warning.
-        let _ = fs::File::options()
-            .write(true)
-            .open(&place)
-            .and_then(|file| file.set_modified(SystemTime::now()));
+        let mut new = files::unfinished(0o666).tempfile_in(plugins)?;
+        new.write_all(wasm)?;
+        new.persist(file).with_context(|| format!("cannot write {}", file.display()))?;
     }
-    Ok(Built { name: name.to_owned(), wasm: place, bytes: wasm.len() as u64, is_new })
+    Ok(Built { name, wasm: file.to_owned(), bytes: wasm.len() as u64, is_new })
+}
+
+/// Installs a plugin's build as each of its `components`, and records it. Returns the first.
+pub(super) fn publish(
+    source: &Source,
+    components: &[PathBuf],
+    wasm: &[u8],
+    inputs: &Inputs,
+) -> Result<Built> {
+    let (mut first, newest) = (None, inputs.files().filter_map(modified).max());
+    for file in components {
+        first.get_or_insert(install(file, wasm)?);
+        // Without the record, only its time shows that an unchanged file is up to date.
+        if modified(file) < newest {
+            files::touch(file);
+        }
+    }
+    let built = first.context("the plugin has changed during the build")?;
+    Record { inputs: inputs.clone(), component: Some(blake3::hash(wasm).to_string()) }.write(&source.dir);
+    let _ = fs::remove_file(test_component(&source.dir, &built.wasm));
+    source.warn_if_renamed(&built.wasm)?;
+    Ok(built)
 }

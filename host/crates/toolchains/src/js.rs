@@ -18,11 +18,11 @@ use glomers_runtime::sandbox::snapshot::Outcome;
 use super::compiler::{TOP_LEVEL_LIMIT, failure, run_top_level, show_failure, timeout_message};
 use super::component::{JOBS, UNINTERRUPTED, WHOLE_WORLD, contract_at, with_whole_world};
 use super::files::{self, File};
-use super::language::{Language, Packaging, Place, Source};
+use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::source_map::Places;
 use super::tool::{Found, Registry, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
-use super::{inputs, subprocess};
+use super::{Inputs, inputs, subprocess};
 
 /// JavaScript, as the rest of the host knows it.
 pub(super) const JS: Language = Language {
@@ -144,16 +144,16 @@ fn with_jobs(bundle: &str) -> Option<String> {
     Some(format!("{body}\n{import}\nglobalThis.glomersJobs = __jobs;\nexport {{{exports}}}{rest}"))
 }
 
-fn compile(source: &Source) -> Result<Vec<u8>> {
+fn compile(source: &Source) -> Result<Compiled> {
     let esbuild = JS.require(&ESBUILD)?;
     let componentize = JS.require(&COMPONENTIZE)?;
-    let (bundle, places) = bundle(source, &esbuild)?;
-    component(source, &componentize, &bundle, &places)
+    let (bundle, places, inputs) = bundle(source, &esbuild)?;
+    Ok((component(source, &componentize, &bundle, &places)?, inputs))
 }
 
 /// One module of everything. The SDK comes first, for it replaces what the engine has, and last, for it exports what the
 /// contract asks for. Also where its lines come from.
-fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places)> {
+fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)> {
     let scratch = source.scratch()?;
     // esbuild resolves the link to a shared SDK in the paths that it reports.
     let sdk = dunce::canonicalize(vendored_sdk::locate(source, FOLDERS)?)?;
@@ -179,9 +179,10 @@ fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places)> {
         diagnostics::output(imports::advice(line, &source.dir).as_deref().unwrap_or(line));
     })?;
     ensure!(finished.status.success(), failure(&source.name, &finished.messages));
-    source.record(inputs::esbuild::of(&metafile, &source.dir));
+    let mut inputs = inputs::esbuild::of(&metafile, &source.dir)?;
+    JS.markers.iter().for_each(|name| inputs.add(&source.dir.join(name)));
     let places = add_places(source, &sdk, &bundle)?;
-    Ok((bundle, places))
+    Ok((bundle, places, inputs))
 }
 
 /// Has the bundle say, behind everything else, where its lines come from. Mends what is wrong in it.

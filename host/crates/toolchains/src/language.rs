@@ -4,14 +4,19 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
-use glomers_protocol::{diagnostics, repository};
+use anyhow::{Context, Result, bail};
+use glomers_protocol::{HOST, diagnostics, repository, watch};
 use glomers_runtime::sandbox::file_lock::FileLock;
 
-use super::inputs::{self, Inputs};
+use super::inputs::Inputs;
 use super::profile::Profile;
+use super::program::quoted;
+use super::project::LostSdk;
 use super::tool::{Found, Missing, Tool};
-use super::{cargo, files, js};
+use super::{cargo, files, js, language_of};
+
+/// A component, and the files that the compiler has read.
+pub(super) type Compiled = (Vec<u8>, Inputs);
 
 /// A language, as data.
 pub struct Language {
@@ -23,7 +28,7 @@ pub struct Language {
     pub markers: &'static [&'static str],
     /// What it takes to build a plugin.
     pub tools: &'static [&'static Tool],
-    /// The command that runs a new plugin's own test, in its directory. `{{name}}` stands for the plugin's name.
+    /// The command that runs a new plugin's own test, in its directory.
     pub own_test: &'static str,
     /// What a plugin is to the tools around it.
     pub(super) packaging: Packaging,
@@ -32,7 +37,7 @@ pub struct Language {
     /// The folders of `guest-sdk` that make up its SDK. `rust` stands for the crate itself.
     pub(super) sdk_folders: &'static [&'static str],
     /// Makes a component of a plugin's sources.
-    pub(super) compile: fn(&Source) -> Result<Vec<u8>>,
+    pub(super) compile: fn(&Source) -> Result<Compiled>,
     /// The files of a new plugin, by their paths in its directory.
     pub(super) template: fn(&Place) -> Result<Vec<files::File>>,
 }
@@ -91,7 +96,7 @@ impl Language {
     /// The name of the plugin in a directory: its package's, or else the directory's.
     pub(super) fn name_of(&self, dir: &Path) -> Result<String> {
         match self.packaging {
-            Packaging::Crate => cargo::package_name(dir),
+            Packaging::Crate => cargo::plugin_name(dir),
             Packaging::Directory => {
                 let name = dir.file_name().and_then(|name| name.to_str());
                 Ok(name
@@ -103,34 +108,12 @@ impl Language {
         }
     }
 
-    /// Where the component of a plugin goes: for a crate, `plugins` in its workspace; for others, the nearest directory
-    /// of that name around them, or else one of their own.
-    pub(super) fn place(&self, dir: &Path) -> Result<PathBuf> {
-        match self.packaging {
-            Packaging::Crate => Ok(cargo::workspace_root(dir)?.join("plugins")),
-            Packaging::Directory => {
-                let around = dir.ancestors().skip(1).find(|dir| dir.ends_with("plugins"));
-                Ok(around.map_or_else(|| dir.join("plugins"), Path::to_owned))
-            }
-        }
-    }
-
     /// Where a new plugin goes in a workspace with the SDK.
     pub(super) fn home(&self, workspace: &Path, name: &str) -> PathBuf {
         match self.packaging {
             Packaging::Crate => workspace.join("plugins").join(name),
             Packaging::Directory => workspace.join("plugins/lang").join(name),
         }
-    }
-
-    /// Makes a component of a plugin's sources, while no other process does.
-    pub(super) fn compile(&self, source: &Source) -> Result<Vec<u8>> {
-        let _lock = match self.packaging {
-            // Cargo has a lock of its own.
-            Packaging::Crate => None,
-            Packaging::Directory => Some(source.lock()?),
-        };
-        (self.compile)(source)
     }
 
     /// A key for [`glomers_runtime::guest::Cache::component_once`]: the parts are all that the component depends on.
@@ -150,6 +133,31 @@ pub(super) fn scratch_of(dir: &Path) -> PathBuf {
 }
 
 impl Source {
+    /// The plugin in `dir`, which is a canonical path.
+    pub(super) fn at(dir: &Path, profile: Profile) -> Result<Source> {
+        Ok(Source { dir: dir.to_owned(), name: language_of(dir)?.name_of(dir)?, profile })
+    }
+
+    /// Calls the compiler, while no other process does.
+    pub(super) fn compile(&self) -> Result<Compiled> {
+        let language = language_of(&self.dir)?;
+        // Cargo has a lock of its own.
+        let _lock = (language.packaging == Packaging::Directory).then(|| self.lock()).transpose()?;
+        let began = watch::now();
+        let compiled = (language.compile)(self);
+        if let Some(LostSdk { file, path }) = LostSdk::of(&self.dir, language) {
+            let (name, dir) = (files::from_here(&file), quoted(&self.dir));
+            let problem = format!("{name} does not lead to the SDK ({path})");
+            let remedy = format!("to repair it, run `{HOST} new .` in {dir}");
+            if file.ends_with(super::vendored_sdk::SDK_DIR) {
+                diagnostics::note(format_args!("warning: {problem}, so the build uses the host's; {remedy}"));
+            } else if compiled.is_err() {
+                bail!("{problem}; {remedy}");
+            }
+        }
+        compiled.map(|(wasm, inputs)| (wasm, inputs.without(&scratch_of(&self.dir)).read_since(began)))
+    }
+
     /// Creates the [directory for intermediate files](scratch_of).
     pub fn scratch(&self) -> Result<PathBuf> {
         let scratch = scratch_of(&self.dir);
@@ -158,17 +166,15 @@ impl Source {
         Ok(scratch)
     }
 
-    /// Records the inputs of a successful build, without its intermediate files.
-    pub(super) fn record(&self, inputs: Result<Inputs>) {
-        inputs::record(&self.dir, inputs.and_then(|inputs| Ok(inputs.without(&self.scratch()?))));
-    }
-
-    /// Warns while the component of the directory's former name remains in `place`. Commands and scenarios with that name would
+    /// Warns while the component of the directory's former name remains beside `current`. Commands and scenarios with that name would
     /// silently test old code.
-    pub(super) fn warn_if_renamed(&self, place: &Path) -> Result<()> {
+    pub(super) fn warn_if_renamed(&self, current: &Path) -> Result<()> {
+        if language_of(&self.dir)?.packaging == Packaging::Crate {
+            return Ok(());
+        }
         let (record, name) = (self.scratch()?.join("name"), &self.name);
         let former = fs::read_to_string(&record).unwrap_or_default();
-        let component = place.join(format!("{former}.wasm"));
+        let component = current.with_file_name(format!("{former}.wasm"));
         if former == *name || !component.is_file() || super::source_of(&component).is_some() {
             return files::update(&record, name.as_bytes());
         }

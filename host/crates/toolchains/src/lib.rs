@@ -1,6 +1,7 @@
 //! Builds plugins and programs from source. For a plugin, it detects the language, calls that language's toolchain, checks the
 //! component against the WIT interface, and writes `<name>.wasm`. Each language has its own module.
 
+mod backdating;
 mod build;
 mod build_directory;
 mod c;
@@ -22,7 +23,7 @@ mod instrumentation;
 mod integrity;
 mod js;
 mod language;
-mod last_build;
+mod layout;
 mod local_dependencies;
 mod messages;
 pub mod nats;
@@ -30,6 +31,8 @@ mod profile;
 pub mod program;
 pub mod project;
 mod python;
+mod queue;
+mod record;
 mod rust;
 mod rustflags;
 mod sdk;
@@ -44,26 +47,26 @@ mod zig;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
-use glomers_protocol::repository::create_ignored;
 use glomers_runtime::guest::module::to_component;
 
-pub use self::build::{Build, existing_component, lacks_toolchain};
+pub use self::build::{Build, OLD_BUILD, Purpose, mark_watched, staleness};
 pub use self::component::componentize;
-pub use self::files::{from_here, is_editor_file, replace_file, show_absolute_paths};
+pub use self::files::{canonical, from_here, is_editor_file, replace_file, show_absolute_paths};
 pub use self::inputs::Inputs;
-pub use self::inputs::go::inputs_of_go_package;
-pub use self::inputs::state::{InputState, is_saved_since};
 pub use self::install::Built;
 pub use self::language::Language;
 use self::language::{Packaging, Source};
+pub use self::layout::{
+    existing_component, is_project, is_superseded, plugins_at, plugins_named, source_of, test_component,
+};
 pub use self::messages::first_error;
 pub use self::profile::{Profile, has_checks};
 pub use self::program::go::node_source::go_plugins_below;
+pub use self::record::{Freshness, newer_source};
 pub use self::rust::build_crates;
-pub use self::sources::{concerns_sources, newer_source, patch_files, source_dirs, source_of};
+pub use self::sources::{concerns_sources, patch_files, source_dirs};
 pub use self::tool::{Found, Missing, Registry, Tool, directory, has_program};
 use glomers_protocol::HOST;
 
@@ -138,22 +141,14 @@ pub fn draft(dir: &Path) -> Result<Built> {
 
 /// Like [`one`], with a choice of profile.
 pub fn one_with(dir: &Path, place: Option<&Path>, profile: Profile) -> Result<Built> {
-    let dir = dunce::canonicalize(dir).with_context(|| format!("cannot find {}", dir.display()))?;
-    let language = language_of(&dir)?;
-    let name = language.name_of(&dir)?;
-    let (is_usual_place, began) = (place.is_none(), SystemTime::now());
-    let place = place.map_or_else(|| language.place(&dir), |place| Ok(place.to_owned()))?;
-    let source = Source { dir, name, profile };
-    let wasm = language.compile(&source)?;
-    create_ignored(&place, "*.wasm").with_context(|| format!("cannot create {}", place.display()))?;
-    let built = install::install(&install::sandbox()?, &place, &source.name, &wasm)?;
-    if is_usual_place {
-        last_build::Success::record(&source.dir, &built, began);
+    let dir = canonical(dir)?;
+    let source = Source::at(&dir, profile)?;
+    let _turn = queue::Turn::wait(&dir, "plugin");
+    let (wasm, inputs) = source.compile()?;
+    match place {
+        Some(place) => install::install(&place.join(format!("{}.wasm", source.name)), &wasm),
+        None => install::publish(&source, &layout::components_of(&dir)?, &wasm, &inputs),
     }
-    if language.packaging == Packaging::Directory {
-        source.warn_if_renamed(&place)?;
-    }
-    Ok(built)
 }
 
 /// Whether a path names a file that [`from_module`] takes.
@@ -170,19 +165,16 @@ pub fn from_module(file: &Path, place: &Path) -> Result<Built> {
     }
     let component = to_component(&wasm).with_context(cannot_use)?;
     let name = file.file_stem().unwrap_or_default().to_string_lossy();
-    let sandbox = install::sandbox()?;
-    install::check(&sandbox, &name, &component)?;
+    install::check(&name, &component)?;
     // The input is never replaced. It loads as it is.
-    let is_in_place =
-        dunce::canonicalize(place.join(format!("{name}.wasm"))).ok() == dunce::canonicalize(file).ok();
-    install::install(&sandbox, place, &name, if is_in_place { &wasm } else { &component })
+    let output = place.join(format!("{name}.wasm"));
+    let is_in_place = dunce::canonicalize(&output).ok() == dunce::canonicalize(file).ok();
+    install::install(&output, if is_in_place { &wasm } else { &component })
 }
 
 /// Where the component of the plugin in a directory is put.
 pub fn component_of(dir: &Path) -> Result<PathBuf> {
-    let dir = dunce::canonicalize(dir).with_context(|| format!("cannot find {}", dir.display()))?;
-    let language = language_of(&dir)?;
-    Ok(language.place(&dir)?.join(format!("{}.wasm", language.name_of(&dir)?)))
+    Ok(layout::components_of(dir)?.swap_remove(0))
 }
 
 /// Plugins of the workspace around `dir` that are not crates: the directories below its `plugins`, two levels deep, that

@@ -1,10 +1,12 @@
 //! Finds the directories outside a plugin whose code is compiled into it: Cargo's path dependencies and patches, and Go's `replace`
-//! directives. It reads manifests and runs no tool, because every test looks for stale sources. Unused patches are included.
+//! directives. It reads manifests and runs no tool. Unused patches are included.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use toml::{Table, Value};
+
+use crate::project::go_manifest::Manifest;
 
 /// `dir` and its local dependencies, direct and indirect.
 pub(super) fn with_local_dependencies(dir: &Path) -> Vec<PathBuf> {
@@ -65,14 +67,13 @@ fn path_dependencies(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// The nearest directory, from `dir` upwards, whose manifest defines a workspace. Otherwise `dir`.
-fn workspace_of(dir: &Path) -> &Path {
+pub(super) fn workspace_of(dir: &Path) -> &Path {
     dir.ancestors().find(|above| read(&above.join("Cargo.toml")).contains_key("workspace")).unwrap_or(dir)
 }
 
 fn go_replacements(dir: &Path) -> Vec<PathBuf> {
-    let manifest = fs::read_to_string(dir.join("go.mod")).unwrap_or_default();
-    let targets = manifest.lines().filter_map(|line| Some(line.split("//").next()?.split_once("=>")?.1));
-    let targets = targets.map(|target| target.trim().trim_matches(['"', '`']));
+    let manifest = Manifest::read(&dir.join("go.mod")).unwrap_or_default();
+    let targets = manifest.directives("replace").into_iter().filter_map(|mut words| words.pop());
     let paths = targets.filter(|target| target.starts_with('.') || Path::new(target).is_absolute());
     paths.map(|path| dir.join(path)).collect()
 }

@@ -3,7 +3,8 @@
 mod adoption;
 mod checksums;
 mod go_edits;
-mod go_manifest;
+pub(crate) mod go_manifest;
+mod repair;
 mod sharing;
 mod update;
 
@@ -15,6 +16,7 @@ use glomers_protocol::with_command_name;
 
 pub use self::adoption::{Adoption, adopt};
 pub(crate) use self::checksums::with_checksums;
+pub(crate) use self::repair::LostSdk;
 pub(crate) use self::update::sdk_of;
 pub use self::update::{Update, update_sdk};
 use super::cargo::{self, workspace_with_sdk};
@@ -24,7 +26,7 @@ use super::language::{Language, Packaging, Place};
 /// An example of a test that needs no load: `host test --schedule 'scenarios/*.json'`.
 const SCENARIO: &str = r#"{
   "about": "two concurrent clients, on opposite sides of a partition",
-  "plugin": {"name": "{{name}}"},
+  "plugin": {"name": "."},
   "test": "-w echo --nodes n1,n2 --time-limit 2",
   "expect": "valid",
   "schedule": [
@@ -46,10 +48,9 @@ tests = [
 /// Makes a plugin's directory and returns it. A bare name means a directory in the working directory; inside a workspace
 /// with the SDK, or inside another plugin that is a crate, one in its `plugins`. Refuses a directory that exists; leaves nothing behind when it fails.
 pub fn create(path: &Path, language: &Language) -> Result<PathBuf> {
-    create_plugin(path, language, |name, files| {
+    create_plugin(path, language, |files| {
         if !language.makes_workloads {
-            let scenario = SCENARIO.replace("{{name}}", name);
-            files.push(File { path: "scenarios/two-echoes.json".into(), text: scenario });
+            files.push(File { path: "scenarios/two-echoes.json".into(), text: SCENARIO.to_owned() });
             files.push(File { path: "host.toml".into(), text: with_command_name(TESTS) });
         }
     })
@@ -62,7 +63,7 @@ const ECHO_TESTS: [&str; 4] = ["conversation.txt", "plugin.test.js", "plugin_tes
 // Shared with `host new --challenge`; not a stable API.
 #[doc(hidden)]
 pub fn create_with(path: &Path, language: &Language, own: Vec<(&str, String)>) -> Result<PathBuf> {
-    create_plugin(path, language, |_, files| {
+    create_plugin(path, language, |files| {
         let is_replaced = |file: &File| own.iter().any(|(path, _)| file.path == Path::new(path));
         let is_echo_test = |file: &File| ECHO_TESTS.iter().any(|name| file.path == Path::new(name));
         files.retain(|file| !is_replaced(file) && !is_echo_test(file));
@@ -82,12 +83,8 @@ fn into_files(files: Vec<(&str, String)>) -> Vec<File> {
     files.into_iter().map(|(path, text)| File { path: path.into(), text }).collect()
 }
 
-/// `adapt` gets the plugin's name and may change the template's files.
-fn create_plugin(
-    path: &Path,
-    language: &Language,
-    adapt: impl FnOnce(&str, &mut Vec<File>),
-) -> Result<PathBuf> {
+/// `adapt` may change the template's files.
+fn create_plugin(path: &Path, language: &Language, adapt: impl FnOnce(&mut Vec<File>)) -> Result<PathBuf> {
     let name = path
         .file_name()
         .and_then(|name| name.to_str())
@@ -96,7 +93,7 @@ fn create_plugin(
     let place = place(path, name, language)?;
     ensure_absent(&place.dir)?;
     let mut files = (language.template)(&place)?;
-    adapt(name, &mut files);
+    adapt(&mut files);
     if place.workspace.is_some() || place.sibling.is_some() {
         write_directory(&place.dir, files)?;
     } else {
@@ -148,10 +145,9 @@ fn check_name(name: &str) -> Result<()> {
     let is_word = |word: &str| {
         !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
     };
-    let starts_well = name.starts_with(|first: char| first.is_ascii_lowercase());
-    if !starts_well || !name.split('-').all(is_word) {
+    if !name.split('-').all(is_word) {
         bail!(
-            "invalid plugin name {name:?}: start with a letter, and use lower-case letters, digits and single hyphens, as in tree-broadcast"
+            "invalid plugin name {name:?}: use lower-case letters, digits and single hyphens, as in tree-broadcast"
         );
     }
     // A plugin needs packages of these names, and two of one name are not told apart.
@@ -185,10 +181,10 @@ mod tests {
 
     #[test]
     fn names_are_such_that_every_language_s_packages_may_have_them() {
-        for good in ["echo", "tree-broadcast", "x2"] {
+        for good in ["echo", "tree-broadcast", "x2", "3c", "03-broadcast"] {
             assert!(check_name(good).is_ok(), "{good}");
         }
-        for bad in ["", "Echo", "2x", "a_b", "a--b", "-a", "a-", "é", "a b", ".."] {
+        for bad in ["", "Echo", "a_b", "a--b", "-a", "a-", "é", "a b", ".."] {
             assert!(check_name(bad).is_err(), "{bad}");
         }
     }

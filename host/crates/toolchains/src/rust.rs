@@ -3,24 +3,24 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::SystemTime;
 
 use anyhow::{Context, Result, ensure};
-use glomers_protocol::{HOST, diagnostics};
+use glomers_protocol::{HOST, diagnostics, watch};
 use serde::Deserialize;
 use url::Url;
 
-use super::cargo::{cargo, is_plugin, package_name, workspace_root};
+use super::cargo::{cargo, is_plugin, package_name, plugin_name, workspace_root};
+use super::cargo_target::Claim;
 use super::files::File;
 use super::install::{self, Built};
-use super::language::{Language, Packaging, Place, Source};
-use super::last_build::Success;
+use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::profile::{CargoProfile, Profile, mark_checks};
 use super::project::with_checksums;
+use super::queue::Turn;
 use super::rustflags::Rustflags;
 use super::tool::{Registry, Tool};
 use super::wasm32::{self, FLAGS, TARGET};
-use super::{cargo_target, compiler, inputs, sdk, subprocess};
+use super::{Inputs, compiler, inputs, layout, sdk, subprocess};
 
 /// Rust, as the rest of the host knows it.
 pub(super) const RUST: Language = Language {
@@ -70,26 +70,27 @@ pub(super) fn workspace(
         plugins.display()
     );
     crates.retain(|dir| is_wanted(dir));
-    build_crates(&root, crates, profile, &|_| plugins.clone())
+    build_crates(&root, crates, profile, &|_| None)
 }
 
 /// Builds plugin crates of the workspace at `root`, with one call of Cargo for all that have the same settings. Cargo unifies the
-/// features of their dependencies. `place` maps a crate's directory to the directory for its component.
+/// features of their dependencies. `place` maps a crate's directory to another directory for its component.
 pub fn build_crates(
     root: &Path,
     mut crates: Vec<PathBuf>,
     profile: Profile,
-    place: &dyn Fn(&Path) -> PathBuf,
+    place: &dyn Fn(&Path) -> Option<PathBuf>,
 ) -> Result<Vec<Built>> {
-    let (sandbox, mut built) = (install::sandbox()?, Vec::new());
+    let mut built = Vec::new();
     while let Some(first) = crates.first() {
         let settings = profile.for_crate(root, first);
         let group: Vec<_> = crates.extract_if(.., |dir| profile.for_crate(root, dir) == settings).collect();
-        let began = SystemTime::now();
-        for (artefact, wasm) in cargo_build(root, &group, &settings)? {
-            let installed = install::install(&sandbox, &place(&artefact.dir), &artefact.name, &wasm)?;
-            Success::record(&dunce::canonicalize(&artefact.dir)?, &installed, began);
-            built.push(installed);
+        let began = watch::now();
+        for (dir, (wasm, inputs)) in cargo_build(root, &group, &settings)? {
+            let source = Source::at(&dir, profile)?;
+            let elsewhere = place(&dir).map(|place| vec![place.join(format!("{}.wasm", source.name))]);
+            let components = elsewhere.map_or_else(|| layout::components_of(&dir), Ok)?;
+            built.push(install::publish(&source, &components, &wasm, &inputs.read_since(began))?);
         }
     }
     Ok(built)
@@ -97,42 +98,44 @@ pub fn build_crates(
 
 /// The plugin crates in the `plugins` of a directory.
 pub(super) fn crates_below(root: &Path) -> Result<Vec<PathBuf>> {
-    let plugins = root.join("plugins");
-    let mut crates = Vec::new();
-    for entry in fs::read_dir(&plugins).with_context(|| format!("cannot read {}", plugins.display()))? {
-        let path = entry?.path();
-        if path.join("Cargo.toml").is_file() {
-            crates.push(path);
-        }
-    }
-    crates.sort();
+    let mut crates = super::subdirectories(&root.join("plugins"))?;
+    crates.retain(|dir| dir.join("Cargo.toml").is_file());
     Ok(crates)
 }
 
-fn compile(source: &Source) -> Result<Vec<u8>> {
+fn compile(source: &Source) -> Result<Compiled> {
     let root = workspace_root(&source.dir)?;
     let settings = source.profile.for_crate(&root, &source.dir);
     let mut components = cargo_build(&root, std::slice::from_ref(&source.dir), &settings)?;
-    components.pop().map(|(_, wasm)| wasm).context("cargo built nothing")
+    components.pop().map(|(_, compiled)| compiled).context("cargo built nothing")
 }
 
 /// Builds crates of one workspace with one call of cargo, and reads their components.
-fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Vec<(Artefact, Vec<u8>)>> {
+fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Vec<(PathBuf, Compiled)>> {
     let what = match crates {
-        [only] => package_name(only)?,
+        [only] => plugin_name(only)?,
         _ => "the workspace".to_owned(),
     };
-    let command = build_command(root, crates, profile)?;
-    let _lock = cargo_target::claim(root, profile)?;
-    let artefacts = run_cargo(command, &what)?;
+    let mut command = build_command(root, crates, profile)?;
+    let claim = Claim::new(root, profile)?;
+    // A dependency can be a `cdylib` too.
+    let wanted: Vec<_> = crates.iter().flat_map(dunce::canonicalize).collect();
+    let built = subprocess::capture(&mut command, |line| diagnostics::output(line)).and_then(|finished| {
+        ensure!(finished.status.success(), compiler::failure(&what, &finished.messages));
+        let artefacts = artefacts(&finished.output).filter(|artefact| wanted.contains(&artefact.dir));
+        artefacts.map(|it| Ok((it.dir.clone(), it.read(root, profile)?))).collect::<Result<Vec<_>>>()
+    });
+    let mut read = Inputs::default();
+    match &built {
+        Ok(built) => built.iter().for_each(|(_, (_, inputs))| read.merge(inputs)),
+        Err(_) => wanted.iter().for_each(|dir| read.merge(&Inputs::after_failure(dir, ""))),
+    }
+    claim.into_iter().for_each(|claim| _ = claim.backdating.finish(&read));
     ensure!(
-        !artefacts.is_empty(),
+        !built.as_ref().is_ok_and(Vec::is_empty),
         "cargo built no {TARGET} component; add crate-type = [\"cdylib\"] under [lib] in Cargo.toml"
     );
-    for Artefact { dir, wasm, .. } in &artefacts {
-        inputs::record(&dunce::canonicalize(dir)?, inputs::cargo::of(wasm, root, Path::to_owned));
-    }
-    artefacts.into_iter().map(|artefact| artefact.read(profile).map(|wasm| (artefact, wasm))).collect()
+    built
 }
 
 /// The call of cargo that builds these crates.
@@ -142,12 +145,13 @@ pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProf
     cargo.args(["build", "--target", TARGET, "--message-format", "json-render-diagnostics"]);
     Rustflags::of_project(root, TARGET)?.with(FLAGS).apply(cargo.args(profile.arguments(root)?));
     for dir in crates {
-        // By its place, for a crate that it needs may have the same name.
+        // Select the package by its path, because a dependency may share its name.
         let place = Url::from_file_path(dir)
             .ok()
             .with_context(|| format!("{} is not an absolute path", dir.display()))?;
-        // Without the name cargo takes the folder's for it.
-        cargo.args(["--package", &format!("{place}#{}", package_name(dir)?)]);
+        // After a path, Cargo takes a name that starts with `_` for a version.
+        let name = package_name(dir)?;
+        cargo.arg("--package").arg(if name.starts_with('_') { name } else { format!("{place}#{name}") });
     }
     Ok(cargo)
 }
@@ -156,6 +160,8 @@ pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProf
 pub(super) fn add_target(directory: &Path, target: &str) -> Result<()> {
     let installer = wasm32::installer(directory, target).map_err(anyhow::Error::msg)?;
     let Some(mut rustup) = installer else { return Ok(()) };
+    // Two rustup processes must not install it at once.
+    let _turn = Turn::wait(Path::new(target), "");
     diagnostics::wait(format_args!("adding the target {target} through rustup"));
     let finished = subprocess::show(&mut rustup).with_context(|| wasm32::missing_target(target))?;
     ensure!(finished.status.success(), wasm32::missing_target(target));
@@ -164,56 +170,44 @@ pub(super) fn add_target(directory: &Path, target: &str) -> Result<()> {
 
 /// Reads the last component that the output of a [`build_command`] names. Cargo builds dependencies first.
 pub(super) fn last_component(output: &str) -> Result<Vec<u8>> {
-    let messages = output.lines().filter_map(|line| serde_json::from_str::<CargoMessage>(line).ok());
-    let mut files = messages.flat_map(|message| message.filenames);
-    let wasm = files.rfind(|file| file.extension().is_some_and(|extension| extension == "wasm"));
-    let wasm = wasm.context("cargo built no component")?;
-    fs::read(&wasm).with_context(|| format!("cannot read {}", wasm.display()))
+    artefacts(output).last().context("cargo built no component")?.contents()
 }
 
 /// A component as cargo made it.
 struct Artefact {
-    name: String,
     dir: PathBuf,
     wasm: PathBuf,
 }
 
 impl Artefact {
-    fn read(&self, profile: &CargoProfile) -> Result<Vec<u8>> {
-        let mut wasm =
-            fs::read(&self.wasm).with_context(|| format!("cannot read {}", self.wasm.display()))?;
+    fn contents(&self) -> Result<Vec<u8>> {
+        fs::read(&self.wasm).with_context(|| format!("cannot read {}", self.wasm.display()))
+    }
+
+    fn read(&self, root: &Path, profile: &CargoProfile) -> Result<Compiled> {
+        let mut wasm = self.contents()?;
         if profile.has_checks {
             mark_checks(&mut wasm);
         }
         profile.profile.mark(&mut wasm);
-        Ok(wasm)
+        let inputs = inputs::cargo::of(&self.wasm, root, Path::to_owned);
+        Ok((wasm, inputs.unwrap_or_else(|_| crate::sources::likely_sources(&self.dir).collect())))
     }
 }
 
 /// The lines of cargo's JSON output that matter here.
 #[derive(Deserialize)]
 struct CargoMessage {
-    reason: String,
-    manifest_path: Option<PathBuf>,
-    #[serde(default)]
+    manifest_path: PathBuf,
     filenames: Vec<PathBuf>,
 }
 
-fn run_cargo(mut cargo: Command, what: &str) -> Result<Vec<Artefact>> {
-    let finished = subprocess::capture(&mut cargo, |line| diagnostics::output(line))?;
-    ensure!(finished.status.success(), compiler::failure(what, &finished.messages));
-    let mut artefacts = Vec::new();
-    for line in finished.output.lines() {
-        let Ok(message) = serde_json::from_str::<CargoMessage>(line) else { continue };
-        let wasm = message.filenames.iter().find(|file| file.extension().is_some_and(|ext| ext == "wasm"));
-        if let ("compiler-artifact", Some(wasm), Some(manifest)) =
-            (&*message.reason, wasm, &message.manifest_path)
-        {
-            let dir = manifest.parent().context("cargo named a manifest without a directory")?;
-            artefacts.push(Artefact { name: package_name(dir)?, dir: dir.to_owned(), wasm: wasm.clone() });
-        }
-    }
-    Ok(artefacts)
+fn artefacts(output: &str) -> impl Iterator<Item = Artefact> {
+    output.lines().filter_map(|line| {
+        let CargoMessage { manifest_path, filenames } = serde_json::from_str(line).ok()?;
+        let wasm = filenames.into_iter().find(|file| file.extension() == Some("wasm".as_ref()))?;
+        Some(Artefact { dir: dunce::canonicalize(manifest_path.parent()?).ok()?, wasm })
+    })
 }
 
 /// This workspace's manifest, from which a copy of the SDK takes what it would inherit here.
@@ -227,7 +221,8 @@ fn template(place: &Place) -> Result<Vec<File>> {
 
 /// The crate in a folder of the SDK, which needs these features of it.
 fn template_of(place: &Place, folder: &str, features: &[&str]) -> Result<Vec<File>> {
-    let mut files = sdk::template(folder, &place.name)?;
+    let name = format!("{}{}", if place.name.starts_with(char::is_numeric) { "_" } else { "" }, place.name);
+    let mut files = sdk::template(folder, &name)?;
     if let Some(root) = &place.workspace {
         let around = place.dir.parent().map(dunce::canonicalize).and_then(Result::ok);
         ensure!(
@@ -239,8 +234,8 @@ fn template_of(place: &Place, folder: &str, features: &[&str]) -> Result<Vec<Fil
     }
     for file in files.iter_mut().filter(|file| file.path == Path::new("Cargo.toml")) {
         file.text = match place.sibling {
-            Some(_) => package(&place.name, "../../guest-sdk", features),
-            None => manifest(&place.name, features)?,
+            Some(_) => package(&name, "../../guest-sdk", features),
+            None => manifest(&name, features)?,
         };
     }
     if place.sibling.is_some() {

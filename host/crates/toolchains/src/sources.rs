@@ -1,72 +1,37 @@
-//! Where a component comes from, by the layouts that `host new` and `host build` make: whether it can be built, whether its
-//! sources have changed since it was, and where to look for changes.
+//! Recognizes a project's sources by their names, for the cases in which no compiler has listed them.
 
+use std::collections::{HashSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
-use super::last_build::Success;
+use super::files;
 use super::local_dependencies::{self, with_local_dependencies};
-use super::{Inputs, Language, cargo, files, is_plugin, subdirectories};
+
+/// The most directories that a search visits, the nearest first.
+const MAX_DIRECTORIES: usize = 10_000;
 
 /// Directories without sources.
 const NOT_SOURCES: [&str; 7] =
     ["target", "build", "store", "plugins", "scenarios", "node_modules", "__pycache__"];
 
-/// Endings of files that go into a component.
-const SOURCES: [&str; 17] = [
-    "rs", "c", "h", "cc", "cpp", "hpp", "zig", "go", "mod", "js", "mjs", "cjs", "ts", "mts", "cts", "py",
-    "wit",
+/// Endings of files that go into a component. A project's own settings and invariants do not.
+pub(super) const SOURCES: [&str; 17] = [
+    ".rs", ".c", ".h", ".cc", ".cpp", ".hpp", ".zig", ".go", ".mod", ".js", ".mjs", ".cjs", ".ts", ".mts",
+    ".cts", ".py", ".wit",
 ];
 
-/// Other files that do. Of the same kind are a project's own settings and invariants, which do not.
-const MANIFESTS: [&str; 3] = ["Cargo.toml", "pyproject.toml", "requirements.txt"];
+/// Other files that do.
+pub(super) const MANIFESTS: [&str; 3] = ["Cargo.toml", "pyproject.toml", "requirements.txt"];
 
 /// Directories of a dependency that are not compiled into its users.
 const NOT_LIBRARY: [&str; 3] = ["benches", "examples", "tests"];
 
-/// The directory from which `host build` makes a component, such as `plugins/echo` for `plugins/echo.wasm`; none if there
-/// is none. The component need not exist.
-pub fn source_of(wasm: &Path) -> Option<PathBuf> {
-    let wasm = std::path::absolute(wasm).ok()?;
-    let (name, place) = (wasm.file_stem()?.to_str()?, wasm.parent()?);
-    let project = if place.ends_with("plugins") { place.parent()? } else { place };
-    // The members of a workspace are often in a directory such as `crates`.
-    let parents = [place].into_iter().chain(cargo::is_workspace(project).then_some(project));
-    let nested = parents.flat_map(|dir| subdirectories(dir).unwrap_or_default()).map(|dir| dir.join(name));
-    let places = [place.join(name), project.join(name), project.to_owned()];
-    let is_source = |dir: &PathBuf| {
-        let language = Language::marked(dir).filter(|_| is_plugin(dir));
-        language.is_some_and(|language| language.name_of(dir).is_ok_and(|found| found == name))
-    };
-    let found = places.iter().cloned().chain(nested).find(is_source);
-    found.or_else(|| places.into_iter().find(|dir| is_broken_source(dir, name)))
-}
-
-/// Whether a directory has the sources of the plugin `name`, although an edit has made them unrecognizable. Its old component must
-/// not count as up to date.
-fn is_broken_source(dir: &Path, name: &str) -> bool {
-    let was_built = || Success::read(&dunce::canonicalize(dir).ok()?).filter(|build| build.name == name);
-    dir.ends_with(name) && cargo::has_malformed_manifest(dir)
-        || was_built().is_some()
-            && files::source_entries(dir).any(|file| file.is_file() && concerns_sources(&file))
-}
-
-/// A source of a component that has changed since it was built. If the cache has no record of the build, this goes by file names.
-pub fn newer_source(wasm: &Path) -> Option<PathBuf> {
-    let built = fs::metadata(wasm).and_then(|file| file.modified()).ok()?;
-    let source = source_of(wasm)?;
-    let canonical = dunce::canonicalize(&source).ok()?;
-    if let Some(build) = Success::read(&canonical).filter(|build| build.wrote(wasm)) {
-        return build.inputs.changed();
-    }
-    if let Some(inputs) = Inputs::recorded(&canonical) {
-        return inputs.changed_since(built);
-    }
-    let dependencies = with_local_dependencies(&source).into_iter().skip(1);
-    let mut dependencies = dependencies.filter(|dir| !dir.starts_with(&source));
-    newer_in(&source, built, &|_| true).or_else(|| {
-        dependencies.find_map(|dir| newer_in(&dir, built, &|path| is_part_of_library(&dir, path)))
+/// The files that the plugin in `dir` is probably built from.
+pub(super) fn likely_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
+    with_local_dependencies(dir).into_iter().flat_map(move |root| {
+        let is_wanted =
+            |path: &Path| concerns_sources(path) && (root == dir || is_part_of_library(&root, path));
+        files_below(&root, &is_wanted)
     })
 }
 
@@ -88,13 +53,29 @@ pub fn patch_files(dir: &Path) -> Vec<PathBuf> {
 
 /// Every directory with sources of the plugin in a directory: its own, and those of the crates that are compiled into it.
 pub fn source_dirs(dir: &Path) -> Vec<PathBuf> {
-    let mut found = with_local_dependencies(dir);
-    let mut next = 0;
-    while let Some(dir) = found.get(next) {
-        let inner = subdirectories(dir).unwrap_or_default().into_iter().filter(|dir| concerns_sources(dir));
-        let inner: Vec<_> = inner.filter(|dir| !found.contains(dir)).collect();
-        found.extend(inner);
-        next += 1;
+    directories_below(with_local_dependencies(dir), &concerns_sources)
+}
+
+/// The wanted files in `root` and in the wanted directories below it.
+pub(super) fn files_below(root: &Path, is_wanted: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
+    let directories = directories_below(vec![root.to_owned()], is_wanted);
+    let entries = directories.iter().flat_map(|directory| files::source_entries(directory));
+    entries.filter(|path| path.is_file() && is_wanted(path)).collect()
+}
+
+/// The `roots` and the wanted directories below them, each once, even if links lead to it again.
+pub(super) fn directories_below(roots: Vec<PathBuf>, is_wanted: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
+    let (mut pending, mut seen, mut found) = (VecDeque::from(roots), HashSet::new(), Vec::new());
+    while let Some(dir) = pending.pop_front().filter(|_| found.len() < MAX_DIRECTORIES) {
+        if seen.insert(dunce::canonicalize(&dir).unwrap_or_else(|_| dir.clone())) {
+            let entries = fs::read_dir(&dir).into_iter().flatten().flatten();
+            let others = entries.filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_file()));
+            let mut inner: Vec<_> =
+                others.map(|entry| entry.path()).filter(|it| it.is_dir() && is_wanted(it)).collect();
+            inner.sort();
+            pending.extend(inner);
+            found.push(dir);
+        }
     }
     found
 }
@@ -102,10 +83,9 @@ pub fn source_dirs(dir: &Path) -> Vec<PathBuf> {
 /// Whether a path is, by its name, that of a source or of a directory in which sources are.
 pub fn concerns_sources(path: &Path) -> bool {
     let name = path.file_name().and_then(|name| name.to_str()).filter(|name| !name.starts_with('.'));
-    let is_source = || path.extension().is_some_and(|ending| SOURCES.iter().any(|source| ending == *source));
     name.is_some_and(|name| {
         if !path.is_dir() {
-            return MANIFESTS.contains(&name) || is_source();
+            return MANIFESTS.contains(&name) || SOURCES.iter().any(|ending| name.ends_with(ending));
         }
         !path.join("pyvenv.cfg").is_file() && (!NOT_SOURCES.contains(&name) || is_module(path))
     })
@@ -118,24 +98,12 @@ fn is_module(dir: &Path) -> bool {
         .any(|extension| files::with_extension(dir, extension).is_ok_and(|files| !files.is_empty()))
 }
 
-fn newer_in(dir: &Path, than: SystemTime, is_wanted: &dyn Fn(&Path) -> bool) -> Option<PathBuf> {
-    let entries = fs::read_dir(dir).ok()?.flatten().map(|entry| entry.path());
-    let mut entries: Vec<_> = entries.filter(|path| concerns_sources(path) && is_wanted(path)).collect();
-    entries.sort();
-    entries.into_iter().find_map(|path| {
-        if path.is_dir() {
-            return newer_in(&path, than, is_wanted);
-        }
-        let changed = path.metadata().and_then(|file| file.modified());
-        changed.is_ok_and(|changed| changed > than).then_some(path)
-    })
-}
-
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use std::time::{Duration, SystemTime};
 
     use super::*;
+    use crate::newer_source;
 
     /// Checks that exactly the `followed` files make `app/plugins/app.wasm` stale, and that they are watched.
     fn check(manifests: &[(&str, &str)], plugin: &str, followed: &[&str], ignored: &[&str]) {

@@ -1,7 +1,6 @@
 //! Projects with their own copy of the SDK, in `glomers/`: what every language but Rust has, where the SDK is a crate.
 //! A directory without that copy is built with the SDK of this host.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
@@ -15,7 +14,7 @@ use super::sdk;
 pub(super) const SDK_DIR: &str = "glomers";
 
 /// The test of a new project. It tests the component, whatever that was compiled from.
-pub(super) const CONVERSATION: &str = "host converse conversation.txt --plugin {{name}}";
+pub(super) const CONVERSATION: &str = "host converse conversation.txt --plugin .";
 
 /// The directory of the SDK to build with: the project's own copy, or else this host's, written to the scratch directory.
 pub(super) fn locate(source: &Source, folders: &[&str]) -> Result<PathBuf> {
@@ -25,11 +24,7 @@ pub(super) fn locate(source: &Source, folders: &[&str]) -> Result<PathBuf> {
     }
     let place = source.scratch()?.join(SDK_DIR);
     for file in embedded(folders)? {
-        let path = place.join(file.path);
-        // A file that stays as it is need not be compiled again.
-        if fs::read_to_string(&path).ok().as_deref() != Some(&file.text) {
-            files::write(&path, file.text.as_bytes())?;
-        }
+        files::update(&place.join(file.path), file.text.as_bytes())?;
     }
     Ok(place)
 }

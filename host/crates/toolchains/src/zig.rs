@@ -1,15 +1,14 @@
 //! Zig: `plugin.zig` is a module beside the SDK's, and the SDK's `start.zig` the root of the program. No libc.
 
 use std::fs;
-use std::path::Path;
 
 use anyhow::Result;
 
-use super::compiler::run_for_module;
+use super::compiler::{run, unless_unchanged};
 use super::component::componentize;
 use super::files::File;
 use super::inputs;
-use super::language::{Language, Packaging, Place, Source};
+use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::tool::{Registry, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 
@@ -50,7 +49,7 @@ const MODULE_FLAGS: &[&str] = &["-target", "wasm32-wasi", "-mcpu=lime1+simd128",
 /// The same stack as in C.
 const PROGRAM_FLAGS: &[&str] = &["-mexec-model=reactor", "-fno-entry", "-rdynamic", "--stack", "131072"];
 
-fn compile(source: &Source) -> Result<Vec<u8>> {
+fn compile(source: &Source) -> Result<Compiled> {
     let zig = ZIG.require(&COMPILER)?;
     let sdk = vendored_sdk::locate(source, FOLDERS)?;
     let scratch = source.scratch()?;
@@ -68,35 +67,13 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
         build.arg(format!("-M{name}={}", file.display()));
     }
     build.arg(format!("-femit-bin={}", module.display()));
-    let roots = modules.map(|(_, file, _)| file);
-    let settings = format!("{} {build:?}", zig.version);
-    let read_inputs = || inputs::zig::of(roots.to_vec());
-    let state = || Some(format!("{} {settings}", inputs::zig::hash(&read_inputs())?));
-    let component = unless_unchanged(&module, state, || run_for_module(&mut build, source, &module))?;
-    source.record(Ok(read_inputs()));
-    Ok(component)
-}
-
-/// Calls `build`, unless `module` is its result for the same `state` of the inputs. Zig itself would compile everything again.
-fn unless_unchanged(
-    module: &Path,
-    state: impl Fn() -> Option<String>,
-    build: impl FnOnce() -> Result<Vec<u8>>,
-) -> Result<Vec<u8>> {
-    let Some(before) = state() else { return build() };
-    let record = module.with_extension("sum");
-    let checksum = |wasm: &[u8]| ZIG.cache_key([before.as_bytes(), wasm]);
-    if let Ok(wasm) = fs::read(module)
-        && fs::read_to_string(&record).is_ok_and(|recorded| recorded == checksum(&wasm))
-    {
-        return componentize(&wasm, "plugin");
-    }
-    let component = build()?;
-    // A file may have been saved while the compiler ran.
-    if state().as_ref() == Some(&before) {
-        let _ = fs::read(module).and_then(|wasm| fs::write(&record, checksum(&wasm)));
-    }
-    Ok(component)
+    let inputs = inputs::zig::of(modules.map(|(_, file, _)| file).into());
+    let known = if inputs::zig::are_complete(&inputs) { &inputs } else { &Default::default() };
+    let wasm = unless_unchanged(&module, &format!("{} {build:?}", zig.version), known, || {
+        run(build.current_dir(&source.dir), &source.name)?;
+        Ok(fs::read(&module)?)
+    })?;
+    Ok((componentize(&wasm, "plugin")?, inputs))
 }
 
 fn template(place: &Place) -> Result<Vec<File>> {

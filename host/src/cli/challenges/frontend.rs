@@ -1,6 +1,5 @@
 //! Connects grading to the command line: the search path, replay commands and the progress bar.
 
-use std::path::Path;
 use std::sync::Once;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -14,8 +13,8 @@ use glomers_simulator::Progress;
 
 use super::interrupt::{FinishedRows, halt_if_signalled};
 use super::output;
+use crate::cli::host_test;
 use crate::cli::terminal::{self, note};
-use crate::cli::{host_test, plugin};
 
 /// Reports the progress of grading on the terminal. It shows a progress bar until it is dropped.
 pub(super) struct Console {
@@ -75,10 +74,6 @@ impl Frontend for Console {
 
     fn loader_for(&self, test: &Invocation) -> Box<dyn Loader> {
         Box::new(host_test::Arguments::from(test))
-    }
-
-    fn build_plugin(&self, directory: &Path) -> Result<String> {
-        plugin::build_project(directory)
     }
 
     fn replay_command(&self, test: &Invocation) -> String {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 use glomers_campaign::project_file::{self, ProjectFile};
 use glomers_grading::list::{self, Challenge};
-use glomers_grading::{Row, Summary, foreign_extensions};
+use glomers_grading::{Row, Summary};
 use glomers_protocol::HOST;
 use glomers_toolchains::program::Variant;
 
@@ -50,9 +50,7 @@ impl Grading {
         let program = arguments.program.as_deref().and_then(|path| Some(Variant::find(path).ok()?.source));
         // Watch the whole project, because a package may import others from anywhere in it.
         let sources = glomers_toolchains::program::project_of(program.as_deref().unwrap_or(&here));
-        let foreign = foreign_extensions().map(|extension| sources.join(format!("**/*.{extension}")));
-        let files = foreign.chain(program).collect();
-        Ok(Grading { challenges, sources, files })
+        Ok(Grading { challenges, sources, files: Vec::from_iter(program) })
     }
 }
 
@@ -66,12 +64,6 @@ impl Task for Grading {
     fn test(&self, round: &mut Round<'_>) -> Result<Option<Summary>> {
         let summary =
             grade_own(&self.challenges, round.arguments.program.as_deref(), round.interrupt.cancel_flag())?;
-        if round.interrupt.is_pending() {
-            return Ok(None);
-        }
-        let inputs =
-            summary.shown_test().and_then(|(test, _)| host_test::Arguments::from(test).build_inputs());
-        inputs.into_iter().for_each(|inputs| round.changes.follow(inputs));
         Ok(Some(summary))
     }
 

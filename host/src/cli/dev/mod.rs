@@ -1,7 +1,6 @@
 //! `host dev`: the edit-and-test loop. After each save it rebuilds the code, runs the tests, and shrinks and
 //! prints the first failure.
 
-mod anchors;
 mod challenge;
 mod changes;
 mod live_report;
@@ -10,6 +9,7 @@ mod round;
 mod server;
 mod subject;
 mod test_list;
+mod watched;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -141,13 +141,12 @@ fn watch(arguments: &Arguments, mut task: impl Task) -> Result<ExitCode> {
     let mut changes = Changes::new()?;
     let typed: Vec<&Path> = arguments.program.as_deref().into_iter().chain([&*arguments.path]).collect();
     let live_report = (arguments.open || arguments.serve).then(LiveReport::open).transpose()?;
-    let mut rounds = Rounds::default();
+    let (mut rounds, interrupt) = (Rounds::default(), changes.interrupt.clone());
     loop {
-        changes.reattach(&typed);
+        changes.reenter(&typed);
         glomers_runtime::sandbox::cache::release();
         let (sources, files) = task.locate(arguments);
-        let saved = changes.take(&sources, &files)?;
-        let interrupt = changes.interrupt().clone();
+        let saved = changes.take(&sources, &files);
         let mut round = Round {
             arguments,
             saved,
@@ -179,8 +178,8 @@ impl Round<'_> {
     fn run(&mut self, task: &impl Task) -> Result<()> {
         plugin::forget_builds();
         program::forget_builds();
-        let (tested, BuildLog { warnings, failed }) = build_log::collect(|| task.test(self));
-        failed.into_iter().for_each(|inputs| self.changes.follow_failure(inputs));
+        let (tested, BuildLog { warnings, inputs }) = build_log::collect(|| task.test(self));
+        self.changes.follow(&inputs);
         let Some(tested) = tested.transpose().filter(|_| !self.interrupt.is_pending()) else { return Ok(()) };
         clear_screen();
         let printed = tested.and_then(|results| task.print(self, results));

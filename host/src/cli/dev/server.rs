@@ -5,13 +5,10 @@ use std::fs;
 use std::iter::successors;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use glomers_campaign::project_file;
 use glomers_campaign::subject::server::{beside, is_package_path};
 use glomers_campaign::trial::spec::toml_file;
-use glomers_runtime::program::ProcessModel;
-use glomers_toolchains::program::{self as toolchain, Program, inputs_of};
-use glomers_toolchains::{Inputs, inputs_of_go_package};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -43,11 +40,6 @@ enum Client {
     BuiltIn(IgnoredAny),
 }
 
-enum Package {
-    Directory(PathBuf),
-    Imported(String),
-}
-
 impl Server {
     /// Looks for a `[server]` table in `program`, or else at `path`. `path` is the canonical path of a TOML
     /// file, or of a directory with a `host.toml`.
@@ -64,11 +56,7 @@ impl Server {
         {
             return Ok(None);
         }
-        let directory = dunce::canonicalize(beside(&typed, "."));
-        Ok(Some(Server {
-            directory: directory.with_context(|| format!("cannot find {}", typed.display()))?,
-            typed,
-        }))
+        Ok(Some(Server { directory: glomers_toolchains::canonical(&beside(&typed, "."))?, typed }))
     }
 
     /// The TOML file, and the files that its `[server]` table copies to the nodes.
@@ -80,47 +68,16 @@ impl Server {
         own.into_iter().chain(copied).map(|file| self.directory.join(file)).collect()
     }
 
-    fn packages(&self) -> Vec<Package> {
-        let Ok(Some(Table { package, client, .. })) = read(&self.typed) else { return Vec::new() };
-        let server = package.map(|package| match is_package_path(&package) {
-            true => Package::Directory(beside(&self.typed, package)),
-            false => Package::Imported(package),
-        });
-        let client = client.and_then(|client| match client {
-            Client::Package(path) => Some(Package::Directory(beside(&self.typed, path))),
-            Client::BuiltIn(_) => None,
-        });
-        server.into_iter().chain(client).collect()
-    }
-
     /// Builds the server and its client program.
     pub fn compile(&self) -> Result<()> {
-        self.packages().iter().try_for_each(|package| self.build(package).map(drop))
-    }
-
-    fn build(&self, package: &Package) -> Result<Program> {
-        let (model, directory) = (ProcessModel::LATEST, beside(&self.typed, "."));
+        let Ok(Some(Table { package, client, .. })) = read(&self.typed) else { return Ok(()) };
         match package {
-            Package::Directory(path) => {
-                program::build_once(path, model, || toolchain::build_for(path, model))
-            }
-            Package::Imported(name) => program::build_once(&directory.join(name), model, || {
-                toolchain::build_go_package(&directory, name, model)
-            }),
+            Some(path) if is_package_path(&path) => program::compile(&beside(&self.typed, path), None)?,
+            Some(name) => program::compile(&beside(&self.typed, "."), Some(&name))?,
+            None => {}
         }
-    }
-
-    /// The files that the latest successful builds read, and those of [`Server::files`].
-    pub fn inputs(&self) -> Option<Inputs> {
-        let mut inputs = Inputs::default();
-        for package in self.packages() {
-            inputs.merge(match package {
-                Package::Directory(path) => inputs_of(&dunce::canonicalize(path).ok()?)?,
-                Package::Imported(name) => inputs_of_go_package(&self.directory, &name).ok()?,
-            });
-        }
-        self.files().iter().for_each(|file| inputs.add(file));
-        Some(inputs)
+        let Some(Client::Package(path)) = client else { return Ok(()) };
+        program::compile(&beside(&self.typed, path), None)
     }
 }
 

@@ -4,29 +4,31 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow};
-use glomers_campaign::project_file;
 use glomers_protocol::diagnostics::{self, Diagnostic};
-use glomers_toolchains::program::{self, Variant, inputs_of};
-use glomers_toolchains::{Inputs, first_error, from_module, is_module};
+use glomers_toolchains::program::{self, Variant};
+use glomers_toolchains::{component_of, first_error, from_module, is_module, patch_files};
 
 use super::server::Server;
+use crate::cli::plugin::{Rebuild, as_argument};
 use crate::cli::terminal::print_line;
 use crate::cli::{host_test, plugin};
 
-pub(super) enum Subject {
-    Plugin {
-        directory: PathBuf,
-        component: PathBuf,
-    },
+pub(super) struct Subject {
+    pub name: String,
+    /// The directory or file to watch for changed sources.
+    pub sources: PathBuf,
+    /// Other files to watch.
+    pub files: Vec<PathBuf>,
+    pub code: Code,
+}
+
+pub(super) enum Code {
+    /// The value of `--plugin` for a project.
+    Plugin(String),
     /// A `.wasm` or `.wat` file.
-    Module {
-        file: PathBuf,
-    },
-    Program {
-        typed: PathBuf,
-        source: PathBuf,
-        project: PathBuf,
-    },
+    Module,
+    /// The value of `--program`.
+    Program(PathBuf),
     Server(Server),
 }
 
@@ -34,93 +36,46 @@ impl Subject {
     /// Selects the code to test: the program if one is given, and otherwise the server, plugin or program at
     /// `directory`, which may also be a file.
     pub fn of(directory: &Path, program: Option<&Path>) -> Result<Subject> {
-        if let Some(server) = Server::find(directory, program)? {
-            return Ok(Subject::Server(server));
-        }
         let found = || program::is_program(directory).then(|| plugin::from_here(directory).into());
-        let Some(typed) = program.map(Path::to_owned).or_else(found) else {
-            if is_module(directory) {
-                return Ok(Subject::Module { file: directory.to_owned() });
-            }
-            return Ok(Subject::Plugin {
-                directory: directory.to_owned(),
-                component: glomers_toolchains::component_of(directory)?,
-            });
+        let (named, sources, files, code) = if let Some(server) = Server::find(directory, program)? {
+            (server.directory.clone(), server.directory.clone(), server.files(), Code::Server(server))
+        } else if let Some(typed) = program.map(Path::to_owned).or_else(found) {
+            let source = Variant::find(&typed)?.source;
+            (source.clone(), program::project_of(&source), vec![source], Code::Program(typed))
+        } else if is_module(directory) {
+            (directory.into(), directory.into(), vec![directory.into()], Code::Module)
+        } else {
+            let code = Code::Plugin(as_argument(directory));
+            (component_of(directory)?, directory.into(), patch_files(directory), code)
         };
-        let source = Variant::find(&typed)?.source;
-        Ok(Subject::Program { typed, project: program::project_of(&source), source })
-    }
-
-    pub fn name(&self) -> String {
-        let (Subject::Plugin { component: path, .. }
-        | Subject::Module { file: path }
-        | Subject::Program { source: path, .. }
-        | Subject::Server(Server { directory: path, .. })) = self;
-        path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
-    }
-
-    /// The directory or file to watch for changed sources.
-    pub fn sources(&self) -> &Path {
-        let (Subject::Plugin { directory, .. }
-        | Subject::Module { file: directory }
-        | Subject::Program { project: directory, .. }
-        | Subject::Server(Server { directory, .. })) = self;
-        directory
-    }
-
-    /// Other files to watch. `directory` holds the list of tests.
-    pub fn files(&self, directory: &Path) -> Vec<PathBuf> {
-        match self {
-            Subject::Plugin { directory, .. } => glomers_toolchains::patch_files(directory),
-            Subject::Module { file: source } | Subject::Program { source, .. } => {
-                vec![source.clone(), directory.join(project_file::NAME)]
-            }
-            Subject::Server(server) => [server.files(), vec![directory.join(project_file::NAME)]].concat(),
-        }
-    }
-
-    /// The files that the latest successful build read.
-    pub fn inputs(&self) -> Option<Inputs> {
-        match self {
-            Subject::Plugin { directory, .. } => Inputs::recorded(directory),
-            Subject::Module { file } => {
-                let mut inputs = Inputs::default();
-                inputs.add(file);
-                Some(inputs)
-            }
-            Subject::Program { typed, .. } => inputs_of(typed),
-            Subject::Server(server) => server.inputs(),
-        }
+        Ok(Subject {
+            name: named.file_stem().unwrap_or_default().display().to_string(),
+            sources,
+            files,
+            code,
+        })
     }
 
     /// Builds the code under test. A compile error has the compiler's first diagnostic.
     pub fn compile(&self) -> Result<()> {
-        let built = match self {
-            Subject::Plugin { directory, .. } => {
-                return diagnostics::redirect(print_waits, || plugin::build_project(directory)).map(drop);
+        let built = match &self.code {
+            Code::Plugin(value) => {
+                return diagnostics::redirect(print_waits, || plugin::find(value, Rebuild::Always)).map(drop);
             }
-            Subject::Module { file } => {
-                binary_of(file).and_then(|binary| plugin::optimize(&binary)).map_err(text_of)
-            }
-            Subject::Program { typed, .. } => compiler_error(crate::cli::program::compile(typed)),
-            Subject::Server(server) => compiler_error(server.compile()),
+            Code::Module => binary_of(&self.sources).and_then(|it| plugin::optimize(&it)).map_err(text_of),
+            Code::Program(typed) => compiler_error(crate::cli::program::compile(typed, None)),
+            Code::Server(server) => compiler_error(server.compile()),
         };
-        built.map_err(|error| anyhow!("{} does not compile:\n\n{error}", self.name()))
+        built.map_err(|error| anyhow!("{} does not compile:\n\n{error}", self.name))
     }
 
     /// Sets a test's `--plugin` or `--program` to this subject, which must already be built.
     pub fn select(&self, test: &mut host_test::Arguments) -> Result<()> {
-        match self {
-            Subject::Plugin { directory, .. } => {
-                (test.plugin, test.program) = (Some(plugin::build_project(directory)?), None);
-            }
-            Subject::Module { file } => {
-                (test.plugin, test.program) = (Some(plugin::from_here(&binary_of(file)?)), None);
-            }
-            Subject::Program { typed, .. } | Subject::Server(Server { typed, .. }) => {
-                (test.plugin, test.program) = (None, Some(typed.clone()))
-            }
-        }
+        (test.plugin, test.program) = match &self.code {
+            Code::Plugin(value) => (Some(value.clone()), None),
+            Code::Module => (Some(plugin::from_here(&binary_of(&self.sources)?)), None),
+            Code::Program(typed) | Code::Server(Server { typed, .. }) => (None, Some(typed.clone())),
+        };
         test.check_subject()
     }
 }

@@ -9,8 +9,9 @@ use glomers_toolchains::{from_here, is_module};
 
 use super::project::{self, TestEntry};
 use super::round::{SelectedRun, TestSummary};
-use super::subject::Subject;
+use super::subject::{Code, Subject};
 use super::{Arguments, Round, Task};
+use crate::cli::build_log;
 use crate::cli::terminal::{Cell, Table, Tone, print_line, print_table, with_spinner};
 
 pub(super) struct TestList {
@@ -32,8 +33,8 @@ impl TestList {
     pub fn find(path: &Path, arguments: &Arguments) -> Result<TestList> {
         let dir = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
         let subject = Subject::of(&dir, arguments.program.as_deref())?;
-        let dir = match &subject {
-            Subject::Server(server) if !dir.is_dir() => server.directory.clone(),
+        let dir = match &subject.code {
+            Code::Server(server) if !dir.is_dir() => server.directory.clone(),
             _ if is_module(&dir) => project::directory_of_module(&dir)?,
             _ => dir,
         };
@@ -41,7 +42,7 @@ impl TestList {
     }
 
     fn is_server(&self) -> bool {
-        matches!(self.subject, Subject::Server(_))
+        matches!(self.subject.code, Code::Server(_))
     }
 }
 
@@ -56,17 +57,18 @@ impl Task for TestList {
         }
         let files = [
             project::files(&self.dir, &arguments.workloads, &arguments.flags),
-            self.subject.files(&self.dir),
+            self.subject.files.clone(),
+            vec![self.dir.join(project_file::NAME)],
         ];
-        (self.subject.sources().to_owned(), files.concat())
+        (self.subject.sources.clone(), files.concat())
     }
 
     fn test(&self, round: &mut Round<'_>) -> Result<Option<Results>> {
-        let (name, began) = (self.subject.name(), Instant::now());
+        let (name, began) = (&self.subject.name, Instant::now());
         let with_all = if round.saved.is_none() { " and its dependencies" } else { "" };
         with_spinner(&format!("compiling {name}{with_all}"), || self.subject.compile())?;
         let compiling = began.elapsed();
-        round.changes.follow_only(self.subject.inputs());
+        round.changes.follow_only(build_log::inputs());
         if round.interrupt.is_pending() {
             return Ok(None);
         }
@@ -76,7 +78,7 @@ impl Task for TestList {
         let tested =
             with_spinner(&format!("testing {name}"), || round.rounds.test(&entries, round.interrupt))?;
         Ok(tested.map(|(tested, shown)| {
-            let total = total(&name, &tested, round.saved.unwrap_or(began).elapsed(), compiling);
+            let total = total(name, &tested, round.saved.unwrap_or(began).elapsed(), compiling);
             Results { entries, tested, shown, total }
         }))
     }

@@ -74,8 +74,8 @@ impl DerefMut for Arguments {
 pub(in crate::cli) struct RunOptions {
     /// Plugin to test: a name, a directory or a component.
     ///
-    /// The name `broadcast` stands for `plugins/broadcast.wasm`. A name or a project's directory is built if its
-    /// sources have changed. A .wasm file is used as it is.
+    /// A name such as `broadcast` selects your repository's plugin, or else a bundled one. A name or a
+    /// project's directory is built first. A .wasm file is used as it is.
     #[arg(long, value_name = "FILE", conflicts_with = "bin")]
     pub plugin: Option<String>,
 

@@ -24,10 +24,10 @@ use serde_json::json;
 
 use super::Arguments;
 use super::replay::next_step;
-use crate::cli::report;
 use crate::cli::terminal::{
     self, Stream, mark_answer, note, note_details, print_line, print_next_steps, print_verbatim, with_spinner,
 };
+use crate::cli::{report, tested};
 
 /// Stores a run and prints its verdict. `scenario` is the file that it replays, if any.
 pub(in crate::cli) fn store_and_print(
@@ -172,7 +172,7 @@ pub(super) fn indented(prefix: &str, explanation: &[String]) -> String {
 
 /// The lines with the paths of a run's files and report.
 fn stored_paths(kept: &Kept) -> String {
-    format!("  files: {}\n{}", from_here(&kept.folder), report_path(kept))
+    format!("{}\n  files: {}\n{}", tested::line(), from_here(&kept.folder), report_path(kept))
 }
 
 /// The line with the path of a run's report, if it has one.

@@ -96,7 +96,7 @@ impl Loader for Arguments {
         model: ProcessModel,
         advice: &dyn Fn(&Native) -> String,
     ) -> Result<Program> {
-        cli::program::build_for(path, model, advice)
+        cli::program::build_for(path, None, model, advice)
     }
 
     fn build_go_package(
@@ -106,7 +106,7 @@ impl Loader for Arguments {
         model: ProcessModel,
         advice: &dyn Fn(&Native) -> String,
     ) -> Result<Program> {
-        cli::program::build_go_package(directory, package, model, advice)
+        cli::program::build_for(directory, Some(package), model, advice)
     }
 
     fn process(&self) -> Result<glomers_processes::Program> {

@@ -8,7 +8,8 @@ use glomers_processes::{Engine, Program, in_path};
 use glomers_runtime::guest::Level;
 
 use super::Arguments;
-use crate::cli::plugin;
+use crate::cli::advice::value_of;
+use crate::cli::{plugin, tested};
 
 impl Arguments {
     /// The command that starts the executable of `--bin`.
@@ -17,6 +18,16 @@ impl Arguments {
         let arguments = self.program_arguments.clone();
         let program = Program { file, arguments, echo_stderr: self.log_stderr, engine: None };
         program.check()?;
+        tested::add(&program.file);
+        // A node runs a name's component as it is, and only its log would say that the component is old.
+        let words: Vec<_> = program.arguments.iter().map(|word| word.display().to_string()).collect();
+        let is_host =
+            std::env::current_exe().and_then(dunce::canonicalize).is_ok_and(|own| own == program.file);
+        if let Some(name) =
+            value_of(&words, "--plugin").filter(|name| is_host && plugin::locate(name).is_ok())
+        {
+            plugin::find(name, self.rebuild)?;
+        }
         Ok(program)
     }
 

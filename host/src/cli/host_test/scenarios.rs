@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail};
 use clap::Args;
 use glomers_campaign::counterexample::what_is_wrong;
 use glomers_campaign::trial::Outcome;
-use glomers_campaign::trial::scenario::{self, Scenario};
+use glomers_campaign::trial::scenario::{self, PluginName, Scenario};
 use glomers_campaign::trial::spec::shell;
 use glomers_campaign::verdict::{RunResult, Verdict};
 use glomers_campaign::{Goal, Plan, targets};
@@ -19,16 +19,16 @@ use glomers_simulator::Test;
 use glomers_simulator::nemesis::{Action, Episode};
 use glomers_simulator::random::Seed;
 use glomers_simulator::schedule::{Entry, Operation};
-use glomers_toolchains::from_here;
+use glomers_toolchains::{from_here, is_project};
 use serde_json::json;
 
 use super::flags::RunOptions;
 use super::replay::replay;
 use super::{Arguments, output};
 use crate::cli::junit::{self, Case, Report};
-use crate::cli::plugin::Rebuild;
+use crate::cli::plugin::{Rebuild, as_argument};
 use crate::cli::terminal::{mark_answer, note, print_line, print_next_steps, print_verbatim};
-use crate::cli::{divergence, status};
+use crate::cli::{divergence, status, tested};
 
 /// The maximum number of unused schedule entries to list.
 const MAX_UNUSED_ENTRIES: usize = 5;
@@ -78,6 +78,7 @@ pub(super) fn run(typed: &Arguments, report: Report) -> Result<ExitCode> {
             0 => String::new(),
             count => format!(", {count} without a verdict"),
         };
+        print_line(&tested::line())?;
         print_line(&format!("{} scenarios, {failures} not as expected{open}", paths.len()))?;
     }
     report.finish(&cases, &|| tests.iter().flat_map(Arguments::inputs).collect())?;
@@ -122,7 +123,7 @@ fn replay_one(typed: &Arguments, ready: &Ready, is_only: bool) -> Result<(Verdic
 }
 
 /// Prints that a scenario has its expected result.
-fn print_pass(expected: &str, path: &Path, outcome: &Outcome, with_violation: bool) -> Result<()> {
+fn print_pass(expected: &str, path: &Path, outcome: &Outcome, with_details: bool) -> Result<()> {
     let undone = outcome.results.is_merely_undone() && expected == "valid";
     let undone = undone.then(|| format!("; the run proves little: {}", outcome.results.reason()));
     let refused = outcome.results.warnings.iter().filter(|warning| warning.kind == Anomaly::SwapRefused);
@@ -137,7 +138,11 @@ fn print_pass(expected: &str, path: &Path, outcome: &Outcome, with_violation: bo
         path.display(),
         undone.unwrap_or_default()
     ))?;
-    if with_violation { print_expected(expected, path, outcome) } else { Ok(()) }
+    if with_details {
+        print_expected(expected, path, outcome)?;
+        print_line(&tested::line())?;
+    }
+    Ok(())
 }
 
 /// Stores the run of a scenario that has not met its expectation, and prints why.
@@ -165,7 +170,7 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
         replay(path),
         &measured,
     )?;
-    let next_steps = format!("  files: {}\n  replay: {command}", from_here(&kept.folder));
+    let next_steps = format!("{}\n  files: {}\n  replay: {command}", tested::line(), from_here(&kept.folder));
     mark_answer(&text, &next_steps);
     print_line(text.trim_end())?;
     print_next_steps(&next_steps)
@@ -197,7 +202,7 @@ pub(in crate::cli) struct Stored {
 
     /// Plugin to run instead of the schedule's.
     ///
-    /// It is built if its sources have changed. Without this flag, a stored run keeps its component.
+    /// A name or a directory is built first. Without this flag, a stored run keeps its component.
     #[arg(long, value_name = "FILE")]
     plugin: Option<String>,
 
@@ -250,7 +255,9 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
                 arguments.program = Some(program.into());
                 arguments.program_arguments = rest.iter().map(Into::into).collect();
             }
-            (Some(plugin), None) => arguments.plugin = Some(plugin.name.clone()),
+            (Some(plugin), None) => {
+                arguments.plugin = project_of(path, plugin).or_else(|| Some(plugin.name.clone()))
+            }
             (None, Some((program, rest))) => {
                 arguments.bin = Some(program.into());
                 arguments.program_arguments = rest.iter().map(Into::into).collect();
@@ -272,6 +279,14 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
     arguments.spec = arguments.spec.overlay(&typed.spec).with_context(context)?;
     let plan = arguments.plan(Goal::Replay(&scenario))?;
     Ok(Ready { scenario, arguments, plan })
+}
+
+/// The project around a scenario, if that is what its plugin `.` means. A stored run was recorded in the working
+/// directory, unless that is no project.
+fn project_of(scenario: &Path, plugin: &PluginName) -> Option<String> {
+    let is_meant = plugin.name == "." && (plugin.hash.is_none() || !is_project(Path::new(".")));
+    let scenario = std::path::absolute(scenario).ok().filter(|_| is_meant)?;
+    scenario.ancestors().find(|dir| is_project(dir)).map(as_argument)
 }
 
 /// Warns about schedule entries that had no effect, such as a fault for a message that was never sent.

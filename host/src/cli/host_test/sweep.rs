@@ -123,7 +123,7 @@ pub(super) fn run(
         let text = summary(seeds, coverage.runs as u64, first, failures, wall, fine)
             + "\n"
             + &kinds(arguments, failures);
-        let text = text + &coverage.told();
+        let text = text + &coverage.told() + &crate::cli::tested::line();
         print_line(text.trim_end())?;
     }
     let verdict = sweep.verdict();

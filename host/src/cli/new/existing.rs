@@ -35,7 +35,9 @@ pub(super) fn handle(path: &Path, arguments: &Arguments) -> Result<bool> {
     for dir in [path].into_iter().chain(below.iter().map(|dir| &**dir)) {
         let update =
             language_of(dir).map(|language| project::update_sdk(dir, language)).transpose()?.flatten();
-        let Some(update) = update.filter(|new| updates.iter().all(|done| done.dir != new.dir)) else {
+        let Some(update) =
+            update.filter(|new| new.is_changed || updates.iter().all(|done| done.dir != new.dir))
+        else {
             continue;
         };
         let result = if update.is_changed { "updated the SDK" } else { "the SDK is up to date" };

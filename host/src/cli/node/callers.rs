@@ -1,24 +1,30 @@
 //! Finds out who has started this node, and in which directory. Maelstrom starts nodes in the temporary
 //! directory, and a wrapper script resets `$PWD` to it, so only the parent processes know where the user is.
 
-use std::cell::OnceCell;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::OnceLock;
 use std::{env, fs, iter};
 
 use glomers_drivers::stdio::has_piped_input;
 
 use crate::cli::advice::value_of;
+use crate::cli::bundled::is_own_checkout;
 use crate::cli::terminal::runnable;
 
 /// How many parent processes are examined. Wrappers rarely nest.
 const MAX_DEPTH: usize = 8;
 
-/// What the environment and the parent processes say.
-pub(super) struct Callers {
-    /// `$PWD`, if it differs from the working directory.
-    pub shell: Option<PathBuf>,
-    starter: OnceCell<Option<Process>>,
+static CALLER: OnceLock<Caller> = OnceLock::new();
+
+/// The program that has started this node.
+pub(super) struct Caller {
+    /// Whether it is Maelstrom, or a test that behaves like it.
+    pub is_maelstrom: bool,
+    /// Whether the user may read paths in another directory than the working one.
+    pub is_remote: bool,
+    /// The directories in which the user may keep a plugin, in search order.
+    pub directories: Vec<PathBuf>,
 }
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -30,53 +36,65 @@ struct Process {
     arguments: Vec<String>,
 }
 
-impl Callers {
-    pub fn new() -> Callers {
-        let shell = env::var_os("PWD").map(PathBuf::from);
-        Callers { shell: shell.filter(|dir| dir.is_absolute() && !is_here(dir)), starter: OnceCell::new() }
+impl Caller {
+    /// Examines the parent processes on the first call.
+    pub fn get() -> &'static Caller {
+        CALLER.get_or_init(Caller::detect)
     }
 
-    /// The nearest parent process that is Maelstrom, or that runs in another directory.
-    fn starter(&self) -> Option<&Process> {
-        let find = || {
-            let first = Process::read(std::os::unix::process::parent_id());
-            // A process that reads from a terminal is the user's shell or command. Those above it are unrelated.
-            let above =
-                |process: &Process| (!process.is_on_terminal()).then(|| Process::read(process.parent))?;
-            let is_starter = |it: &Process| {
-                it.tested().is_some() || !is_here(&it.directory) && !is_temporary(&it.directory)
-            };
-            iter::successors(first, above).take(MAX_DEPTH).find(is_starter)
+    fn detect() -> Caller {
+        // A process that reads from a terminal is the user's shell or command. Those above it are unrelated.
+        let above = |it: &Process| {
+            (!it.is_on_terminal() && it.tested().is_none()).then(|| Process::read(it.parent))?
         };
-        self.starter.get_or_init(find).as_ref()
-    }
+        let processes: Vec<_> =
+            iter::successors(Process::read(std::process::id()), above).take(MAX_DEPTH + 1).collect();
+        let (input, parents) =
+            (processes.first().map(|own| &own.input), processes.get(1..).unwrap_or_default());
+        let is_elsewhere = |dir: &Path| !is_here(dir) && !is_temporary(dir);
+        let variable =
+            |name| env::var_os(name).map(PathBuf::from).filter(|dir| dir.is_absolute() && is_elsewhere(dir));
+        let (shell, test) = (variable("PWD"), parents.last().filter(|it| it.tested().is_some()));
+        // A wrapper script passes its own input on. A script that writes the input is the caller itself.
+        let writer = test
+            .or_else(|| parents.iter().find(|it| Some(&it.input) != input || is_elsewhere(&it.directory)));
+        // A shell that has built a pipeline waits for no reply itself.
+        let writer = writer.filter(|it| {
+            test.is_some() || !it.is_shell() || Some(&it.input) == input || is_here(&it.directory)
+        });
+        let is_moved =
+            is_temporary(Path::new(".")) && writer.map_or(shell.is_some(), |it| is_elsewhere(&it.directory));
+        let is_maelstrom = has_piped_input() && (is_moved || test.is_some());
 
-    /// The directories in which the user may keep a plugin: that of the command which started the test, and that
-    /// of its wrapper script.
-    pub fn directories(&self) -> Vec<PathBuf> {
+        let starter = test.or_else(|| parents.iter().find(|it| is_elsewhere(&it.directory)));
+        let started = variable(glomers_processes::START_DIRECTORY).or(starter.map(|it| it.directory.clone()));
         let own = env::current_exe().and_then(fs::canonicalize).ok();
-        let script = self.starter().and_then(Process::tested).filter(|file| Some(file) != own.as_ref());
-        let passed = env::var_os(glomers_processes::START_DIRECTORY).map(PathBuf::from);
-        let started = passed.or_else(|| Some(self.starter()?.directory.clone()));
-        started.into_iter().chain(script.and_then(|file| Some(file.parent()?.to_owned()))).collect()
-    }
-
-    /// Whether the caller has started this node in the temporary directory, and is somewhere else itself.
-    pub fn has_moved_node(&self) -> bool {
-        is_temporary(Path::new("."))
-            && (self.shell.is_some() || self.starter().is_some_and(|it| !is_here(&it.directory)))
-    }
-
-    /// Whether Maelstrom, or a test that behaves like it, has started this node.
-    pub fn is_maelstrom(&self) -> bool {
-        has_piped_input() && (self.has_moved_node() || self.starter().is_some_and(|it| it.tested().is_some()))
+        let script = test.and_then(Process::tested).filter(|file| Some(file) != own.as_ref());
+        let (here, has_script) = (env::current_dir().ok(), script.is_some());
+        let directories = match (is_maelstrom, is_moved) {
+            // Only shells update `$PWD`, so after `make -C` it is not the test's directory.
+            (true, true) if test.is_some() => [started, shell, None],
+            (true, true) => [shell, started, None],
+            (true, false) => [shell, here, started],
+            (false, _) => [here, shell, started],
+        };
+        let script = script.and_then(|file| Some(file.parent()?.to_owned()));
+        let mut directories: Vec<_> = directories.into_iter().flatten().chain(script).collect();
+        directories.dedup();
+        // The bundled plugins must not hide those beside a wrapper script.
+        directories.sort_by_key(|dir| has_script && is_own_checkout(dir));
+        Caller { is_maelstrom, is_remote: has_piped_input() || variable("PWD").is_some(), directories }
     }
 }
 
 /// Under Maelstrom, puts the path of this executable into each command in `text`, if the user's shell would not
 /// find it by its name.
 pub(super) fn for_user(text: &str) -> String {
-    if Callers::new().is_maelstrom() { runnable(text).into_owned() } else { text.to_owned() }
+    if CALLER.get().is_some_and(|caller| caller.is_maelstrom) {
+        runnable(text).into_owned()
+    } else {
+        text.to_owned()
+    }
 }
 
 fn is_same(one: &Path, other: &Path) -> bool {
@@ -137,6 +155,10 @@ impl Process {
             input: file("f0").unwrap_or_default().into(),
             arguments: Vec::new(),
         })
+    }
+
+    fn is_shell(&self) -> bool {
+        self.arguments.first().is_some_and(|program| program.ends_with("sh"))
     }
 
     fn is_on_terminal(&self) -> bool {

@@ -2,28 +2,18 @@
 //! component, and swaps as it does for any changed file.
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant, SystemTime};
 use std::{io, thread};
 
 use glomers_drivers::process::Log;
 use glomers_protocol::diagnostics::{self, Diagnostic};
+use glomers_protocol::watch::{self, DEBOUNCE, Stamp};
 use glomers_runtime::guest::{Level, Origin};
-use glomers_toolchains::{Build, InputState, from_here};
+use glomers_toolchains::{Build, Inputs, Purpose, from_here};
 
 use crate::cli::bundled;
 
-/// The shortest time between two polls. Like the component, the sources are polled, because file system events
-/// end when a directory is replaced, and some mounts have none.
-const INTERVAL: Duration = Duration::from_millis(40);
-
-/// A project with many inputs is polled less often, so that a poll takes at most this fraction of the time.
-const IDLE_SHARE: u32 = 50;
-
-/// The wait after a save. Editors and tools often write several files at once.
-const DEBOUNCE: Duration = Duration::from_millis(30);
-
-/// Starts the thread that builds the project in `source`. The node runs `component`.
-pub(super) fn watch(source: PathBuf, component: PathBuf, log: Log) -> io::Result<()> {
+/// Starts the thread that builds the project in `source`. The node runs `component`, which has `inputs`.
+pub(super) fn watch(source: PathBuf, component: PathBuf, mut inputs: Inputs, log: Log) -> io::Result<()> {
     let write = move |level, text: &str| log.write("", level, Origin::Host, text);
     let log_waits = move |diagnostic: Diagnostic<'_>| {
         if let Diagnostic::Wait(text) = diagnostic {
@@ -31,17 +21,14 @@ pub(super) fn watch(source: PathBuf, component: PathBuf, log: Log) -> io::Result
         }
     };
     let build_each_save = move || {
-        // The first call usually builds nothing, and only lists the inputs.
-        let (mut since, mut is_save) = (SystemTime::now(), false);
         loop {
-            let build = Build::shared(&source, bundled::profile_of(&source), since);
-            since = SystemTime::now();
-            if is_save || build.result.is_ok() || !glomers_toolchains::lacks_toolchain(&source) {
-                report(&build, &component, is_save, write);
-            }
-            let saved = await_save(&build.inputs);
+            let (since, before, recent) = (watch::now(), Stamp::of(&component), inputs.recent());
+            let saved = watch::until(|is_complete| if is_complete { &inputs } else { &recent }.saved());
+            thread::sleep(DEBOUNCE);
             write(Level::Info, &format!("{} has changed; building the plugin", from_here(&saved)));
-            is_save = true;
+            let build = Build::run(&source, bundled::profile_of(&source), Purpose::Node(since));
+            report(&build, &component, before, write);
+            inputs = build.inputs;
         }
     };
     thread::Builder::new()
@@ -50,27 +37,18 @@ pub(super) fn watch(source: PathBuf, component: PathBuf, log: Log) -> io::Result
         .map(drop)
 }
 
-fn await_save(inputs: &InputState) -> PathBuf {
-    loop {
-        let began = Instant::now();
-        if let Some(saved) = inputs.changed() {
-            thread::sleep(DEBOUNCE);
-            return saved;
-        }
-        thread::sleep(INTERVAL.max(began.elapsed() * IDLE_SHARE));
-    }
-}
-
-fn report(build: &Build, component: &Path, is_save: bool, write: impl Fn(Level, &str)) {
-    build.warnings.iter().for_each(|warning| write(Level::Warn, warning));
+fn report(build: &Build, component: &Path, before: Option<Stamp>, write: impl Fn(Level, &str)) {
+    build.warnings.iter().chain(&build.caveat).for_each(|warning| write(Level::Warn, warning));
     match &build.result {
-        Ok(built) if built.wasm != component => {
+        Ok(built) if built != component => {
             write(
                 Level::Error,
-                &format!("the plugin is now built as {}; restart the node", from_here(&built.wasm)),
+                &format!("the plugin is now built as {}; restart the node", from_here(built)),
             );
         }
-        Ok(built) if is_save && !built.is_new => write(Level::Info, "the build has not changed the plugin"),
+        Ok(built) if Stamp::of(built).map(|it| it.inode) == before.map(|it| it.inode) => {
+            write(Level::Info, "the build has not changed the plugin")
+        }
         Ok(_) => {}
         Err(error) => {
             let text = format!("{error:#}").replace("\n\n", "\n");

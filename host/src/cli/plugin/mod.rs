@@ -2,6 +2,7 @@
 //! project, and [`resolve`] builds it if necessary.
 
 mod missing;
+mod order;
 mod resolve;
 mod search;
 
@@ -9,7 +10,6 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use clap::ValueEnum;
-pub(super) use glomers_campaign::subject::plugin::is_bare_name;
 use glomers_campaign::trial::load;
 pub(super) use glomers_campaign::trial::load::{engine, read};
 pub(super) use glomers_campaign::trial::spec::setting;
@@ -17,11 +17,15 @@ use glomers_runtime::guest::{Cache, Level, Plugin, draft};
 pub(super) use glomers_toolchains::from_here;
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::missing::{NotBuilt, known};
-pub(super) use self::resolve::{Rebuild, build_project, component_of, find, forget_builds};
+pub(super) use self::missing::known;
+pub(super) use self::resolve::{Rebuild, build, find, find_with, forget_builds};
+pub(super) use self::search::{Location, as_argument, is_name, locate, locate_names};
 #[cfg(unix)]
-pub(super) use self::resolve::{Resolved, resolve};
-pub(super) use self::search::{Location, UserDirectories, candidate_paths, locate};
+pub(super) use self::{
+    missing::not_built,
+    order::search_from,
+    resolve::{Resolved, as_it_is, resolve},
+};
 use super::terminal::with_spinner;
 
 /// The lowest level of log lines to keep.

@@ -1,16 +1,20 @@
-//! Finds the component or the project that `--plugin` names, and builds nothing. Maelstrom starts nodes in the
-//! system's temporary directory, so a relative path is resolved against more than the working directory.
+//! Finds the component or the project that `--plugin` names, and builds nothing.
 
-use std::env;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, bail};
+use anyhow::Result;
+use glomers_campaign::subject::plugin::is_bare_name;
 use glomers_protocol::HOST;
-use glomers_toolchains::{existing_component, from_here, source_of};
+use glomers_toolchains::program::is_program;
+use glomers_toolchains::{
+    existing_component, from_here, is_project, is_superseded, plugins_at, plugins_named, source_of,
+};
 
-use super::missing::{NotBuilt, missing_path, unknown_name};
-use crate::cli::terminal::note_once;
-use crate::cli::{bundled, program};
+use super::missing::{ambiguous, missing_path, not_built, unknown_name};
+use super::order::{Kind, Place, places};
+use crate::cli::bundled::{self, is_source as is_bundled};
+use crate::cli::program;
+use crate::cli::terminal::{add_caveat, note_once};
 
 /// The result of a search for a plugin.
 pub(in crate::cli) enum Location {
@@ -23,223 +27,154 @@ pub(in crate::cli) enum Location {
 }
 
 impl Location {
-    /// The location of a component that was found by its name.
-    pub fn of_name(component: PathBuf) -> Location {
-        match source_of(&component) {
-            Some(source) => Location::Named { source, component: Some(component) },
-            None => Location::File(component),
-        }
+    pub fn path(&self) -> &Path {
+        let (Location::File(path) | Location::Named { source: path, .. } | Location::Directory(path)) = self;
+        path
     }
-}
-
-/// Where the user is, if that may differ from the working directory.
-#[derive(Clone, Copy, Default)]
-pub(in crate::cli) struct UserDirectories<'a> {
-    /// The directory of the user's shell. It precedes the working directory.
-    pub shell: Option<&'a Path>,
-    /// Whether the working directory is the temporary one, into which anyone can put a project.
-    pub is_moved: bool,
-    /// Lists further directories, which precede only the bundled plugins.
-    pub callers: Option<&'a dyn Fn() -> Vec<PathBuf>>,
-}
-
-pub(super) fn plugins_dir() -> Option<PathBuf> {
-    env::var_os("GLOMERS_PLUGINS").map(PathBuf::from)
-}
-
-/// The paths at which a plugin may be, in search order.
-pub(in crate::cli) fn candidate_paths(plugin: &str) -> Vec<PathBuf> {
-    search_path(plugin, None).concat()
-}
-
-pub(super) fn search_path(plugin: &str, shell_dir: Option<&Path>) -> [Vec<PathBuf>; 2] {
-    let executable = env::current_exe().unwrap_or_default();
-    let here = env::current_dir().unwrap_or_default();
-    candidates(plugin, plugins_dir().as_deref(), shell_dir.filter(|dir| *dir != here), &here, &executable)
 }
 
 /// Whether `plugin` is a name, as opposed to a path.
-fn is_name(plugin: &str) -> bool {
-    super::is_bare_name(plugin) && ![".", ".."].contains(&plugin)
-}
-
-/// Whether a directory is a plugin's project. Go marks programs and plugins with the same file.
-fn is_project(dir: &Path) -> bool {
-    // A plugin crate is never a program, and asking Cargo takes time.
-    glomers_toolchains::is_plugin(dir)
-        && (dir.join("Cargo.toml").is_file() || !glomers_toolchains::program::is_program(dir))
+pub(in crate::cli) fn is_name(plugin: &str) -> bool {
+    is_bare_name(plugin) && ![".", ".."].contains(&plugin)
 }
 
 /// Searches for a plugin. The error says how to get a missing one.
-pub(in crate::cli) fn locate(plugin: &str, user: UserDirectories<'_>) -> Result<Location> {
-    if !is_name(plugin) && !plugin.ends_with(".wasm") && !is_project(Path::new(plugin)) {
-        program::refuse_as_plugin(Path::new(plugin))?;
-    }
-    let (file, [own, above_executable]) = (file_of(plugin), search_path(plugin, user.shell));
-    let is_moved = user.is_moved && file.is_relative();
-    let eligible =
-        |paths: &[PathBuf]| if is_moved { without_temporary(paths, &file) } else { paths.to_vec() };
-    let here = (!is_moved).then_some(Path::new("."));
-    let mut bases: Vec<_> = user.shell.into_iter().chain(here).map(Path::to_owned).collect();
-    if let Some(found) = among(plugin, &eligible(&own), &bases)? {
-        return Ok(found);
-    }
-    let callers = user.callers.map(|list| list()).unwrap_or_default();
-    let levels = if file.starts_with("plugins") { usize::MAX } else { 1 };
-    let of_callers = callers.iter().flat_map(|dir| dir.ancestors().take(levels)).map(|dir| dir.join(&file));
-    let of_callers: Vec<_> = of_callers.filter(|path| !above_executable.contains(path)).collect();
-    if let Some(found) = among(plugin, &eligible(&of_callers), &callers)? {
-        return Ok(found);
-    }
-    bases.truncate(1);
-    bases.extend(callers.into_iter().filter(|dir| !above_executable.contains(&dir.join(plugin))));
-    if let Some(found) = among_bundled(plugin, &above_executable, &bases)? {
-        return Ok(found);
-    }
-    let tried = [own, of_callers, above_executable].concat();
+pub(in crate::cli) fn locate(plugin: &str) -> Result<Location> {
     if !is_name(plugin) {
-        return Err(missing_path(plugin, &tried, &bases));
+        return locate_path(plugin);
     }
-    program::refuse_as_plugin(Path::new(plugin))?;
-    Err(unknown_name(plugin, &tried))
-}
-
-/// Removes the candidates in the working directory and above it, unless they exist. A project that happens to be
-/// in the temporary directory must not be built, or hide the user's.
-fn without_temporary(candidates: &[PathBuf], file: &Path) -> Vec<PathBuf> {
-    let here = env::current_dir().unwrap_or_default();
-    let is_temporary = |path: &Path| here.ancestors().any(|dir| dir.join(file) == here.join(path));
-    candidates.iter().filter(|path| path.is_file() || !is_temporary(path)).cloned().collect()
-}
-
-/// Looks for a plugin above the executable, and then inside it. `bases` are the user's directories.
-fn among_bundled(plugin: &str, above_executable: &[PathBuf], bases: &[PathBuf]) -> Result<Option<Location>> {
-    // If the user has a `plugins` directory, a missing file in it must be an error.
-    let is_users =
-        Path::new(plugin).starts_with("plugins") && bases.iter().any(|dir| dir.join("plugins").is_dir());
-    let found = if is_users { None } else { among(plugin, above_executable, &[])? };
-    let Some(found) = found else { return Ok(bundled::find(plugin)?.map(Location::File)) };
-    if !is_name(plugin) {
-        let (Location::File(path) | Location::Named { source: path, .. } | Location::Directory(path)) =
-            &found;
-        note_once(format!(
-            "there is no {plugin} here, so using {}, which is above the {HOST} executable",
-            path.display()
-        ));
-    }
-    Ok(Some(found))
-}
-
-/// Looks for a plugin at the `candidates`. It is a directory if its path leads to a project from one of `bases`.
-fn among(plugin: &str, candidates: &[PathBuf], bases: &[PathBuf]) -> Result<Option<Location>> {
-    let project = || bases.iter().map(|base| base.join(plugin)).find(|dir| is_project(dir));
-    if let Some(project) = (!is_name(plugin)).then(project).flatten() {
-        return Ok(Some(Location::Directory(project)));
-    }
-    let components = || candidates.iter().filter(|path| path.extension().is_some_and(|it| it == "wasm"));
-    let source = || components().find_map(|path| source_of(path));
-    let is_bundled = |path: &Path| bundled::Source::at(&path.with_extension("")).is_some();
-    // A project inside the checkout precedes the bundled plugin of the same name, even before its first build.
-    let is_hidden = |file: &Path| is_bundled(file) && source().is_some_and(|source| !is_bundled(&source));
-    if let Some(file) = candidates.iter().find(|path| path.is_file()).filter(|file| !is_hidden(file)).cloned()
-    {
-        return Ok(Some(if is_name(plugin) { Location::of_name(file) } else { Location::File(file) }));
-    }
-    if let Some(project) = project() {
-        return Ok(Some(Location::Directory(project)));
-    }
-    let Some(source) = source() else { return Ok(None) };
-    if !is_project(&source) {
-        program::refuse_as_plugin(Path::new(&from_here(&source)))?;
-    }
-    if !is_name(plugin) && !is_bundled(&source) {
-        bail!(NotBuilt { plugin: plugin.to_owned(), source });
-    }
-    let component = (!is_bundled(&source)).then(|| existing_component(&source)).flatten();
-    Ok(Some(Location::Named { source, component }))
-}
-
-/// The value of `--plugin` that selects a built project: its name if the search finds it, or else its directory.
-pub(super) fn name_from_here(source: &Path, component: &Path) -> String {
-    let name = component.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-    let is_source = |found: &Path| dunce::canonicalize(found).is_ok_and(|found| found == source);
-    match locate(&name, UserDirectories::default()) {
-        Ok(Location::Named { source, .. } | Location::Directory(source)) if is_source(&source) => name,
-        _ => match from_here(source) {
-            path if is_name(&path) => format!("./{path}"),
-            path => path,
-        },
+    match locate_names(&[plugin], |_, _| true)? {
+        Some(found) => Ok(found),
+        None => program::refuse_as_plugin(Path::new(plugin)).and_then(|()| Err(unknown_name(plugin))),
     }
 }
 
-/// The path that a name stands for.
-fn file_of(plugin: &str) -> PathBuf {
-    if is_name(plugin) { format!("plugins/{plugin}.wasm").into() } else { plugin.into() }
+/// The first wanted plugin with one of these names. `is_wanted` gets the name, and a directory or a component.
+pub(in crate::cli) fn locate_names(names: &[&str], is_wanted: fn(&str, &Path) -> bool) -> Found {
+    let places = places();
+    for (place, name) in places.iter().flat_map(|place| names.iter().map(move |name| (place, name))) {
+        let is_around =
+            |it: &&Place| matches!(it.kind, Kind::Repository(_)) && place.dir.starts_with(&it.dir);
+        let query = Query { name, is_wanted: &|path| is_wanted(name, path) };
+        if let Some(found) = query.look_up(place, [place].into_iter().chain(&places).find(is_around))? {
+            return Ok(Some(found));
+        }
+    }
+    let carried = |name: &&str| bundled::find(name).map(|it| it.filter(|it| is_wanted(name, it))).transpose();
+    Ok(names.iter().find_map(carried).transpose()?.map(Location::File))
 }
 
-/// The paths to try, in two groups: those in the user's directories, and those above the executable.
-fn candidates(
-    plugin: &str,
-    plugins_dir: Option<&Path>,
-    shell_dir: Option<&Path>,
-    here: &Path,
-    executable: &Path,
-) -> [Vec<PathBuf>; 2] {
-    let path = file_of(plugin);
-    if path.is_absolute() {
-        return [vec![path], Vec::new()];
-    }
-    let resolve = |path: &Path| {
-        let in_shell_dir = shell_dir.filter(|_| path.is_relative()).map(|dir| dir.join(path));
-        in_shell_dir.into_iter().chain([path.to_owned()])
-    };
-    let mut candidates: Vec<_> = resolve(&path).collect();
-    for dir in plugins_dir.into_iter().flat_map(resolve) {
-        candidates.push(dir.join(&path));
-        // $GLOMERS_PLUGINS may name the `plugins` directory itself, instead of its parent.
-        candidates.extend(path.strip_prefix("plugins").ok().map(|rest| dir.join(rest)));
-    }
-    if path.starts_with("plugins") {
-        // The command may have been run in a subdirectory of the project.
-        let above = shell_dir.into_iter().chain([here]).flat_map(|dir| dir.ancestors().skip(1));
-        candidates.extend(above.map(|dir| dir.join(&path)));
-    }
-    [candidates, executable.ancestors().skip(1).map(|dir| dir.join(&path)).collect()]
+type Found = Result<Option<Location>>;
+
+struct Query<'a> {
+    name: &'a str,
+    is_wanted: &'a dyn Fn(&Path) -> bool,
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn tried(plugin: &str) -> Vec<String> {
-        let found =
-            candidates(plugin, Some(Path::new("/p")), None, Path::new("/w/x"), Path::new("/a/target/host"));
-        found.iter().flatten().map(|path| path.display().to_string()).collect()
+impl Query<'_> {
+    fn look_up(&self, place: &Place, repository: Option<&Place>) -> Found {
+        let (name, plugins) = (self.name, place.plugins());
+        let file =
+            Some(plugins.join(format!("{name}.wasm"))).filter(|it| it.is_file() && (self.is_wanted)(it));
+        let nearby = match place.kind {
+            Kind::Temporary => return Ok(file.map(Location::File)),
+            Kind::Repository(_) => return self.choose(self.in_repository(place), None),
+            _ => Vec::from_iter(plugins_at(&plugins, name).into_iter().filter(|dir| (self.is_wanted)(dir))),
+        };
+        let is_own = |dir: &&PathBuf| !is_bundled(dir) && (is_project(dir) || !is_program(dir));
+        let own = Vec::from_iter(nearby.iter().filter(is_own).cloned());
+        if !own.is_empty() {
+            return self.choose(own, file.filter(|_| !is_bundled(&nearby[0])));
+        }
+        // A bundled plugin, a program or a leftover file must not hide a plugin further down.
+        let deeper = match repository {
+            Some(repository) if file.is_some() || !nearby.is_empty() => self.in_repository(repository),
+            None if nearby.is_empty() => plugins_named(&plugins, name, &|_| true),
+            _ => Vec::new(),
+        };
+        match (deeper.first(), file, nearby.first()) {
+            (Some(source), file, other) => {
+                self.choose(deeper.clone(), file.filter(|it| other.is_none() && !is_superseded(it, source)))
+            }
+            (None, _, Some(source)) if is_bundled(source) => {
+                let component = Some(source.with_extension("wasm")).filter(|file| file.is_file());
+                Ok(Some(Location::Named { source: source.clone(), component }))
+            }
+            (None, None, Some(dir)) => program::refuse_as_plugin(from_here(dir).as_ref()).map(|()| None),
+            (None, Some(file), _) if is_project(&place.dir) => {
+                add_caveat(format!(
+                    "warning: {} is not rebuilt: its project has another name",
+                    from_here(&file)
+                ));
+                Ok(Some(Location::File(file)))
+            }
+            (None, file, _) => Ok(file.map(Location::File)),
+        }
     }
 
-    #[test]
-    fn a_bare_name_means_a_file_in_plugins() {
-        let expected = [
-            "plugins/x.wasm",
-            "/p/plugins/x.wasm",
-            "/p/x.wasm",
-            "/w/plugins/x.wasm",
-            "/plugins/x.wasm",
-            "/a/target/plugins/x.wasm",
-            "/a/plugins/x.wasm",
-            "/plugins/x.wasm",
-        ];
-        assert_eq!(tried("x"), expected);
-        assert_eq!(tried("plugins/x.wasm"), expected);
+    fn choose(&self, mut sources: Vec<PathBuf>, file: Option<PathBuf>) -> Found {
+        sources.dedup_by_key(|source| dunce::canonicalize(source).ok());
+        if sources.len() > 1 {
+            return Err(ambiguous(self.name, &sources));
+        }
+        let component = file.or_else(|| existing_component(sources.first()?));
+        Ok(sources.pop().map(|source| Location::Named { source, component }))
     }
 
-    #[test]
-    fn other_paths_are_taken_as_they_are() {
-        assert_eq!(tried("/abs/x.wasm"), ["/abs/x.wasm"]);
-        assert_eq!(
-            tried("y/x.wasm"),
-            ["y/x.wasm", "/p/y/x.wasm", "/a/target/y/x.wasm", "/a/y/x.wasm", "/y/x.wasm"]
-        );
-        assert_eq!(tried("x.wasm")[0], "x.wasm");
+    /// The plugins of a name in a repository that are nearest to the user.
+    fn in_repository(&self, place: &Place) -> Vec<PathBuf> {
+        let Place { dir: root, kind: Kind::Repository(user) } = place else { return Vec::new() };
+        let is_hosts = |dir: &Path| {
+            (dir.ends_with("host") || dir.ends_with("guest-sdk"))
+                && dir.parent().is_some_and(bundled::is_own_checkout)
+        };
+        let mut found = plugins_named(root, self.name, &|dir| !is_hosts(dir) && !is_bundled(dir));
+        found.retain(|dir| (self.is_wanted)(dir));
+        let nearest = user.ancestors().find(|above| found.iter().any(|dir| dir.starts_with(above)));
+        found.retain(|dir| nearest.is_some_and(|nearest| dir.starts_with(nearest)));
+        found
+    }
+}
+
+fn locate_path(plugin: &str) -> Result<Location> {
+    let (path, mut tried, mut unbuilt) = (Path::new(plugin), Vec::<PathBuf>::new(), None);
+    let is_component = path.extension().is_some_and(|ending| ending == "wasm");
+    for (kind, candidate) in places().iter().filter_map(|it| Some((&it.kind, it.resolve(path)?))) {
+        // A bundled plugin never replaces a project that is not built.
+        if unbuilt.is_some() && (*kind == Kind::AboveExecutable || is_bundled(&candidate.with_extension("")))
+        {
+            break;
+        } else if *kind == Kind::AboveExecutable {
+            // If the user has a `plugins` directory, a missing file in it must be an error.
+            if path.starts_with("plugins") && tried[0].parent().is_some_and(Path::is_dir) {
+                break;
+            } else if candidate.is_file() {
+                let file = candidate.display();
+                note_once(format!(
+                    "there is no {plugin} here, so using {file}, which is above the {HOST} executable"
+                ));
+            }
+        } else if is_project(&candidate) {
+            return Ok(Location::Directory(candidate));
+        } else if !is_component {
+            program::refuse_as_plugin(from_here(&candidate).as_ref())?;
+        }
+        if candidate.is_file() {
+            return Ok(Location::File(from_here(&candidate).into()));
+        }
+        match source_of(&candidate).filter(|_| is_component && *kind != Kind::Temporary) {
+            Some(source) if is_bundled(&source) => return Ok(Location::Named { source, component: None }),
+            Some(source) => _ = unbuilt.get_or_insert(not_built(plugin, &source)),
+            None => tried.push(candidate),
+        }
+    }
+    Err(unbuilt.unwrap_or_else(|| missing_path(plugin, &tried)))
+}
+
+/// A directory as a value of `--plugin`.
+pub(in crate::cli) fn as_argument(source: &Path) -> String {
+    match from_here(source) {
+        path if is_name(&path) => format!("./{path}"),
+        path => path,
     }
 }

@@ -22,7 +22,7 @@ fn broken_plugin() -> Project {
 
 #[test]
 fn a_wait_and_an_error_are_shown_while_cargo_runs_and_without_colours() {
-    let project = broken_plugin();
+    let projects = [broken_plugin(), broken_plugin()];
     let script = r#"if [ "$1" = build ]; then
         printf '\033[1m    Blocking\033[0m waiting for file lock on build directory\n' >&2
         while [ -e ../blocked ]; do sleep 0.1; done
@@ -30,14 +30,18 @@ fn a_wait_and_an_error_are_shown_while_cargo_runs_and_without_colours() {
         while [ -e ../running ]; do sleep 0.1; done
         exit 101
     fi"#;
-    project.wrap("cargo", script);
-    ["../blocked", "../running"].iter().for_each(|name| project.write(name, ""));
-    let [mut build, mut dev] = ["build", "dev -w echo"].map(|words| Process::start(&mut project.host(words)));
+    let [mut build, mut dev] =
+        [(&projects[0], "build"), (&projects[1], "dev -w echo")].map(|(project, words)| {
+            project.wrap("cargo", script);
+            ["../blocked", "../running"].iter().for_each(|name| project.write(name, ""));
+            Process::start(&mut project.host(words))
+        });
+    let remove = |name| projects.iter().for_each(|project| fs::remove_file(project.path(name)).unwrap());
     build.expect_logged("Blocking waiting for file lock");
     hear(&mut dev, "Blocking waiting for file lock");
-    fs::remove_file(project.path("../blocked")).unwrap();
+    remove("../blocked");
     build.expect_logged("error: wrong");
-    fs::remove_file(project.path("../running")).unwrap();
+    remove("../running");
     assert_eq!(hear(&mut dev, "wrong"), "error: wrong");
     assert!(!build.wait().stderr.contains("Compiling"));
 }

@@ -148,3 +148,47 @@ fn only_the_module_settings_of_go_env_apply_and_variables_override_them() {
         }
     });
 }
+
+#[test]
+#[ignore = "suite: python"]
+fn a_python_component_changes_with_the_data_that_it_has_read_and_not_with_a_log() {
+    with_language("python", |_| {
+        // Opening a file needs a full build.
+        for read in ["__loader__.get_data(PATH)", "open(PATH).read()"] {
+            let place = tempfile::tempdir().unwrap();
+            let dir = new_project(place.path(), "trial", "python");
+            let top_level = format!("PATH = __file__.replace('.py', '.txt')\nVALUE = int({read})");
+            write(&dir, "plugin.py", &getter(&top_level, "VALUE"));
+            for (log, value, is_same) in [("a", 1, false), ("b", 1, true), ("b", 2, false)] {
+                write(&dir, "node.log", log);
+                write(&dir, "plugin.txt", &value.to_string());
+                assert_eq!(assert_succeeds(&dir, "host build").contains("unchanged"), is_same, "{read}");
+                assert_eq!(ask(&dir.join("plugins/trial.wasm"), &["get"])[0]["value"], value);
+            }
+            let watched = glomers_toolchains::Inputs::recorded(&dir.canonicalize().unwrap()).unwrap();
+            assert!(watched.includes(&dir.join("plugin.txt")) && !watched.includes(&dir.join("node.log")));
+        }
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn without_its_packages_a_built_plugin_runs_with_a_warning_until_an_edit() {
+    with_language("js", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let dir = new_project(place.path(), "trial", "js");
+        let source = std::fs::read_to_string(dir.join("plugin.js")).unwrap() + "import 'rules';\n";
+        write(&dir, "plugin.js", &source);
+        write(&dir, "node_modules/rules/index.js", "globalThis.rules = 1;");
+        let test = "host test -w echo --time-limit 1 --plugin .";
+        assert!(!assert_succeeds(&dir, test).contains("old build"));
+        std::fs::remove_dir_all(dir.join("node_modules")).unwrap();
+        let verdict = assert_succeeds(&dir, test);
+        assert!(
+            verdict.contains("old build") && verdict.contains("Could not resolve \"rules\""),
+            "{verdict}"
+        );
+        write(&dir, "plugin.js", &(source + "globalThis.edited = true;"));
+        assert_fails(&dir, test, "does not compile");
+    });
+}

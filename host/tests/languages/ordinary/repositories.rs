@@ -22,13 +22,13 @@ fn check(language: &Language) {
         for line in ["git init", &format!("host new one --lang {lang}"), "git add ."] {
             assert_succeeds(root, line);
         }
-        assert_succeeds(root, &format!("host new more/two --challenge 2 --plugin --lang {lang}"));
+        assert_succeeds(root, &format!("host new more/02-two --challenge 2 --plugin --lang {lang}"));
         assert!(untracked(root).len() < 12, "{:?}", untracked(root));
         if lang == "go" {
             write(root, "internal/words/words.go", "package words\n\nvar Count int\n");
             write(
                 root,
-                "more/two/words.go",
+                "more/02-two/words.go",
                 "package main\n\nimport _ \"example.com/mine/internal/words\"\n",
             );
             assert_succeeds(root, "go test ./...");
@@ -69,6 +69,15 @@ fn host_dev_in_the_root_grades_every_plugin() {
         let source = fs::read_to_string(place.path().join("challenge-1/plugin.js")).unwrap();
         write(place.path(), "challenge-1/plugin.js", &source.replace("echo: ''", "echo"));
         terminal.wait_for("1 of 2");
+        // The screen shows the failure of the other plugin.
+        write(place.path(), "challenge-1/suffix.json", "\"!\"");
+        let source =
+            source.replace("echo: ''", "echo: echo + suffix") + "import suffix from './suffix.json';";
+        write(place.path(), "challenge-1/plugin.js", &source);
+        for (shown, suffix) in [("0 of 2", "\"\""), ("1 of 2", "\"?\""), ("0 of 2", "\"?\"")] {
+            terminal.wait_for(shown);
+            write(place.path(), "challenge-1/suffix.json", suffix);
+        }
     });
 }
 

@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{Duration, SystemTime};
 
+use glomers_protocol::watch;
 use glomers_runtime::program::ProcessModel;
 use glomers_test_support::host_executable;
 use glomers_test_support::process::output_within;
@@ -13,7 +13,7 @@ use glomers_test_support::tools::with_language;
 use glomers_toolchains::program::{build_for, inputs_of};
 use glomers_toolchains::{Inputs, coverage, newer_source};
 
-use super::super::support::{PATIENCE, host, host_ok, new_project};
+use super::super::support::{PATIENCE, host_ok, new_project};
 use super::{Session, snapshot};
 
 /// Every project is in a directory of this name, which dependency files have to escape.
@@ -42,17 +42,16 @@ fn output_of(program: &Path, variables: &[(&str, &str)]) -> String {
 fn assert_noticed(root: &Path, read: &[&str], unrelated: &[&str], changed: impl Fn() -> Option<PathBuf>) {
     assert_eq!(changed(), None);
     for name in read.iter().chain(unrelated) {
-        let file = fs::File::options().append(true).open(root.join(name)).unwrap();
-        let before = file.metadata().unwrap().modified().unwrap();
-        file.set_modified(SystemTime::now() + Duration::from_secs(3600)).unwrap();
+        let before = fs::read(root.join(name)).unwrap();
+        fs::write(root.join(name), [&before[..], b"\n"].concat()).unwrap();
         assert_eq!(changed(), read.contains(name).then(|| root.join(name)), "{name}");
-        file.set_modified(before).unwrap();
+        fs::write(root.join(name), before).unwrap();
     }
 }
 
 fn assert_inputs(root: &Path, inputs: Option<Inputs>, read: &[&str], unrelated: &[&str]) {
-    let (inputs, built) = (inputs.unwrap(), SystemTime::now());
-    assert_noticed(root, read, unrelated, || inputs.changed_since(built));
+    let inputs = inputs.unwrap().read_since(watch::now());
+    assert_noticed(root, read, unrelated, || inputs.edited().next());
 }
 
 #[test]
@@ -77,19 +76,17 @@ fn a_rust_plugin_gets_the_flags_of_the_project_and_records_its_inputs() {
     let session = Session::new();
     let library = r#"#[cfg(not(all(chosen, target_feature = "simd128")))] compile_error!("a flag is missing");
         pub const TABLE: &str = include_str!("../../table.txt");"#;
+    let node = new_project(&write(&session, &[("table.txt", "")]), "node", "rust");
+    let library = &(fs::read_to_string(node.join("src/lib.rs")).unwrap() + library);
     let root = write(
         &session,
         &[
-            ("node/Cargo.toml", &format!("{MANIFEST}[lib]\ncrate-type = ['cdylib']")),
             ("node/.cargo/config.toml", "build.rustflags = '--cfg chosen'"),
             ("node/src/lib.rs", library),
             ("node/src/unused.rs", ""),
-            ("table.txt", ""),
         ],
     );
-    // The crate does not use the SDK, which takes long to compile.
-    let errors = String::from_utf8(host(&root.join("node"), &["build"]).stderr).unwrap();
-    assert!(errors.contains("node is not a plugin"), "{errors}");
+    host_ok(&node, &["build"]);
     let read = ["table.txt", "node/src/lib.rs", "node/Cargo.toml", "node/.cargo/config.toml"];
     assert_inputs(&root, Inputs::recorded(&root.join("node")), &read, &["node/src/unused.rs"]);
 }
@@ -179,31 +176,37 @@ fn go_lists_embedded_files_and_local_modules() {
                 ("lib/unused/unused.go", "package unused"),
             ],
         );
+        output_of(&root.join("node"), &[]);
         let inputs = inputs_of(&root.join("node"));
         let read = ["node/main.go", "node/table.txt", "node/go.mod", "lib/lib.go"];
         assert_inputs(&root, inputs.clone(), &read, &["node/main_test.go", "lib/unused/unused.go"]);
+        let inputs = inputs.unwrap().refreshed();
         write(&session, &[("node/new_test.go", ""), ("node/new_z.go", "")]);
-        assert_eq!(inputs.unwrap().changed_since(SystemTime::now()), Some(root.join("node/new_z.go")));
+        assert_eq!(inputs.saved(), Some(root.join("node/new_z.go")));
     });
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn python_imports_are_followed() {
-    let session = Session::new();
-    let root = write(
-        &session,
-        &[
-            ("main.py", "from build import (\n    log,\n)\n# import scratch\nopen('data/table.json')"),
-            ("build/__init__.py", ""),
-            ("build/log.py", "from . import deep"),
-            ("build/deep.py", ""),
-            ("build/unused.py", ""),
-            ("data/table.json", ""),
-            ("scratch.py", "import main"),
-        ],
-    );
-    let read = ["main.py", "build/__init__.py", "build/log.py", "build/deep.py", "data/table.json"];
-    assert_inputs(&root, inputs_of(&root), &read, &["build/unused.py", "scratch.py"]);
+    with_language("python", |_| {
+        let session = Session::new();
+        let root = write(
+            &session,
+            &[
+                ("main.py", "from build import (\n    log,\n)\nNAME = 'data.table'"),
+                ("build/__init__.py", ""),
+                ("build/log.py", "from . import deep"),
+                ("build/deep.py", ""),
+                ("build/unused.py", ""),
+                ("data/table.py", ""),
+                ("scratch.py", "import main"),
+            ],
+        );
+        let read = ["main.py", "build/__init__.py", "build/log.py", "build/deep.py", "data/table.py"];
+        output_of(&root, &[]);
+        assert_inputs(&root, inputs_of(&root), &read, &["build/unused.py", "scratch.py"]);
+    });
 }
 
 /// Builds a new plugin with one more line, which reads `store/table` and through it `../shared`. These files get the extensions given.

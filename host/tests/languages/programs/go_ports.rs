@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::time::SystemTime;
 
 use glomers_runtime::program::ProcessModel;
 use glomers_test_support::host_executable;
@@ -252,7 +251,7 @@ fn a_port_follows_the_source_and_coverage_names_the_original_files() {
         let lines = &ported.probes.files.iter().find(|covered| covered.path == file).unwrap().lines;
         assert!(lines.iter().any(|line| line.number == 4));
         let inputs = inputs_of(&root).unwrap();
-        assert!(inputs.includes(&file) && inputs.changed_since(SystemTime::now()).is_none());
+        assert!(inputs.includes(&file) && inputs.saved().is_none());
         assert!(error_of(build_for(&root, ProcessModel::V1)).is::<Unsupported>());
 
         // A file for WASI ends the port.

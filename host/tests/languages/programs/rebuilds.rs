@@ -1,7 +1,7 @@
-//! Which files a build uses, when it is skipped, and how it recovers from a damaged cache.
+//! Which files a build uses, when it is repeated, and how it recovers from a damaged cache.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -29,19 +29,8 @@ impl Project {
         Project { session, variables }
     }
 
-    /// Puts a script before a tool in `PATH`. It records the tool's subcommands in the file `bin/calls`.
-    fn spy_on(&mut self, tool: &str) {
-        let (bin, path) = (self.session.path().join("bin"), std::env::var("PATH").unwrap());
-        let script =
-            format!("#!/bin/sh\necho \"$1\" >>'{}/calls'\nPATH='{path}' exec {tool} \"$@\"\n", bin.display());
-        self.session.write(&format!("bin/{tool}"), &script);
-        fs::set_permissions(bin.join(tool), fs::Permissions::from_mode(0o755)).unwrap();
-        self.variables.extend([("PATH", format!("{}:{path}", bin.display())), ("CARGO", "cargo".into())]);
-    }
-
     /// Runs a program, and returns both output streams.
     fn run(&self, program: &str) -> String {
-        self.session.write("bin/calls", "");
         let mut host = Command::new(host_executable());
         host.args(["--program", program])
             .envs(self.variables.iter().cloned())
@@ -58,14 +47,19 @@ impl Project {
         assert!(text.contains(expected), "{program}: {text}");
     }
 
-    /// Checks the output, and that the compiler soon stops running. A build right after an edit is not trusted to have seen it.
+    /// Checks the output, and that the compiler keeps its module when it is asked again.
     #[track_caller]
     fn assert_settles_on(&self, program: &str, expected: &str) {
-        let has_compiled = |_| {
+        let modules = || {
             self.assert_prints(program, expected);
-            fs::read_to_string(self.session.path().join("bin/calls")).unwrap().contains("build")
+            let files = files_below(&self.session.path().join("cache/programs")).into_iter();
+            let modules = files.filter(|file| file.extension().unwrap_or_default() == "wasm");
+            Vec::from_iter(
+                modules.map(|file| file.metadata().unwrap()).map(|it| (it.ino(), it.created().ok())),
+            )
         };
-        assert!(!(0..10).all(has_compiled), "{program} is built every time");
+        let first = modules();
+        assert!(!first.is_empty() && first == modules(), "{program} is linked every time");
     }
 
     /// Cuts the files with these extensions in the build directories to half of their size.
@@ -88,11 +82,11 @@ fn files_below(directory: &Path) -> Vec<PathBuf> {
 
 #[test]
 #[ignore = "suite: go-programs"]
-fn go_runs_again_only_after_a_change_or_damage() {
+fn go_links_again_only_after_a_change_or_damage() {
     with_language("go", |_| {
         let main = "package main\nimport (_ \"embed\"; \"a.b/lib\")\n//go:embed word\nvar word string\n\
                     func main() { println(word, lib.Word) }";
-        let mut project = Project::with(&[
+        let project = Project::with(&[
             ("node/go.mod", "module node\ngo 1.21\nrequire a.b/lib v0.0.0\nreplace a.b/lib => ../lib"),
             ("node/main.go", main),
             ("node/extra.go", "//go:build extra\n\npackage main\nfunc init() { word = \"tag\" }"),
@@ -100,7 +94,6 @@ fn go_runs_again_only_after_a_change_or_damage() {
             ("lib/go.mod", "module a.b/lib"),
             ("lib/lib.go", "package lib\nvar Word = \"red\""),
         ]);
-        project.spy_on("go");
         project.assert_settles_on("node", "one red");
         project.session.write("node/word", "two");
         project.assert_settles_on("node", "two red");
@@ -114,7 +107,7 @@ fn go_runs_again_only_after_a_change_or_damage() {
 
 #[test]
 #[ignore = "suite: rust-programs"]
-fn cargo_runs_again_only_after_a_change_or_damage() {
+fn cargo_links_again_only_after_a_change_or_damage() {
     let manifest = "[package]\nname = 'node'\nedition = '2021'\n[dependencies]\nlib.path = '../lib'";
     let main = r#"fn main() { println!("{} {} {}", include_str!("word"), lib::WORD, env!("MOOD")) }"#;
     let mut project = Project::with(&[
@@ -124,7 +117,6 @@ fn cargo_runs_again_only_after_a_change_or_damage() {
         ("lib/Cargo.toml", "[package]\nname = 'lib'\nedition = '2021'"),
         ("lib/src/lib.rs", r#"pub const WORD: &str = "red";"#),
     ]);
-    project.spy_on("cargo");
     project.variables.push(("MOOD", "calm".into()));
     project.assert_settles_on("node", "one red calm");
     project.session.write("lib/src/lib.rs", r#"pub const WORD: &str = "tan";"#);

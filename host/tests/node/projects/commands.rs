@@ -4,14 +4,14 @@ use glomers_test_support::process::output;
 
 use super::{Repository, source};
 
-const TEST: &str = "test -w echo --time-limit 1 --rate 10 --seed 1 --no-report";
+pub const TEST: &str = "test -w echo --time-limit 1 --rate 10 --seed 1 --no-report";
 const OLD_BUILD: &str = "this used an old build: plugins/echo.wasm is older than src/lib.rs";
 
 /// A plugin that fails the workload `echo`.
-const WRONG: &str = "unique-ids";
+pub const WRONG: &str = "unique-ids";
 
 #[test]
-fn a_name_or_a_directory_is_built_after_each_edit_and_only_then() {
+fn a_name_or_a_directory_is_built_once_by_each_test() {
     for (directory, plugin) in [
         ("echo", "echo"),
         ("echo", "."),
@@ -31,7 +31,7 @@ fn a_name_or_a_directory_is_built_after_each_edit_and_only_then() {
         for (status, text) in [test(), test()] {
             assert!(status == 0 && !text.contains("old build"), "{plugin} in {directory}: {text}");
         }
-        assert_eq!(repository.builds(), 2);
+        assert_eq!(repository.builds(), 3);
     }
 }
 
@@ -45,6 +45,7 @@ fn no_command_runs_the_previous_build_after_a_compile_error() {
         &format!("{TEST} --plugin . --seeds 2"),
         &format!("{TEST} --plugin . --real-time"),
         &format!("{TEST} --plugin broadcast --nemesis swap=."),
+        &format!("{TEST} --bin {} -- --plugin echo", glomers_test_support::host_executable()),
         "hunt -w echo --runs 1 --plugin .",
         "challenges 1 --plugin echo",
         "challenges 1 --plugin .",

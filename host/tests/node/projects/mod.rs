@@ -2,6 +2,8 @@
 //! not. A script stands in for Cargo, and a project's source names the component that its build produces.
 
 mod commands;
+mod kept;
+mod names;
 mod nodes;
 
 use std::fs;
@@ -19,6 +21,7 @@ const BUILD: &str = r#"
 echo >>../builds
 while [ -e ../hold ]; do sleep 0.1; done
 read -r component <src/lib.rs
+component=${SETTING:-$component}
 [ -f "$component" ] || { printf 'error: unknown\n --> src/lib.rs:1:1\n' >&2; exit 1; }
 printf 'warning: odd\n --> src/lib.rs:2:1\n' >&2
 mkdir -p target

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use glomers_test_support::host_executable;
-use glomers_test_support::process::{Process, output};
+use glomers_test_support::process::{Process, eventually, output};
 
 use super::Repository;
 use crate::conversation::Conversation;
@@ -17,7 +17,7 @@ fn start(command: &mut Command) -> Process {
     node
 }
 
-fn initialised(command: &mut Command) -> Process {
+pub fn initialised(command: &mut Command) -> Process {
     let mut node = start(command);
     node.expect_reply(r#"{"type":"init_ok","in_reply_to":1}"#);
     node
@@ -77,12 +77,35 @@ fn a_project_in_the_temporary_directory_is_not_the_users() {
 }
 
 #[test]
+fn only_under_maelstrom_does_pwd_outrank_the_working_directory() {
+    let (here, shell) = (Repository::built("echo"), Repository::built("echo"));
+    let script = |line: &str| {
+        let mut script = here.command("sh", "echo");
+        script.args(["-c", line]).env("HOST", host_executable()).env("OTHER", shell.path("echo"));
+        initialised(script.env("TMPDIR", here.path("echo"))).finish().stderr
+    };
+    // The first two scripts write the input themselves. The last one is a wrapper in the temporary directory.
+    for (line, expected) in [
+        ("cat | PWD=$OTHER $HOST --plugin echo", &here),
+        ("cd $OTHER; cat | (cd $TMPDIR; exec $HOST --plugin echo)", &here),
+        ("PWD=$OTHER $HOST --plugin echo", &shell),
+    ] {
+        let log = script(line);
+        assert!(
+            log.contains(&format!("loaded the plugin {}", expected.path("echo").display())),
+            "{line}: {log}"
+        );
+    }
+}
+
+#[test]
 fn host_test_passes_its_directory_to_a_wrapper() {
     let repository = Repository::built("unique-ids");
     let node = format!("exec {} --plugin echo", host_executable());
     let mut test = repository
         .host("echo", "test -w unique-ids --node-count 1 --time-limit 1 --no-report --bin /bin/sh --");
-    let test = output(test.args(["-c", &node]));
+    // After `make -C`, `$PWD` is another directory.
+    let test = output(test.args(["-c", &node]).env("PWD", glomers_test_support::root()));
     assert!(test.status.success(), "{test:?}");
 }
 
@@ -108,7 +131,12 @@ fn a_node_warns_of_a_stale_name_or_file_and_builds_a_directory() {
 #[test]
 fn the_watching_nodes_of_a_cluster_share_each_build_and_keep_their_state() {
     let repository = Repository::new("broadcast-flood");
+    repository.write("hold", "");
     let mut nodes = [(); 3].map(|()| start(&mut repository.host("echo", "--plugin . --watch")));
+    eventually("two nodes wait", || {
+        nodes.iter_mut().map(|it| it.logged()).filter(|log| log.contains("waiting for")).count() == 2
+    });
+    std::fs::remove_file(repository.path("hold")).unwrap();
     for node in &mut nodes {
         node.hear();
         node.request(2, r#"{"type":"broadcast","message":7}"#);

@@ -39,7 +39,7 @@ fn build_all() -> String {
     for source in sources.filter(|source| is_plugin(source) && !source.ends_with("guide")) {
         groups.entry(sdk_features(&source)).or_default().push(source);
     }
-    let place = |source: &Path| if source.starts_with(&bundled) { bundled.clone() } else { of_tests.clone() };
+    let place = |source: &Path| Some(if source.starts_with(&bundled) { &bundled } else { &of_tests }.clone());
     for group in groups.into_values() {
         build_crates(root(), group, Profile::Draft, &place).unwrap_or_else(|error| panic!("{error:#}"));
     }

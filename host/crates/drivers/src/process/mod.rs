@@ -18,11 +18,10 @@ use glomers_runtime::node::{Node, Protection, SwapModel, Timeouts, new_node, req
 
 pub use self::disk::has_disk;
 pub use self::environment::{Data, Log, LogFormat, Process};
-pub use self::rehearsal::warn_unless_swappable;
+pub use self::rehearsal::rehearsal;
 pub use self::reload::{Load, Reload};
 pub(crate) use self::stop::Stop;
 pub(crate) use self::turn::{Fatal, finish_syncs, fire, swap};
-pub(crate) use self::wake::Sleeper;
 pub(crate) use self::watch::anchored;
 
 /// How a node is run.

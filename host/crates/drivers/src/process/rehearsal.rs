@@ -15,31 +15,34 @@ use super::Options;
 
 const INIT: &str = r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#;
 
-/// Logs a warning if a swap would fail or lose the state.
-pub fn warn_unless_swappable(plugin: &Plugin, options: &Options) {
-    let Some(reason) = obstacle(plugin, options) else { return };
-    let text = match options.reload.otherwise {
-        Otherwise::Refuse => format!("--watch cannot swap this plugin with its state: {reason}"),
-        Otherwise::StartCold => {
-            "this plugin cannot be swapped with its state, so each swap will start with empty state"
-                .to_owned()
-        }
-    };
-    options.log.write("", Level::Warn, Origin::Host, &text);
+/// Returns a function for any thread, which logs a warning if a swap would fail or lose the state.
+pub fn rehearsal(plugin: &Plugin, options: &Options) -> impl FnOnce() + Send + use<> {
+    let (&Options { limits, timeouts, log, .. }, otherwise) = (options, options.reload.otherwise);
+    let (plugin, settings, disk) = (plugin.clone(), options.settings.clone(), options.data.limits);
+    let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..timeouts };
+    move || {
+        let environment = Isolated { disk: Memory::new(disk), random: 0 };
+        let node = Node::new(&plugin, environment, limits, timeouts, settings);
+        let Some(reason) = node.ok().and_then(|node| obstacle(&plugin, node)) else { return };
+        let text = match otherwise {
+            Otherwise::Refuse => &format!("--watch cannot swap this plugin with its state: {reason}"),
+            Otherwise::StartCold => {
+                "this plugin cannot be swapped with its state, so each swap will start with empty state"
+            }
+        };
+        log.write("", Level::Warn, Origin::Host, text);
+    }
 }
 
 /// Returns the reason why a swap would fail. Returns `None` if the trial swap succeeds, or is inconclusive
 /// because the plugin does not start or is still busy.
-fn obstacle(plugin: &Plugin, options: &Options) -> Option<String> {
+fn obstacle(plugin: &Plugin, mut node: Node<Isolated>) -> Option<String> {
     if !plugin.can_migrate() {
         return Some(
             "it does not export `migrate`; pass --swap-fresh to swap anyway, but that discards the state"
                 .to_owned(),
         );
     }
-    let environment = Isolated { disk: Memory::new(options.data.limits), random: 0 };
-    let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..options.timeouts };
-    let mut node = Node::new(plugin, environment, options.limits, timeouts, options.settings.clone()).ok()?;
     node.receive(0, &Envelope::new("c0", "n1", INIT).ok()?).ok()?;
     match node.swap(0, plugin, Otherwise::Refuse) {
         Ok(()) => match node.take_swap_event()? {

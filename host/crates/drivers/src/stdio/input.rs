@@ -35,11 +35,12 @@ pub(super) struct Line<'a> {
 }
 
 impl Input {
-    /// Reads once, and blocks if no input is available. Call it when no complete line is left. Returns the
+    /// Reads up to `limit` bytes, and blocks if no input is available. Call it when no complete line is left. Returns the
     /// number of bytes, or `None` if a non-blocking descriptor has no input or a signal interrupted the read.
-    pub fn read(&mut self, fd: BorrowedFd<'_>) -> io::Result<Option<usize>> {
+    pub fn read(&mut self, fd: BorrowedFd<'_>, limit: usize) -> io::Result<Option<usize>> {
         self.make_room();
-        let count = match rustix::io::read(fd, &mut self.buffer[self.filled.end..]) {
+        let end = self.buffer.len().min(self.filled.end.saturating_add(limit));
+        let count = match rustix::io::read(fd, &mut self.buffer[self.filled.end..end]) {
             Err(Errno::INTR | Errno::AGAIN) => return Ok(None),
             read => read?,
         };

@@ -10,8 +10,10 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::{Errno, retry_on_intr};
 
 use super::ages::Ages;
+use super::arrivals::FULL_PIPE_BYTES;
 use super::has_piped_input;
-use super::observer::Observer;
+use super::input::Input;
+use super::observer::{Observer, waiting_bytes};
 use crate::process::{Process, Reload, fallback};
 
 /// The replies of a batch wait for about this long, so that they can share a write.
@@ -19,7 +21,7 @@ const MAX_BUFFERING_NS: u64 = 5_000_000;
 
 /// Standard output, with what is known of the requests' ages.
 pub(super) struct Output {
-    /// `None` if no client can time out: requests do not expire, or the input is a file or a terminal.
+    /// `None` if no client can time out: requests do not age, or the input is a file or a terminal.
     timing: Option<(Arc<Observer>, Ages)>,
     /// When the latest read or write ended.
     active_ns: u64,
@@ -30,25 +32,36 @@ impl Output {
         let ages = Ages::new(u64::try_from(request_timeout.as_nanos()).unwrap_or(u64::MAX));
         let is_timed = !request_timeout.is_zero() && has_piped_input();
         let observer = is_timed.then(|| Observer::start(process.origin())).transpose()?;
-        observer.iter().for_each(|observer| observer.record_empty(observer.now_ns()));
         Ok(Output { timing: observer.map(|observer| (observer, ages)), active_ns: 0 })
     }
 
-    /// Dates the requests of a read that has just returned `bytes`.
-    pub fn after_read(&mut self, now_ns: u64, bytes: usize) {
-        self.active_ns = now_ns;
+    /// Reads requests that arrived together, and dates them. Returns false if a non-blocking input was empty,
+    /// or if a signal interrupted the read.
+    pub fn read(&mut self, node: &mut Node<Process>, input: &mut Input) -> io::Result<bool> {
+        let limit = self.timing.as_ref().map_or(usize::MAX, |(observer, _)| observer.arrivals().same_date());
+        let Some(bytes) = input.read(rustix::stdio::stdin(), limit)? else { return Ok(false) };
+        self.active_ns = node.environment().now_ns();
         if let Some((observer, ages)) = &mut self.timing {
-            ages.begin_batch(now_ns, observer.empty_ns(), bytes);
-            observer.record_empty(now_ns);
+            // A short read has emptied the pipe.
+            let waiting = if bytes < limit.min(FULL_PIPE_BYTES as usize / 2) { 0 } else { waiting_bytes() };
+            ages.begin_batch(
+                self.active_ns,
+                observer.arrivals().consume(self.active_ns, bytes as u64, waiting),
+            );
         }
+        Ok(true)
+    }
+
+    /// Whether to write before a batch and its timers have ended. A caller without a timeout may read slowly,
+    /// and an open request would expire while the write blocks.
+    pub fn may_write_early(&self, node: &mut Node<Process>) -> bool {
+        !node.outbox().is_empty() && (self.timing.is_some() || !node.is_awaited())
     }
 
     /// Call this before each wait for input.
     pub fn before_wait(&mut self) {
         if let Some((observer, ages)) = &mut self.timing {
-            let now_ns = observer.now_ns();
-            ages.end_batch(now_ns);
-            observer.end_gap(now_ns);
+            ages.end_batch(observer.now_ns());
         }
     }
 

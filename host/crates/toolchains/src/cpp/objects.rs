@@ -29,12 +29,19 @@ pub(super) struct Compiler<'a> {
     zig: &'a Found,
     json_headers: &'a Path,
     json_version: &'a str,
+    cache_flag: &'a str,
     precompiled: Option<PathBuf>,
 }
 
 impl<'a> Compiler<'a> {
-    pub fn new(zig: &'a Found, json_headers: &'a Path, json_version: &'a str, sdk: &Path) -> Result<Self> {
-        let compiler = Compiler { zig, json_headers, json_version, precompiled: None };
+    pub fn new(
+        zig: &'a Found,
+        json_headers: &'a Path,
+        json_version: &'a str,
+        sdk: &Path,
+        cache_flag: &'a str,
+    ) -> Result<Self> {
+        let compiler = Compiler { zig, json_headers, json_version, cache_flag, precompiled: None };
         match compiler.precompile(sdk) {
             Err(error) if error.is::<subprocess::Interrupted>() => Err(error),
             precompiled => Ok(Compiler { precompiled: precompiled.ok(), ..compiler }),
@@ -137,7 +144,7 @@ impl<'a> Compiler<'a> {
         fs::create_dir_all(out).with_context(|| format!("cannot create {}", out.display()))?;
         let compile = |unit: &PathBuf| {
             let mut command = self.command();
-            command.arg("-I").arg(sdk).arg(c::relative_places(source));
+            command.arg("-I").arg(sdk).arg(c::relative_places(source)).arg(self.cache_flag);
             if let Some(header) =
                 self.precompiled.as_ref().filter(|_| preamble::starts_with(unit, sdk, JSON_HEADER))
             {

@@ -19,7 +19,9 @@ pub(crate) fn of(artefact: &Path, root: &Path, original: impl Fn(&Path) -> PathB
     let above: BTreeSet<_> = paths.iter().flat_map(|path| path.ancestors().skip(1)).collect();
     let packages =
         paths.iter().filter_map(|path| path.ancestors().find(|path| path.join("Cargo.toml").is_file()));
-    let manifests = packages.chain([&*root]).map(|package| package.join("Cargo.toml"));
+    let packages = BTreeSet::from_iter(packages.chain([&*root]));
+    let manifests =
+        packages.iter().flat_map(|package| ["Cargo.toml", "build.rs"].map(|name| package.join(name)));
     let names = [".cargo/config.toml", ".cargo/config", "rust-toolchain.toml", "rust-toolchain"];
     let configured = above.iter().filter(|path| root.starts_with(path) || path.starts_with(&root));
     let settings = configured.flat_map(|directory| names.map(|name| directory.join(name)));

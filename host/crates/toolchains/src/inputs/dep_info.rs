@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Result, anyhow};
+use anyhow::Result;
 
 use super::Inputs;
+use crate::backdating::Backdating;
 use crate::files::with_extension;
-use crate::subprocess::run;
+use crate::language::Source;
+use crate::subprocess::capture;
 
 /// The prerequisites of all rules. Cargo and rustc escape only spaces.
 pub(crate) fn prerequisites(rules: &str) -> Vec<PathBuf> {
@@ -22,23 +24,29 @@ pub(crate) fn prerequisites(rules: &str) -> Vec<PathBuf> {
     words.map(|word| word.replace('\0', " ").into()).collect()
 }
 
-/// The inputs of a C or C++ plugin, whose sources are the files with this extension in `directory`. `compiler` has the flags of the build.
+/// The inputs of a C or C++ plugin, whose sources are its files with this extension. `compiler` has the flags of the build.
+///
+/// Also returns a flag for the build. It changes if zig's cache would miss a backdated file or a new header.
 pub(crate) fn of_clang(
     compiler: &mut Command,
-    directory: &Path,
+    source: &Source,
     sdk: &Path,
     extension: &str,
-) -> Result<Inputs> {
-    // In this mode zig does not provide the system headers. `-MG` lists them without reading them.
+) -> Result<(Inputs, String)> {
+    let directory = &source.dir;
+    // `-MG` lists missing headers, so the caller can hide large libraries. An `#error` does not end the list.
     compiler.args(["-MM", "-MG", "-I"]).arg(sdk).args(with_extension(directory, extension)?);
-    let rules = run(compiler.current_dir(directory))?.map_err(|messages| anyhow!(messages))?;
+    let rules = capture(compiler.current_dir(directory), |_| {})?.output;
     let rules = rules.replace("\\\r\n", "").replace("\\\n", "").replace("\\#", "#").replace("$$", "$");
-    let mut inputs = Inputs::default();
     let files = prerequisites(&rules).into_iter().map(|file| directory.join(file));
-    files.filter(|file| file.is_file()).for_each(|file| inputs.add(&file));
-    inputs.add_scan(directory, &format!(".{extension}"));
+    let mut inputs =
+        Inputs::from_iter(files.filter(|file| file.is_file()).chain(with_extension(directory, extension)?));
+    inputs.add_scan(directory, &[&format!(".{extension}")]);
     inputs.add_tree(sdk);
-    Ok(inputs)
+    let generation = Backdating::check(source.scratch()?.join("sources.json")).finish(&inputs);
+    let headers = Vec::from_iter(inputs.files().filter(|file| file.extension() != Some(extension.as_ref())));
+    let key = blake3::hash(format!("{generation:?} {headers:?}").as_bytes());
+    Ok((inputs, format!("-DGLOMERS_CACHE_KEY=_{key}")))
 }
 
 #[cfg(test)]

@@ -4,43 +4,61 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::Result;
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 
 use super::Inputs;
-use crate::js::ESBUILD;
-use crate::subprocess::run;
 
 #[derive(Deserialize)]
 struct Metafile {
-    inputs: BTreeMap<PathBuf, IgnoredAny>,
+    inputs: BTreeMap<String, Module>,
+}
+
+#[derive(Deserialize)]
+struct Module {
+    imports: Vec<Import>,
+}
+
+#[derive(Deserialize)]
+struct Import {
+    /// The path in the source, which may lead through a link.
+    original: Option<String>,
 }
 
 /// Reads the metafile of a call of esbuild in `directory`.
 pub(crate) fn of(metafile: &Path, directory: &Path) -> Result<Inputs> {
     let metafile: Metafile = serde_json::from_slice(&fs::read(metafile)?)?;
-    let files: Vec<_> =
-        metafile.inputs.keys().map(|file| directory.join(file)).filter(|file| file.is_file()).collect();
+    let mut files = BTreeSet::new();
+    for (name, module) in &metafile.inputs {
+        // An import can have a suffix, such as `?raw`.
+        let names = [&**name].into_iter().chain(name.rsplit_once(['?', '#']).map(|(file, _)| file));
+        let Some(file) = names.map(|name| directory.join(name)).find(|file| file.is_file()) else { continue };
+        files.extend(module.imports.iter().flat_map(|import| import.candidates(&file)));
+        files.insert(file);
+    }
     // The metafile omits the settings that decide how imports resolve.
     let above: BTreeSet<_> = files.iter().flat_map(|file| file.ancestors().skip(1)).collect();
     let names = ["package.json", "tsconfig.json", "jsconfig.json"];
     let settings = above.iter().flat_map(|directory| names.map(|name| directory.join(name)));
-    let mut inputs = Inputs::default();
-    files.iter().cloned().chain(settings.filter(|file| file.is_file())).for_each(|file| inputs.add(&file));
+    let mut inputs = Inputs::from_iter(&files);
+    for file in settings.filter(|file| file.is_file()) {
+        let text = fs::read_to_string(&file).unwrap_or_default();
+        let base = text.split_once("\"extends\"").and_then(|(_, rest)| rest.split('"').nth(1));
+        base.iter().for_each(|base| inputs.add(&file.with_file_name(base)));
+        inputs.add(&file);
+    }
     Ok(inputs)
 }
 
-/// Bundles a program for Node.js only to list its inputs.
-pub(crate) fn of_program(entry: &Path) -> Result<Inputs> {
-    let work = tempfile::tempdir()?;
-    let (metafile, directory) = (work.path().join("inputs.json"), entry.parent().unwrap_or(entry));
-    let mut esbuild = ESBUILD.find().context("esbuild is not installed")?.command();
-    esbuild.arg(entry).args(["--bundle", "--platform=node", "--format=esm"]);
-    esbuild.args(["*.node", "readline/promises"].map(|name| format!("--external:{name}")));
-    esbuild
-        .arg(format!("--outdir={}", work.path().display()))
-        .arg(format!("--metafile={}", metafile.display()));
-    run(esbuild.current_dir(directory))?.map_err(|messages| anyhow!(messages))?;
-    of(&metafile, directory)
+impl Import {
+    /// The files that a relative import may mean, or the link to its package.
+    fn candidates(&self, importer: &Path) -> Vec<PathBuf> {
+        let name = self.original.as_deref().unwrap_or_default();
+        let packages = importer.ancestors().map(|above| above.join("node_modules").join(name));
+        match importer.with_file_name(name) {
+            _ if !name.starts_with('.') => packages.filter(|package| package.is_symlink()).collect(),
+            path if path.is_file() => vec![path],
+            path => ["", "js", "ts"].map(|extension| path.with_added_extension(extension)).into(),
+        }
+    }
 }

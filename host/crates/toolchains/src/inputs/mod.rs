@@ -1,170 +1,221 @@
-//! The files that a build read, as its compiler reports them. A build records them in the cache, so that the note on stale plugins
-//! and `host dev` need not guess. Each submodule asks one toolchain.
+//! The files that a build read, with their versions. They serve watchers and the warning about an old
+//! component; only a compiler decides that a build is unnecessary. Most submodules ask one toolchain.
 
 pub(super) mod cargo;
 pub(super) mod dep_info;
 pub(super) mod esbuild;
 pub(super) mod go;
-pub(super) mod python;
-pub(super) mod state;
+mod guess;
+#[cfg(all(test, unix))]
+mod tests;
 pub(super) mod zig;
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
-use anyhow::Result;
+use glomers_protocol::watch::{self, COARSE_TIME, Stamp};
 use serde::{Deserialize, Serialize};
 
-use super::build_directory::BuildDirectory;
-use super::files::{entries, is_editor_file, replace_file, source_entries};
+use super::files::{is_editor_file, source_entries};
+use super::sources::concerns_sources;
 
-/// The inputs of one build. All paths are absolute, and their directories contain no links.
+/// How many files a watcher checks in every poll.
+const RECENT_FILES: usize = 8;
+
+/// The suffix with which a scan includes new directories.
+pub(super) const DIRECTORY: &str = "/";
+
+/// The inputs of a build. Paths are absolute, and keep their links, because a link can get another target.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Inputs {
-    files: BTreeSet<PathBuf>,
-    /// Files that do not exist, but that the build would read.
-    absent: BTreeSet<PathBuf>,
-    scans: Vec<Scan>,
+    versions: BTreeMap<PathBuf, Version>,
+    scans: BTreeMap<PathBuf, Scan>,
+}
+
+/// A file as the build found it. The default stands for a missing file that the build would read.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct Version {
+    target: Option<PathBuf>,
+    /// `None` also if the file was saved during the build.
+    stamp: Option<Stamp>,
+    hash: Option<String>,
 }
 
 /// A directory in which the build would pick up a new file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Scan {
-    directory: PathBuf,
-    suffix: String,
-    /// The matching entries at the time of the build, including those that it ignored.
+    suffixes: BTreeSet<String>,
     known: BTreeSet<PathBuf>,
+    /// The directory's time, if it is so old that a new entry would change it.
+    modified: Option<SystemTime>,
 }
 
 impl Scan {
-    fn is_new(&self, path: &Path) -> bool {
+    fn matches(&self, path: &Path) -> bool {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        path.parent() == Some(&self.directory)
-            && name.ends_with(&self.suffix)
-            && !name.starts_with('.')
-            && !is_editor_file(path)
-            && !name.ends_with("_test.go")
-            && !self.known.contains(path)
+        let is_wanted = self.suffixes.iter().any(|suffix| name.ends_with(suffix))
+            || self.suffixes.contains(DIRECTORY) && path.is_dir() && concerns_sources(path);
+        is_wanted && !name.starts_with('.') && !is_editor_file(path) && !name.ends_with("_test.go")
     }
 
-    fn new_entries(&self) -> impl Iterator<Item = PathBuf> {
-        entries(&self.directory).filter(|path| self.is_new(path))
+    fn new_entry(&self, directory: &Path) -> Option<PathBuf> {
+        if self.modified.is_some() && self.modified == modified(directory) {
+            return None;
+        }
+        let new = names_in(directory).filter(|name| !self.known.contains(name));
+        new.map(|name| directory.join(name)).filter(|path| self.matches(path)).min()
     }
 }
 
 impl Inputs {
-    /// The inputs of the latest successful build of `source`, which is a canonical path.
-    pub fn recorded(source: &Path) -> Option<Inputs> {
-        serde_json::from_slice(&fs::read(record_of(source).ok()?).ok()?).ok()
-    }
-
-    /// An input that was modified after `time`, deleted or added.
-    pub fn changed_since(&self, time: SystemTime) -> Option<PathBuf> {
-        let modified = self.files.iter().find(|file| state::modified(file).is_none_or(|at| at > time));
-        modified.cloned().or_else(|| self.added())
-    }
-
-    /// A new file that the build would read.
-    fn added(&self) -> Option<PathBuf> {
-        let created = self.absent.iter().find(|file| file.exists());
-        created.cloned().or_else(|| self.scans.iter().flat_map(Scan::new_entries).min())
-    }
-
-    /// Whether a change to the file at `path` can change the build.
-    pub fn includes(&self, path: &Path) -> bool {
-        let path = with_real_directory(path);
-        self.files.contains(&path)
-            || self.absent.contains(&path)
-            || self.scans.iter().any(|scan| scan.is_new(&path))
-    }
-
-    /// The directories that hold the inputs.
-    pub fn directories(&self) -> BTreeSet<&Path> {
-        let parents = self.files.iter().chain(&self.absent).filter_map(|file| file.parent());
-        parents.chain(self.scans.iter().map(|scan| &*scan.directory)).collect()
-    }
-
-    /// Adds a file, which need not exist. A link counts together with its target.
+    /// Adds the current version of a file, which need not exist. A directory counts only if it is replaced.
     pub fn add(&mut self, file: &Path) {
-        match dunce::canonicalize(file) {
-            Ok(target) => self.files.extend([target, with_real_directory(file)]),
-            Err(_) => _ = self.absent.insert(with_real_directory(file)),
-        }
-    }
-
-    /// Adds the files that the messages of a compiler in `directory` mention. They may be missing, or outside the project.
-    pub fn add_mentioned(&mut self, messages: &str, directory: &Path) {
-        let parts = messages.split(['`', '"', '\'', ':', '\n']);
-        let parts = parts.map(|part| part.trim_start_matches([' ', '-', '>']));
-        let paths =
-            parts.filter(|part| Path::new(part).extension().is_some()).map(|part| directory.join(part));
-        paths.filter(|path| !path.is_dir()).for_each(|path| self.add(&path));
-    }
-
-    /// Adds the inputs of another build.
-    pub fn merge(&mut self, other: Inputs) {
-        self.files.extend(other.files);
-        self.absent.extend(other.absent);
-        self.scans.extend(other.scans);
-    }
-
-    /// The files that were read.
-    pub fn files(&self) -> impl Iterator<Item = &Path> {
-        self.files.iter().map(PathBuf::as_path)
+        let target = dunce::canonicalize(file).ok();
+        let is_exact = target.as_deref() == Some(file) || file.ancestors().any(Path::is_symlink);
+        let path = if is_exact { file.to_owned() } else { with_real_directory(file) };
+        self.versions.entry(path).or_insert(Version { target, stamp: Stamp::of(file), hash: None });
     }
 
     /// Adds a file, or everything below a directory.
-    pub(super) fn add_tree(&mut self, path: &Path) {
-        let Some(directory) = dunce::canonicalize(path).ok().filter(|path| path.is_dir()) else {
-            return self.add(path);
-        };
-        let is_listed = self.scans.iter().any(|scan| scan.directory == directory && scan.suffix.is_empty());
-        if !is_listed {
-            self.add_scan(&directory, "");
+    pub fn add_tree(&mut self, path: &Path) {
+        self.add(path);
+        let Some(directory) = dunce::canonicalize(path).ok().filter(|path| path.is_dir()) else { return };
+        if self.scans.get(&directory).is_none_or(|scan| !scan.suffixes.contains("")) {
+            self.add_scan(&directory, &[""]);
             let inner = source_entries(&directory).filter(|path| !super::cargo_mirror::is_output(path));
             inner.for_each(|path| self.add_tree(&path));
         }
     }
 
-    /// Notes that the build would read a new file with this suffix in `directory`.
-    pub(super) fn add_scan(&mut self, directory: &Path, suffix: &str) {
-        let Ok(directory) = dunce::canonicalize(directory) else { return };
-        let mut scan = Scan { directory, suffix: suffix.to_owned(), known: BTreeSet::new() };
-        scan.known = scan.new_entries().collect();
-        self.scans.push(scan);
+    /// Notes that the build would read a new file with one of these suffixes in `directory`.
+    pub fn add_scan(&mut self, directory: &Path, suffixes: &[&str]) {
+        let scan = self.scans.entry(directory.to_owned()).or_insert_with(|| Scan {
+            suffixes: BTreeSet::new(),
+            modified: modified(directory).filter(|time| time.elapsed().is_ok_and(|age| age > COARSE_TIME)),
+            known: names_in(directory).collect(),
+        });
+        scan.suffixes.extend(suffixes.iter().map(|suffix| (*suffix).to_owned()));
+    }
+
+    /// Adds the inputs of a later build. A file keeps its earlier version.
+    pub fn merge(&mut self, later: &Inputs) {
+        for (path, version) in &later.versions {
+            self.versions.entry(path.clone()).or_insert_with(|| version.clone());
+        }
+        for (directory, scan) in &later.scans {
+            let own = self.scans.entry(directory.clone()).or_insert_with(|| scan.clone());
+            own.suffixes.extend(scan.suffixes.iter().cloned());
+        }
     }
 
     /// Removes the files below a directory that the build itself writes.
     pub(super) fn without(mut self, generated: &Path) -> Inputs {
-        let generated = dunce::canonicalize(generated).unwrap_or_else(|_| generated.to_owned());
-        self.files.retain(|file| !file.starts_with(&generated));
-        self.absent.retain(|file| !file.starts_with(&generated));
-        self.scans.retain(|scan| !scan.directory.starts_with(&generated));
+        let real = dunce::canonicalize(generated).unwrap_or_else(|_| generated.to_owned());
+        let is_kept = |path: &Path| !path.starts_with(generated) && !path.starts_with(&real);
+        self.versions.retain(|file, version| is_kept(version.target.as_ref().unwrap_or(file)));
+        self.scans.retain(|directory, _| is_kept(directory));
         self
     }
-}
 
-/// Stores the inputs of a successful build of `source`. If that fails, readers find no record and go by file names.
-pub(super) fn record(source: &Path, inputs: Result<Inputs>) {
-    let write = || {
-        let file = record_of(source)?;
-        fs::create_dir_all(file.parent().unwrap_or(&file))?;
-        replace_file(&file, &serde_json::to_vec(&inputs?)?)
-    };
-    if write().is_err() {
-        forget(source);
+    /// Completes the inputs of a build that started at `began`. A file that was saved since counts as changed,
+    /// because the compiler may have read it earlier. Cargo writes its lock file itself.
+    pub fn read_since(mut self, began: Duration) -> Inputs {
+        let is_late = |file: &Path| {
+            let is_late = |stamp: Stamp| (began..watch::now()).contains(&stamp.changed);
+            !file.ends_with("Cargo.lock") && Stamp::of(file).is_some_and(is_late)
+        };
+        for (file, version) in &mut self.versions {
+            version.hash = hash(file);
+            if is_late(file) {
+                (version.stamp, version.hash) = (None, None);
+            }
+        }
+        // A scan without a suffix would take a growing log for a new source.
+        for (directory, scan) in self.scans.iter_mut().filter(|(_, scan)| !scan.suffixes.contains("")) {
+            let count = scan.known.len();
+            scan.known.retain(|name| !is_late(&directory.join(name)));
+            scan.modified.take_if(|_| scan.known.len() < count);
+        }
+        self
+    }
+
+    /// The same paths, with their current versions.
+    pub fn refreshed(&self) -> Inputs {
+        let mut inputs = Inputs::from_iter(self.versions.keys());
+        for (directory, scan) in &self.scans {
+            inputs.add_scan(directory, &Vec::from_iter(scan.suffixes.iter().map(String::as_str)));
+        }
+        inputs
+    }
+
+    /// The files that were modified last, which the user is most likely to save again.
+    pub fn recent(&self) -> Inputs {
+        let mut versions = Vec::from_iter(self.versions.clone());
+        versions.sort_by_key(|(_, version)| Reverse(version.stamp.map(|stamp| stamp.modified)));
+        Inputs { versions: versions.into_iter().take(RECENT_FILES).collect(), ..Inputs::default() }
+    }
+
+    /// The canonical paths of the files that were read.
+    pub fn files(&self) -> impl Iterator<Item = &Path> {
+        let targets = self.versions.values().filter_map(|version| version.target.as_deref());
+        BTreeSet::from_iter(targets.filter(|path| !path.is_dir())).into_iter()
+    }
+
+    /// The paths of all inputs, as the compiler names them.
+    pub(super) fn paths(&self) -> impl Iterator<Item = &PathBuf> {
+        self.versions.keys()
+    }
+
+    /// Whether the build has read the file at `path`.
+    pub fn includes(&self, path: &Path) -> bool {
+        let target = dunce::canonicalize(path).ok();
+        target.is_some() && self.versions.values().any(|version| version.target == target)
+    }
+
+    /// An input that has been written, deleted or added since, even if its contents are the same.
+    pub fn saved(&self) -> Option<PathBuf> {
+        self.changes(|_, _| true).next()
+    }
+
+    /// The inputs that now have other contents, or have been deleted or added.
+    pub fn edited(&self) -> impl Iterator<Item = PathBuf> {
+        self.changes(|file, version| match file.is_dir() {
+            true => dunce::canonicalize(file).ok() != version.target,
+            false => version.hash.is_none() || hash(file) != version.hash,
+        })
+    }
+
+    fn changes(&self, counts: fn(&Path, &Version) -> bool) -> impl Iterator<Item = PathBuf> {
+        let saved = self.versions.iter().filter(|(file, version)| Stamp::of(file) != version.stamp);
+        let counted = saved.filter(move |(file, version)| counts(file, version));
+        let added = self.scans.iter().filter_map(|(directory, scan)| scan.new_entry(directory));
+        counted.map(|(file, _)| with_real_directory(file)).chain(added)
     }
 }
 
-/// Removes the record of `source`.
-pub(super) fn forget(source: &Path) {
-    let _ = record_of(source).map(fs::remove_file);
+impl<P: AsRef<Path>> FromIterator<P> for Inputs {
+    fn from_iter<I: IntoIterator<Item = P>>(files: I) -> Inputs {
+        let mut inputs = Inputs::default();
+        files.into_iter().for_each(|file| inputs.add(file.as_ref()));
+        inputs
+    }
 }
 
-fn record_of(source: &Path) -> Result<PathBuf> {
-    Ok(BuildDirectory::path_of(source)?.join("inputs.json"))
+fn names_in(directory: &Path) -> impl Iterator<Item = PathBuf> {
+    fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.file_name().into())
+}
+
+pub(super) fn modified(path: &Path) -> Option<SystemTime> {
+    path.metadata().and_then(|file| file.modified()).ok()
+}
+
+pub(super) fn hash(file: &Path) -> Option<String> {
+    // A compiler's message can name a device or a pipe.
+    let contents = file.is_file().then(|| fs::read(file).ok())??;
+    Some(blake3::hash(&contents).to_string())
 }
 
 /// Resolves the links and `..` components of a path, except for its last component.

@@ -9,10 +9,11 @@ use super::Inputs;
 pub(crate) fn of(mut pending: Vec<PathBuf>) -> Inputs {
     let mut inputs = Inputs::default();
     while let Some(file) = pending.pop() {
-        if !file.is_file() || inputs.includes(&file) {
+        let is_new = file.is_file() && !inputs.includes(&file);
+        inputs.add(&file);
+        if !is_new {
             continue;
         }
-        inputs.add(&file);
         let text = fs::read_to_string(&file).unwrap_or_default();
         let calls = ["@import(", "@embedFile("].into_iter().flat_map(|call| text.split(call).skip(1));
         let names = calls.filter_map(|call| call.trim_start().strip_prefix('"')?.split('"').next());
@@ -21,19 +22,15 @@ pub(crate) fn of(mut pending: Vec<PathBuf>) -> Inputs {
     inputs
 }
 
-/// A hash of the inputs' paths and contents. `None` if they may be incomplete, because a source computes or escapes a file's name.
-pub(crate) fn hash(inputs: &Inputs) -> Option<blake3::Hash> {
-    let mut hasher = blake3::Hasher::new();
-    for file in inputs.files() {
-        let contents = fs::read(file).ok()?;
+/// Whether no source computes or escapes the name of a file.
+pub(crate) fn are_complete(inputs: &Inputs) -> bool {
+    inputs.files().flat_map(fs::read).all(|contents| {
         let text = String::from_utf8_lossy(&contents);
-        let mut calls = ["@import", "@embedFile"].into_iter().flat_map(|call| text.split(call).skip(1));
-        if !calls.all(has_plain_argument) {
-            return None;
-        }
-        hasher.update(format!("{file:?} {}\n", blake3::hash(&contents)).as_bytes());
-    }
-    Some(hasher.finalize())
+        ["@import", "@embedFile"]
+            .into_iter()
+            .flat_map(|call| text.split(call).skip(1))
+            .all(has_plain_argument)
+    })
 }
 
 /// Whether the text after the name of a function starts like `("name")`.
@@ -48,18 +45,22 @@ mod tests {
     use crate::files::write;
 
     #[test]
-    fn the_hash_follows_each_input_and_is_absent_for_a_computed_name() {
+    fn a_build_is_repeated_after_an_edit_and_always_for_a_computed_name() {
         let place = tempfile::tempdir().unwrap();
-        let hash_with = |argument: &str, table: &str| {
-            write(&place.path().join("plugin.zig"), format!("const a = @embedFile({argument});").as_bytes())
-                .unwrap();
+        let (source, output) = (place.path().join("plugin.zig"), place.path().join("output"));
+        let inputs_with = |argument: &str, table: &str| {
+            write(&source, format!("const a = @embedFile({argument});").as_bytes()).unwrap();
             write(&place.path().join("table"), table.as_bytes()).unwrap();
-            hash(&of(vec![place.path().join("plugin.zig")]))
+            of(vec![source.clone()])
         };
-        let [first, same, edited] = ["a", "a", "b"].map(|table| hash_with(r#""table""#, table).unwrap());
-        assert!(first == same && first != edited);
+        let builds = [("a", 1), ("a", 2), ("b", 3)].map(|(table, number)| {
+            let inputs = inputs_with(r#""table""#, table);
+            assert!(are_complete(&inputs));
+            crate::compiler::unless_unchanged(&output, "", &inputs, || Ok(vec![number])).unwrap()[0]
+        });
+        assert_eq!(builds, [1, 1, 3]);
         for argument in ["name", r#""ta" ++ "ble""#, r#""t\x61ble""#] {
-            assert_eq!(hash_with(argument, "a"), None, "{argument}");
+            assert!(!are_complete(&inputs_with(argument, "a")), "{argument}");
         }
     }
 
@@ -76,6 +77,6 @@ mod tests {
             write(&root.join(name), text.as_bytes()).unwrap();
         }
         let expected = ["plugin.zig", "store/log.zig", "store/table.txt"].map(|name| root.join(name));
-        assert_eq!(of(vec![root.join("plugin.zig")]).files, expected.into());
+        assert_eq!(Vec::from_iter(of(vec![root.join("plugin.zig")]).files()), expected);
     }
 }

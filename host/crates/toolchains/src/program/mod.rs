@@ -9,7 +9,6 @@ mod python;
 mod rust;
 mod script;
 mod stack_paths;
-mod stamp;
 mod variant;
 
 use std::fmt;
@@ -18,13 +17,15 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use glomers_protocol::watch;
 use glomers_runtime::guest::Cache;
 use glomers_runtime::program::{Executable, ProcessModel};
 
 pub use self::go::Directory as GoDirectory;
 pub use self::stack_paths::StackPaths;
 pub use self::variant::Variant;
-use super::{Inputs, Language, Missing, from_here, inputs};
+use super::queue::Turn;
+use super::{Inputs, Language, Missing, from_here};
 pub use crate::compat::build;
 
 /// A program that is ready to simulate.
@@ -96,9 +97,7 @@ pub fn build_for(path: &Path, model: ProcessModel) -> Result<Program> {
 
 /// Builds the Go `main` package with this import path, such as `go.etcd.io/etcd/server/v3`, as seen from `directory`.
 pub fn build_go_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Program> {
-    let directory =
-        dunce::canonicalize(directory).with_context(|| format!("cannot find {}", directory.display()))?;
-    let program = load(go::build_package(&directory, package, model)?)
+    let program = load(go::build_package(&crate::canonical(directory)?, package, model)?)
         .with_context(|| format!("cannot use {package}"))?;
     Ok(Program { executable: program.executable.with_model(model), ..program })
 }
@@ -107,8 +106,8 @@ fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
     let variant = Variant::find(path)?;
     let source = &variant.source;
     let module = match detect(source) {
-        Some(Kind::Go) => go::build(&variant, model, None)?,
-        Some(Kind::Rust) => rust::build(&variant, model, None)?,
+        Some(Kind::Go) => shared(&variant, model, || go::build(&variant, model, None))?,
+        Some(Kind::Rust) => shared(&variant, model, || rust::build(&variant, model, None))?,
         _ if variant.features.is_some() => bail!(
             "cannot find {}; a list after `@` selects Cargo features or Go build tags, and {} has neither",
             path.display(),
@@ -124,6 +123,21 @@ fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
         None => return Err(foreign::explain(source, path)),
     };
     load(module).with_context(|| format!("cannot use {}", path.display()))
+}
+
+/// Calls `build`, unless another process starts and finishes the same build while this one waits.
+fn shared(variant: &Variant, model: ProcessModel, build: impl FnOnce() -> Result<Module>) -> Result<Module> {
+    let asked = watch::now();
+    let Some(turn) = Turn::wait(&variant.source, &format!("{variant:?} {}", model.number())) else {
+        return build();
+    };
+    if let Some((_, (build, command, notes), wasm)) =
+        turn.previous().filter(|(period, ..)| period.start > asked)
+    {
+        return Ok(Module { wasm, native: Native { build, command }, notes });
+    }
+    build()
+        .inspect(|Module { wasm, native, notes }| turn.pass_on((&native.build, &native.command, notes), wasm))
 }
 
 fn load(Module { wasm, native, notes }: Module) -> Result<Program> {
@@ -170,26 +184,10 @@ fn is_command(wasm: &[u8]) -> bool {
         })
 }
 
-/// The files that the program at `path` is built from. The program has been built.
+/// The files that the program at `path` is built from. The program has been built. The path of a Go
+/// package is its import path, appended to the directory from which it was built.
 pub fn inputs_of(path: &Path) -> Option<Inputs> {
-    let variant = Variant::find(path).ok()?;
-    let source = &variant.source;
-    match detect(source)? {
-        Kind::Go => go::inputs_of(&variant).ok(),
-        Kind::Rust => Inputs::recorded(source),
-        Kind::Python => {
-            let (entry, project) = (python::LANGUAGE.entry_point(source).ok()?, project_of(source));
-            let roots: Vec<_> =
-                entry.ancestors().skip(1).take_while(|path| path.starts_with(&project)).collect();
-            Some(inputs::python::of(std::slice::from_ref(&entry), &roots))
-        }
-        Kind::JavaScript => inputs::esbuild::of_program(&javascript::entry_point(source).ok()?).ok(),
-        Kind::Wasm => {
-            let mut inputs = Inputs::default();
-            inputs.add(source);
-            Some(inputs)
-        }
-    }
+    Inputs::recorded(&Variant::find(path).map_or_else(|_| path.to_owned(), |variant| variant.source))
 }
 
 /// The directory that holds the program and the local packages that it may import.

@@ -6,7 +6,8 @@ use std::path::Path;
 use anyhow::{Context, Result};
 
 /// The text of the file.
-pub(super) struct Manifest(pub String);
+#[derive(Default)]
+pub(crate) struct Manifest(pub String);
 
 impl Manifest {
     pub fn read(file: &Path) -> Result<Manifest> {

@@ -21,11 +21,26 @@ use crate::{cargo, rust};
 
 /// The directory in a repository's root that has one SDK for each language. Go, linters and the search for
 /// solutions skip it, because it is hidden.
-const SHARED: &str = ".glomers";
+pub(super) const SHARED: &str = ".glomers";
 
 /// The place of the SDK from this folder of `guest-sdk`, if `dir` is in a repository.
 pub(super) fn shared_sdk(dir: &Path, folder: &str) -> Option<PathBuf> {
     Some(repository::root_of(dir)?.join(SHARED).join(folder))
+}
+
+/// The directory of the SDK in a plugin that stands alone.
+pub(super) fn own_copy(language: &Language) -> &'static str {
+    if language.packaging == Packaging::Crate { "guest-sdk" } else { SDK_DIR }
+}
+
+/// Links the plugin in `dir` to a copy of the SDK. Windows and some file systems have no links, and get `sdk`.
+#[cfg_attr(not(unix), expect(unused_variables))]
+pub(super) fn link(copy: &Path, dir: &Path, sdk: Vec<File>) -> Result<()> {
+    #[cfg(unix)]
+    if std::os::unix::fs::symlink(relative(copy, dir), dir.join(SDK_DIR)).is_ok() {
+        return Ok(());
+    }
+    write_directory(&dir.join(SDK_DIR), sdk)
 }
 
 /// A plugin that has not been written yet.
@@ -39,7 +54,7 @@ struct Project {
 
 /// Writes a plugin whose `files` include a copy of the SDK. It keeps that copy only if it stands alone.
 pub(super) fn write(dir: &Path, language: &Language, mut files: Vec<File>) -> Result<()> {
-    let own_copy = if language.packaging == Packaging::Crate { "guest-sdk" } else { SDK_DIR };
+    let own_copy = own_copy(language);
     let sdk = files.extract_if(.., |file| file.path.starts_with(own_copy));
     let sdk = sdk.map(|file| File { path: file.path.iter().skip(1).collect(), ..file }).collect();
     let mut project = Project { dir: resolved(dir)?, files, sdk };
@@ -125,17 +140,11 @@ impl Project {
     }
 
     fn write_with_link(mut self, copy: &Path) -> Result<()> {
-        let link = self.dir.join(SDK_DIR);
         if cfg!(unix) {
             self.provide_sdk(copy)?;
         }
         write_directory(&self.dir, std::mem::take(&mut self.files))?;
-        #[cfg(unix)]
-        if std::os::unix::fs::symlink(relative(copy, &self.dir), &link).is_ok() {
-            return Ok(());
-        }
-        // Windows and some file systems have no links.
-        write_directory(&link, self.sdk)
+        link(copy, &self.dir, self.sdk)
     }
 
     fn join_module(&mut self, module: &Path, go: &Language, shared: Option<&Path>) -> Result<()> {

@@ -1,4 +1,4 @@
-//! Updates a project's copy of the SDK to this host's, and changes nothing outside that copy.
+//! Updates a project's copy of the SDK to this host's, and repairs the path to it. Nothing else changes.
 //!
 //! A file that the user has edited stays if the SDK has not changed it. Otherwise it gets a backup first. Each
 //! file is replaced in one step, so another run completes an update that was interrupted.
@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+use super::LostSdk;
 use super::checksums::{self, LIST, Version, checksum, with_checksums};
 use super::go_manifest::Manifest;
 use crate::files::{File, from_here, replace_file};
@@ -30,18 +31,20 @@ pub struct Update {
 
 /// Updates the SDK of the project in `project`. Returns `None` if it has no copy of the SDK.
 pub fn update_sdk(project: &Path, language: &Language) -> Result<Option<Update>> {
-    let project =
-        dunce::canonicalize(project).with_context(|| format!("cannot find {}", project.display()))?;
-    let Some(dir) = locate(&project, language) else { return Ok(None) };
+    let project = crate::canonical(project)?;
     let mut files = with_checksums(match language.packaging {
         Packaging::Crate => rust::sdk_files()?,
         Packaging::Directory => vendored_sdk::embedded(language.sdk_folders)?,
     });
+    let repair = LostSdk::of(&project, language).map(|lost| lost.repair(language, &files)).transpose()?;
+    let Some(dir) = locate(&project, language) else {
+        return Ok(repair.map(|note| Update { dir: project, is_changed: true, notes: vec![note] }));
+    };
     let copy = SdkCopy::read(&dir, language, &files)?;
     if !copy.is_sdk() {
         return Ok(None);
     }
-    let mut update = Update { dir, is_changed: false, notes: Vec::new() };
+    let mut update = Update { dir, is_changed: repair.is_some(), notes: Vec::from_iter(repair) };
     let is_obsolete =
         |path: &&PathBuf| files.iter().all(|file| file.path != **path) && copy.was_delivered(path);
     let obsolete: Vec<_> = copy.texts.keys().filter(is_obsolete).collect();
@@ -74,7 +77,7 @@ fn locate(project: &Path, language: &Language) -> Option<PathBuf> {
 /// The directory in which a project's build finds the SDK.
 pub(crate) fn sdk_of(project: &Path, language: &Language) -> Option<PathBuf> {
     let dir = match language.name {
-        "rust" if cargo::sdk_path(project).is_some() => cargo::sdk_path(project)?,
+        "rust" if cargo::sdk_path(project).is_some() => project.join(cargo::sdk_path(project)?),
         "rust" => {
             let uses_sdk = fs::read_to_string(project.join("Cargo.toml")).ok()?.contains("guest-sdk");
             enclosing(project, "guest-sdk/Cargo.toml")

@@ -1,11 +1,13 @@
 //! The files that a Python plugin is built from: its own, the SDK's, and those of its packages.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use glomers_protocol::diagnostics;
+use glomers_protocol::watch::Stamp;
+use serde::{Deserialize, Serialize};
 
 use super::project::project_of;
 use super::{PYTHON, local_packages, packages};
@@ -21,11 +23,39 @@ const RESULTS: &[&str] = &["build", "plugins", "store"];
 type Listing = BTreeMap<PathBuf, PathBuf>;
 
 /// Everything that a plugin can import, apart from the standard library.
+#[derive(Default)]
 pub(super) struct Inputs {
     /// The project and the SDK, by their paths in the project.
     pub project: BTreeMap<PathBuf, Vec<u8>>,
     /// The directories of packages, in the order in which Python searches them.
     pub packages: Vec<Listing>,
+    /// The stamp of each file of a package before the build, by its [`mounted`] path. Packages can be large.
+    pub stamps: BTreeMap<String, Option<Stamp>>,
+    /// The directories of the installed packages, which are not watched.
+    pub installed: Vec<PathBuf>,
+}
+
+/// What the top level of a plugin has asked for.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Reads {
+    /// The [`mounted`] paths of files, which need not exist.
+    pub paths: BTreeSet<String>,
+    /// Whether it could list directories.
+    pub sees_names: bool,
+}
+
+impl Reads {
+    /// Whether the component depends on a file. It has all modules, because a handler may import one.
+    fn include(&self, path: &str) -> bool {
+        [".py", ".so", ".wit", "/componentize-py.toml"].iter().any(|ending| path.ends_with(ending))
+            || path.contains("-info/")
+            || self.paths.contains(path)
+    }
+}
+
+/// The path that componentize-py gives a file below its `index`th directory.
+pub(super) fn mounted(index: usize, path: &Path) -> String {
+    path.iter().fold(format!("/{index}"), |above, name| format!("{above}/{}", name.display()))
 }
 
 impl Inputs {
@@ -45,11 +75,29 @@ impl Inputs {
             }
             required => required?,
         };
-        let roots = environment.into_iter().chain(required);
-        let roots = roots.flat_map(|root| [vec![root.clone()], packages::editable(&root)].concat());
-        let packages =
+        let installed: Vec<_> = environment.into_iter().chain(required).collect();
+        let roots = installed.iter().flat_map(|root| [vec![root.clone()], packages::editable(root)].concat());
+        let packages: Vec<_> =
             roots.filter(|root| root != dir).map(|root| list(&root, &[])).collect::<Result<_>>()?;
-        Ok(Inputs { project, packages })
+        let stamps = mounts(&packages).map(|(path, file)| (path, Stamp::of(file))).collect();
+        Ok(Inputs { project, packages, stamps, installed })
+    }
+
+    /// The user's files on which the component of the project in `dir` depends.
+    pub fn watched(&self, dir: &Path, reads: &Reads) -> crate::Inputs {
+        let own =
+            self.project.keys().filter(|path| reads.include(&mounted(0, path))).map(|path| dir.join(path));
+        let used = mounts(&self.packages).filter(|(path, _)| reads.include(path) && !path.contains("-info/"));
+        let editable =
+            used.map(|(_, file)| file).filter(|file| !self.installed.iter().any(|it| file.starts_with(it)));
+        let mut inputs = crate::Inputs::from_iter(packages::requirement_sources(&[dir, project_of(dir)]));
+        for file in own.chain(editable.cloned()).chain([dir.join("requirements.txt")]) {
+            inputs.add(&file);
+            // A package would hide the module.
+            inputs.add(&file.with_extension("").join("__init__.py"));
+            inputs.add_scan(file.parent().unwrap_or(dir), &[".py"]);
+        }
+        inputs
     }
 
     /// Whether a Python file outside the SDK has this word.
@@ -63,17 +111,17 @@ impl Inputs {
                 .any(|(path, file)| is_source(path) && fs::read(file).is_ok_and(|bytes| has_word(&bytes)))
     }
 
-    /// A cache key that changes with `settings` and with any input. Packages count by size and time, because they can be large.
-    pub fn key(&self, settings: &[&str]) -> String {
-        let version = |(path, file): (&PathBuf, &PathBuf)| {
-            format!("{path:?} {:?}", file.metadata().map(|file| (file.len(), file.modified())))
-        };
-        let packages: Vec<String> =
-            self.packages.iter().map(|files| files.iter().map(version).collect()).collect();
-        let texts = settings.iter().copied().chain(packages.iter().map(String::as_str)).map(str::as_bytes);
-        let project =
-            self.project.iter().flat_map(|(path, bytes)| [path.as_os_str().as_encoded_bytes(), bytes]);
-        PYTHON.cache_key(texts.chain(project))
+    /// A cache key that changes with `settings`, and with any input of a build that has these `reads`.
+    pub fn key(&self, settings: &[&str], reads: &Reads) -> String {
+        let own =
+            self.project.iter().map(|(path, bytes)| (mounted(0, path), blake3::hash(bytes).to_string()));
+        let packages = self.stamps.iter().map(|(path, stamp)| (path.clone(), format!("{stamp:?}")));
+        let files = own.chain(packages).filter_map(|(path, version)| match reads.include(&path) {
+            true => Some(path + &version),
+            false => reads.sees_names.then_some(path),
+        });
+        let parts = Vec::from_iter(files.chain([format!("{:?}", reads.paths)]));
+        PYTHON.cache_key(settings.iter().copied().chain(parts.iter().map(String::as_str)).map(str::as_bytes))
     }
 
     /// Whether there is a WebAssembly extension module or a configuration file, which only componentize-py can handle.
@@ -111,6 +159,13 @@ impl Inputs {
         }
         Ok(())
     }
+}
+
+/// The files of packages, with their [`mounted`] paths.
+pub(super) fn mounts(packages: &[Listing]) -> impl Iterator<Item = (String, &PathBuf)> {
+    (1..)
+        .zip(packages)
+        .flat_map(|(index, files)| files.iter().map(move |(path, file)| (mounted(index, path), file)))
 }
 
 /// Whether a file is a library for this machine. Those are large, and of no use in WebAssembly.

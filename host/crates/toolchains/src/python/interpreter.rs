@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::sync::mpsc::channel;
 
 use anyhow::{Context, Result};
 use glomers_runtime::guest::Cache;
 use glomers_runtime::sandbox::snapshot::{self, Outcome};
 
-use super::inputs::Inputs;
+use super::inputs::{Inputs, Reads, mounted, mounts};
 use super::{PYTHON, SOURCES, componentize, traceback};
 use crate::compiler::TOP_LEVEL_LIMIT;
 use crate::component::WHOLE_WORLD;
@@ -24,7 +24,7 @@ const PACKAGES: &str = "packages";
 const SOURCE_PATHS: &str = "sources";
 
 /// Runs the top level of a plugin whose SDK implements the world of this contract.
-pub(super) fn load(tool: &Found, contract: &str, inputs: &Inputs) -> Result<Outcome> {
+pub(super) fn load(tool: &Found, contract: &str, inputs: &Inputs) -> Result<(Outcome, Reads)> {
     let contract = format!("{contract}\nworld loader {{ include {WHOLE_WORLD}; {} }}\n", snapshot::EXPORTS);
     let key = PYTHON.cache_key([&tool.version, &contract, LOADER, SOURCES].map(str::as_bytes));
     let cache = Cache::for_user();
@@ -38,10 +38,7 @@ pub(super) fn load(tool: &Found, contract: &str, inputs: &Inputs) -> Result<Outc
     for (path, bytes) in &inputs.project {
         files.insert(mounted(0, path), Contents::Bytes(bytes.clone()));
     }
-    for (index, packages) in (1..).zip(&inputs.packages) {
-        files
-            .extend(packages.iter().map(|(path, file)| (mounted(index, path), Contents::File(file.clone()))));
-    }
+    files.extend(mounts(&inputs.packages).map(|(path, file)| (path, Contents::File(file.clone()))));
     let roots: String = (1..=inputs.packages.len()).map(|index| format!("/{index} ")).collect();
     let paths: String = files
         .keys()
@@ -50,18 +47,19 @@ pub(super) fn load(tool: &Found, contract: &str, inputs: &Inputs) -> Result<Outc
         .collect();
     files.insert(SOURCE_PATHS.to_owned(), Contents::Bytes(paths.into()));
     files.insert(PACKAGES.to_owned(), Contents::Bytes(roots.into()));
-    snapshot::load(&cache, &interpreter, Box::new(move |path| read(&files, path)), TOP_LEVEL_LIMIT)
+    let (sender, requests) = channel();
+    let read = move |path: &str| {
+        let _ = sender.send(path.to_owned());
+        read(&files, path)
+    };
+    let outcome = snapshot::load(&cache, &interpreter, Box::new(read), TOP_LEVEL_LIMIT)?;
+    Ok((outcome, Reads { paths: requests.try_iter().collect(), sees_names: false }))
 }
 
 enum Contents {
     Bytes(Vec<u8>),
     /// Read only if the plugin imports it.
     File(std::path::PathBuf),
-}
-
-/// The path that componentize-py gives a file below its `index`th directory.
-fn mounted(index: usize, path: &Path) -> String {
-    path.iter().fold(format!("/{index}"), |above, name| format!("{above}/{}", name.display()))
 }
 
 /// A file, or an empty one for a directory whose path ends with a slash.

@@ -11,8 +11,10 @@ use serde_json::Value;
 use url::Url;
 
 use crate::cargo_mirror::is_output;
-use crate::files::{source_entries, with_extension};
+use crate::files::with_extension;
 use crate::from_here;
+use crate::inputs::modified;
+use crate::sources::files_below;
 
 /// The files that an editable install depends on. Its modules are read from the source.
 const MANIFESTS: [&str; 3] = ["pyproject.toml", "setup.cfg", "setup.py"];
@@ -48,15 +50,7 @@ pub(super) fn sources(packages: &Path) -> BTreeSet<PathBuf> {
 
 /// The file itself, or the files below a directory that no build has written.
 fn files_of(source: &Path) -> Vec<PathBuf> {
-    let (mut pending, mut visited, mut files) = (vec![source.to_owned()], BTreeSet::new(), Vec::new());
-    while let Some(path) = pending.pop() {
-        if !path.is_dir() {
-            files.push(path);
-        } else if dunce::canonicalize(&path).is_ok_and(|real| visited.insert(real)) {
-            pending.extend(source_entries(&path).filter(|entry| !is_generated(entry)));
-        }
-    }
-    files
+    if source.is_dir() { files_below(source, &|path| !is_generated(path)) } else { vec![source.to_owned()] }
 }
 
 fn is_generated(path: &Path) -> bool {
@@ -74,7 +68,6 @@ fn is_generated(path: &Path) -> bool {
 /// Warns of the stale copies in a virtual environment, which the host never changes. The modules below
 /// `project` do not count, because they hide their copies.
 pub(super) fn warn_of_stale_copies(packages: &Path, project: &Path) {
-    let modified = |file: &Path| file.metadata().and_then(|file| file.modified()).ok();
     for Origin { record, source, .. } in origins(packages).filter(|origin| !origin.is_editable) {
         let is_hidden = |file: &Path| project.starts_with(&source) && file.starts_with(project);
         let is_code = |file: &Path| file == source || file.extension().is_some_and(|it| it == "py");

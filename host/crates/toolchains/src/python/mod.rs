@@ -2,7 +2,7 @@
 //! quickly. componentize-py takes it for workloads, and for plugins that need more than imports, such as reading a file.
 //!
 //! The same sources give a different component each time, because CPython draws its hash seed and the state of `random` from the
-//! operating system. A component is therefore kept in the cache, and reused until one of its inputs changes.
+//! operating system. A component is therefore kept in the cache, and reused until a module changes, or a file that the top level has read.
 
 mod inputs;
 mod interpreter;
@@ -17,13 +17,14 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 use glomers_protocol::{diagnostics, printable};
 use glomers_runtime::guest::Cache;
+use glomers_runtime::sandbox::cache::record;
 use glomers_runtime::sandbox::snapshot::Outcome;
 
-use self::inputs::Inputs;
+use self::inputs::{Inputs, Reads};
 use super::compiler::{TOP_LEVEL_LIMIT, run_top_level, show_failure, timeout_message};
 use super::component::{CONTRACT, JOBS, UNINTERRUPTED, WHOLE_WORLD, WORKLOAD_CONTRACT, with_whole_world};
 use super::files::{self, File};
-use super::language::{Language, Packaging, Place, Source};
+use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::tool::{Found, Registry, Tool};
 use super::vendored_sdk::{self, CONVERSATION, SDK_DIR};
 
@@ -46,7 +47,7 @@ pub(super) const WORKLOAD: Language = Language {
     markers: &["workload.py"],
     makes_workloads: true,
     sdk_folders: FOR_WORKLOADS.folders,
-    own_test: "host test -w {{name}} --plugin echo --time-limit 10",
+    own_test: "host test -w . --plugin echo --time-limit 10",
     compile: |source| compile_with(source, &FOR_WORKLOADS),
     template: |place| vendored_sdk::project(place, FOR_WORKLOADS.folders).map(without_caches),
     ..PYTHON
@@ -79,8 +80,7 @@ const FOR_WORKLOADS: Sdk =
 const SOURCES: &str = include_str!("sources.py");
 
 /// The main module of a full build.
-const FULL_BUILD: &str =
-    "from glomers.component import *\nimport _glomers_sources\n_glomers_sources.keep_mounted()\n";
+const FULL_BUILD: &str = include_str!("full_build.py");
 
 /// The file of either SDK that exports what the contract asks for.
 const ENTRY_FILE: &str = "component.py";
@@ -95,50 +95,49 @@ fn contract(inputs: &Inputs) -> String {
     })
 }
 
-fn compile(source: &Source) -> Result<Vec<u8>> {
+fn compile(source: &Source) -> Result<Compiled> {
     compile_with(source, &FOR_NODES)
 }
 
-fn compile_with(source: &Source, sdk: &Sdk) -> Result<Vec<u8>> {
+fn compile_with(source: &Source, sdk: &Sdk) -> Result<Compiled> {
     let tool = PYTHON.require(&COMPONENTIZE)?;
     let inputs = Inputs::of(&source.dir, sdk.folders, &tool)?;
     let contract = (sdk.contract)(&inputs);
-    let imported = imported_files(&source.dir);
-    start_order::warn(&source.dir, &imported);
-    source.record(Ok(imported));
-    let cache = Cache::for_user();
-    cache.component_once(&inputs.key(&[&tool.version, &contract, SOURCES]), || {
-        // The loader depends on how this version calls exports, and on the disk, which workloads do not have.
-        let has_loader = tool.version == COMPONENTIZE.version && sdk.world == WHOLE_WORLD;
-        if has_loader && let Some(wasm) = snapshot(&tool, source, &contract, &inputs)? {
-            return Ok(wasm);
-        }
-        // Python leaves compiled modules beside the sources, so the tool gets a copy.
-        let work = tempfile::tempdir().context("cannot create a temporary directory")?;
-        inputs.copy_to(work.path())?;
-        componentize(
-            &tool,
-            work.path(),
-            &source.name,
-            (&contract, sdk.world),
-            FULL_BUILD,
-            inputs.packages.len(),
-            |output| with_advice(&traceback(output), &source.dir),
-        )
-    })
+    let (cache, key) =
+        (Cache::for_user(), |reads: &Reads| inputs.key(&[&tool.version, &contract, SOURCES], reads));
+    // A component's key covers the files that its own build has read, so an outdated list finds none.
+    let list = blake3::hash(key(&Reads::default()).as_bytes());
+    let reads =
+        record::load(&cache, &list).and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default();
+    start_order::warn(&source.dir, &inputs);
+    if let Ok(wasm) = cache.component_once(&key(&reads), || bail!("it is not cached")) {
+        return Ok((wasm, inputs.watched(&source.dir, &reads)));
+    }
+    // The loader depends on how this version calls exports, and on the disk, which workloads do not have.
+    let has_loader = tool.version == COMPONENTIZE.version && sdk.world == WHOLE_WORLD;
+    let loaded = if has_loader { snapshot(&tool, source, &contract, &inputs)? } else { None };
+    let (wasm, reads) =
+        loaded.map_or_else(|| full_build(&tool, source, (&contract, sdk.world), &inputs), Ok)?;
+    record::store(&cache, &list, Some(&serde_json::to_vec(&reads)?));
+    Ok((cache.component_once(&key(&reads), || Ok(wasm))?, inputs.watched(&source.dir, &reads)))
 }
 
-/// The files that the plugin or workload in `dir` uses. [`Inputs`] has all files of the project.
-fn imported_files(dir: &Path) -> super::Inputs {
-    let entry_points = [dir.join("plugin.py"), dir.join("workload.py"), dir.join(SDK_DIR).join(ENTRY_FILE)];
-    let directories = [dir, project::project_of(dir)];
-    let (required, sources) = packages::installed_requirements(&directories).unzip();
-    let installed = packages::of_environment(&directories).into_iter().chain(required);
-    let editable: Vec<_> = installed.flat_map(|root| packages::editable(&root)).collect();
-    let roots: Vec<_> = editable.iter().map(|root| &**root).chain([dir]).collect();
-    let mut files = super::inputs::python::of(&entry_points, &roots);
-    sources.iter().flatten().for_each(|file| files.add(file));
-    files
+fn full_build(
+    tool: &Found,
+    source: &Source,
+    world: (&str, &str),
+    inputs: &Inputs,
+) -> Result<(Vec<u8>, Reads)> {
+    // Python leaves compiled modules beside the sources, so the tool gets a copy.
+    let work = tempfile::tempdir().context("cannot create a temporary directory")?;
+    inputs.copy_to(work.path())?;
+    let describe = |output: &str| with_advice(&traceback(output), &source.dir);
+    let wasm =
+        componentize(tool, work.path(), &source.name, world, FULL_BUILD, inputs.packages.len(), describe)?;
+    let opened =
+        fs::read(work.path().join("0/_glomers_opened")).context("the build did not list its files")?;
+    let paths = String::from_utf8_lossy(&opened).split('\0').map(str::to_owned).collect();
+    Ok((wasm, Reads { paths, sees_names: true }))
 }
 
 /// Adds the remedy to a traceback of the project in `dir`, if it ends with a missing module.
@@ -157,15 +156,20 @@ fn with_advice(traceback: &str, dir: &Path) -> String {
 }
 
 /// The component, or `None` if componentize-py has to build it.
-fn snapshot(tool: &Found, source: &Source, contract: &str, inputs: &Inputs) -> Result<Option<Vec<u8>>> {
+fn snapshot(
+    tool: &Found,
+    source: &Source,
+    contract: &str,
+    inputs: &Inputs,
+) -> Result<Option<(Vec<u8>, Reads)>> {
     let name = &source.name;
-    let outcome = interpreter::load(tool, contract, inputs)?;
+    let (outcome, reads) = interpreter::load(tool, contract, inputs)?;
     let reason = match outcome {
         Outcome::Timeout => bail!(timeout_message(name, TOP_LEVEL_LIMIT)),
         Outcome::Snapshot(_) | Outcome::Error(_) if inputs.need_linking() => {
             "it has extension modules".to_owned()
         }
-        Outcome::Snapshot(wasm) => return Ok(Some(wasm)),
+        Outcome::Snapshot(wasm) => return Ok(Some((wasm, reads))),
         Outcome::SyntaxError(message) | Outcome::Error(message) => {
             let error = show_failure(name, &with_advice(&message, &source.dir));
             if let Some(extension) = inputs.native_extension_in(&message) {
@@ -248,7 +252,7 @@ mod tests {
     fn an_older_sdk_gets_the_world_that_it_exports() {
         let path = Path::new(SDK_DIR).join(ENTRY_FILE);
         let project = [(path, b"class Expiry(exports.Expiry):\n".to_vec())].into();
-        let inputs = Inputs { project, packages: Vec::new() };
+        let inputs = Inputs { project, ..Inputs::default() };
         assert!(contract(&inputs).ends_with("world whole { include plugin; include expirable; }\n"));
     }
 

@@ -92,12 +92,11 @@ fn requirements_file<'a>(directories: &[&'a Path]) -> Option<(&'a Path, PathBuf)
     directories.iter().map(|dir| (*dir, dir.join("requirements.txt"))).find(|(_, file)| file.is_file())
 }
 
-/// The directory that [`of_requirements`] has installed into, and the files that it was made from.
-pub(super) fn installed_requirements(directories: &[&Path]) -> Option<(PathBuf, BTreeSet<PathBuf>)> {
-    let (_, file) = requirements_file(directories)?;
-    let packages = BuildDirectory::path_of(&file).ok()?.join(PACKAGES);
-    let files = inputs(&file, &packages);
-    Some((packages, files))
+/// The files from which [`of_requirements`] has installed its packages.
+pub(super) fn requirement_sources(directories: &[&Path]) -> BTreeSet<PathBuf> {
+    let sources =
+        |(_, file): (_, PathBuf)| Some(inputs(&file, &BuildDirectory::path_of(&file).ok()?.join(PACKAGES)));
+    requirements_file(directories).and_then(sources).unwrap_or_default()
 }
 
 /// A requirements file, those that it includes, the archives in its `--find-links`, and the local sources of

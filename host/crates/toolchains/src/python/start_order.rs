@@ -6,21 +6,18 @@ use std::path::Path;
 
 use glomers_protocol::diagnostics;
 
+use super::inputs::Inputs;
+use crate::from_here;
 use crate::vendored_sdk::SDK_DIR;
-use crate::{Inputs, from_here};
 
-/// `imported` has the files that the plugin in `dir` uses.
-pub(super) fn warn(dir: &Path, imported: &Inputs) {
+pub(super) fn warn(dir: &Path, inputs: &Inputs) {
     let sdk = dir.join(SDK_DIR);
     if fs::read_to_string(sdk.join("node.py")).is_ok_and(|node| !node.contains("def on_init")) {
         return;
     }
-    let is_own = |file: &&Path| !file.starts_with(&sdk) && file.extension().is_some_and(|it| it == "py");
-    let sources: Vec<_> = imported
-        .files()
-        .filter(is_own)
-        .filter_map(|file| Some((file, fs::read_to_string(file).ok()?)))
-        .collect();
+    let is_own = |file: &Path| !file.starts_with(SDK_DIR) && file.extension().is_some_and(|it| it == "py");
+    let own = inputs.project.iter().filter(|(file, _)| is_own(file));
+    let sources: Vec<_> = own.map(|(file, bytes)| (dir.join(file), String::from_utf8_lossy(bytes))).collect();
     let find = |hook| sources.iter().find_map(|(file, text)| Some((file, registration(text, hook)?)));
     if let (Some((file, line)), Some(_), None) = (find("on_start"), find("on_load"), find("on_init")) {
         diagnostics::note(format_args!(

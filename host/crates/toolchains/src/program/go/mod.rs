@@ -1,7 +1,6 @@
 //! Go programs: built by the user's Go toolchain for `wasip1`, with an [overlay] that puts goroutines under the simulator's control.
 
 mod constraint;
-mod dependencies;
 mod directory;
 mod modules;
 pub(crate) mod node_source;
@@ -15,9 +14,10 @@ mod sockets;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::SystemTime;
+use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use glomers_protocol::watch;
 use glomers_runtime::program::{ProcessModel, properties};
 use serde::Deserialize;
 
@@ -26,11 +26,10 @@ use self::directory::Selection;
 pub use self::modules::StackPaths;
 use self::overlay::Overlay;
 use self::port::Port;
-use super::stamp::{Dependencies, Stamp};
 use super::{Module, Native, Unsupported, Variant, directory_of, has_files, only, quoted, shown};
 use crate::build_directory::BuildDirectory;
 use crate::compiler::SourceError;
-use crate::files::{entries, update};
+use crate::files::update;
 use crate::inputs::{self, Inputs};
 use crate::instrumentation::{self, Probes};
 use crate::integrity;
@@ -40,9 +39,8 @@ use crate::tool::{Found, Missing, Tool};
 /// The first version with `GOOS=wasip1`.
 pub(super) const COMPILER: Tool = Tool { oldest: Some("1.21"), ..crate::go::COMPILER };
 
-/// The settings that change the module, and may come from Go's own configuration file instead of the environment.
-const SETTINGS: &str =
-    "GOROOT GOVERSION GOHOSTOS GOHOSTARCH GOMOD GOMODCACHE GOWORK GOFLAGS GOEXPERIMENT GOWASM GOFIPS140";
+/// The fields of [`Environment`].
+const SETTINGS: &str = "GOROOT GOVERSION GOHOSTOS GOHOSTARCH GOMOD GOMODCACHE GOWORK GOFLAGS";
 
 /// The values of `go env` that the build needs.
 #[derive(Deserialize)]
@@ -56,9 +54,6 @@ struct Environment {
     gomodcache: PathBuf,
     gowork: String,
     goflags: String,
-    /// The whole output, which has further settings.
-    #[serde(skip)]
-    text: String,
 }
 
 /// One way to compile the program.
@@ -97,9 +92,6 @@ struct Build {
     toolchain_error: Option<String>,
 }
 
-/// A module, and the paths that it depends on if they are known.
-type Built = (Module, Option<Dependencies>);
-
 /// The files that a compilation reads instead of the user's.
 #[derive(Default)]
 struct Substitutes {
@@ -114,36 +106,30 @@ pub(super) fn build(
     model: ProcessModel,
     mut probes: Option<&mut Probes>,
 ) -> Result<Module> {
-    let (source, stamp) = (&variant.source, Stamp::new(variant, model));
+    let source = &variant.source;
     let mut build = Build::new(directory_of(source))?;
     let cache = BuildDirectory::open(source)?;
     let environment = build.isolate(source, &cache.path)?;
     build.add_tags(variant.features.as_deref().unwrap_or_default(), &environment)?;
     build.enter_package(source)?;
-    let stamp = stamp.with_toolchain(&format!("{} {:?}", environment.text, build.directory));
-    if let Some(module) = probes.is_none().then(|| stamp.load(&cache.path)).flatten() {
-        return Ok(build.with_toolchain_note(module, &environment));
-    }
-    let (module, dependencies) = guarded(&cache.path, model, |products| {
+    let module = guarded(&cache.path, model, |products| {
         build.first_that_compiles(source, |build| {
             build.finish(source, &environment, products, model, probes.as_deref_mut())
         })
     })?;
-    if let Some(dependencies) = dependencies {
-        stamp.store(&cache.path, &module, dependencies);
-    }
     Ok(build.with_toolchain_note(module, &environment))
 }
 
 /// Builds the `main` package with this import path, as seen from `directory`.
 pub(super) fn build_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Module> {
     let mut build = Build::new(directory)?;
-    let cache = BuildDirectory::open(&BuildDirectory::source_of_package(directory, package))?;
+    // No path contains a NUL, so no program shares this directory.
+    let cache = BuildDirectory::open(&directory.join(format!("\0{package}")))?;
     let environment = build.isolate(directory, &cache.path)?;
     build.add_tags(&[], &environment)?;
     build.select_package(package, &environment)?;
     let finish = |products: &Path| build.finish(Path::new(package), &environment, products, model, None);
-    let (module, _) = guarded(&cache.path, model, finish)?;
+    let module = guarded(&cache.path, model, finish)?;
     Ok(build.with_toolchain_note(module, &environment))
 }
 
@@ -151,27 +137,14 @@ pub(super) fn build_package(directory: &Path, package: &str, model: ProcessModel
 fn guarded(
     cache: &Path,
     model: ProcessModel,
-    mut build: impl FnMut(&Path) -> Result<Built>,
-) -> Result<Built> {
+    mut build: impl FnMut(&Path) -> Result<Module>,
+) -> Result<Module> {
     // Each model has its own files, so that `go build` finds its last output up to date.
     let products = cache.join(format!("model-{}", model.number()));
     integrity::guard(&products.with_extension("sum"), std::slice::from_ref(&products), || {
         fs::create_dir_all(&products).with_context(|| format!("cannot create {}", products.display()))?;
         build(&products)
     })
-}
-
-/// The files that a program has been built from.
-pub(super) fn inputs_of(Variant { source, features }: &Variant) -> Result<Inputs> {
-    let directory = directory_of(source);
-    let has_ported_packages =
-        entries(&BuildDirectory::path_of(source)?).any(|products| port::is_recorded(&products));
-    let mut inputs = inputs::go::of_program(source, directory, has_ported_packages)?;
-    // A list of files or a tag selects files that the package does not have by default.
-    let (files, tags) = (Directory::read(directory), features.as_deref().unwrap_or_default());
-    let selected = files.names(tags).map(|name| directory.join(name));
-    selected.chain(source.is_file().then(|| source.clone())).for_each(|file| inputs.add(&file));
-    Ok(inputs)
 }
 
 /// The error for a program that Go does not build natively either.
@@ -225,8 +198,8 @@ impl Build {
     fn first_that_compiles(
         &mut self,
         source: &Path,
-        mut finish: impl FnMut(&Build) -> Result<Built>,
-    ) -> Result<Built> {
+        mut finish: impl FnMut(&Build) -> Result<Module>,
+    ) -> Result<Module> {
         let mut errors: Vec<(Vec<String>, anyhow::Error)> = Vec::new();
         for Selection { files, omitted } in self.selections(source)? {
             let fails_again = |(omitted_before, error): &(Vec<String>, anyhow::Error)| {
@@ -240,7 +213,7 @@ impl Build {
             self.targets = files.iter().map(|name| format!("./{name}")).collect();
             self.targets.extend(files.is_empty().then(|| ".".to_owned()));
             match finish(self) {
-                Ok((mut module, dependencies)) => {
+                Ok(mut module) => {
                     module.notes.extend((!omitted.is_empty()).then(|| {
                         format!(
                             "{} is built without {}, because they do not compile together",
@@ -248,7 +221,7 @@ impl Build {
                             omitted.join(", ")
                         )
                     }));
-                    return Ok((module, dependencies));
+                    return Ok(module);
                 }
                 Err(error) if error.is::<Interrupted>() => return Err(error),
                 // These files are a valid program, and fewer of them would be another one.
@@ -292,19 +265,22 @@ impl Build {
         products: &Path,
         model: ProcessModel,
         probes: Option<&mut Probes>,
-    ) -> Result<Built> {
-        let (began, has_probes) = (SystemTime::now(), probes.is_some());
+    ) -> Result<Module> {
+        let (began, has_probes) = (watch::now(), probes.is_some());
         let result = self.try_attempts(source, environment, products, model, probes);
         let blames_tools = match &result {
-            Ok((module, _)) => !module.notes.is_empty(),
+            Ok(module) => !module.notes.is_empty(),
             Err(error) => error.is::<Unsupported>(),
         };
         if blames_tools && !has_probes {
-            let mut sources = Dependencies::default();
-            sources.add_above(&self.directory, &["go.mod", "go.sum"]);
+            let manifests =
+                self.directory.ancestors().flat_map(|above| ["go.mod", "go.sum"].map(|it| above.join(it)));
+            let mut sources = Inputs::from_iter(manifests);
             let directories = Port::recall(self, environment, products)?.local_directories(self)?;
-            directories.iter().for_each(|directory| sources.add_sources(directory));
-            if sources.may_have_changed_since(began) {
+            sources.add_sources(&directories, &[".s"]);
+            // A directory's own time shows that a file was removed.
+            let has_changed = |directory: &PathBuf| inputs::modified(directory) >= Some(UNIX_EPOCH + began);
+            if sources.read_since(began).saved().is_some() || directories.iter().any(has_changed) {
                 return self.try_attempts(source, environment, products, model, None);
             }
         }
@@ -319,7 +295,7 @@ impl Build {
         products: &Path,
         model: ProcessModel,
         probes: Option<&mut Probes>,
-    ) -> Result<Built> {
+    ) -> Result<Module> {
         let mut patch = Overlay::new(&environment.goroot, model);
         let mut port = Port::recall(self, environment, products)?;
         let output = products.join("program.wasm");
@@ -351,10 +327,14 @@ impl Build {
             };
             match result {
                 Ok(()) => {
-                    let dependencies = (probes.is_none() && port.is_empty()).then(|| {
-                        let mut list = self.invocation("list", attempt, &substitutes);
-                        dependencies::of(&mut list, &self.targets, &self.directory, environment)
-                    });
+                    let mut inputs =
+                        inputs::go::of(&mut self.invocation("list", attempt, &substitutes), &self.targets)?;
+                    if !port.is_empty() {
+                        inputs.add_sources(&port.local_directories(self)?, &[".s"]);
+                    }
+                    let manifests = [&environment.gomod, &environment.gowork].map(Path::new);
+                    inputs.merge(&manifests.into_iter().filter(|file| file.is_file()).collect());
+                    inputs.record(&self.directory.join(source));
                     let output = match probes {
                         Some(probes) => self.compile_with_probes(attempt, substitutes, products, probes)?,
                         None => output,
@@ -370,8 +350,7 @@ impl Build {
                         true => partial_patch_note(&environment.goversion, &patch.losses),
                         false => Some(stock_runtime_note(&environment.goversion)),
                     };
-                    let module = Module { wasm, native: self.native(), notes: Vec::from_iter(notes) };
-                    return Ok((module, dependencies.flatten()));
+                    return Ok(Module { wasm, native: self.native(), notes: Vec::from_iter(notes) });
                 }
                 // The remaining attempts would fail in the packages that needed porting.
                 Err(messages) if !port.is_empty() && !messages.is_empty() => {
@@ -411,7 +390,6 @@ impl Build {
         };
         let mut environment: Environment =
             serde_json::from_str(&text).context("cannot read the output of `go env`")?;
-        environment.text = text;
         if environment.goflags.contains("-mod=mod") {
             self.flags.push("-mod=readonly");
         }

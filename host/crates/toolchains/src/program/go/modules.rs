@@ -3,11 +3,11 @@
 //! A build with `-trimpath` is the same on every machine, but its stack traces name a file by its module's path. That path need not
 //! resemble any directory.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::super::{Kind, Variant, detect, directory_of, enclosing};
 use crate::from_here;
+use crate::project::go_manifest::Manifest;
 
 /// A module whose source is a directory of the user's.
 pub(super) struct Module {
@@ -33,17 +33,8 @@ pub(super) fn local_modules(directory: &Path, workspace: Option<&Path>) -> Vec<M
     modules
 }
 
-/// The words of each line of a `go.mod` or `go.work` file.
-fn lines_of(file: &Path) -> Vec<Vec<String>> {
-    let text = fs::read_to_string(file).unwrap_or_default().replace('\\', "/").replace('`', "\"");
-    text.lines().filter_map(|line| shlex::split(line.split("//").next()?.trim())).collect()
-}
-
 fn module_in(root: PathBuf) -> Module {
-    let path = lines_of(&root.join("go.mod")).into_iter().find_map(|words| match &words[..] {
-        [keyword, path] if keyword == "module" => Some(path.clone()),
-        _ => None,
-    });
+    let path = Manifest::read(&root.join("go.mod")).unwrap_or_default().value("module");
     Module { path: path.unwrap_or_default(), root }
 }
 
@@ -52,11 +43,11 @@ fn modules_named_in(file: &Path) -> Vec<Module> {
     let module = |words: Vec<String>| {
         let root = file.parent()?.join(words.last()?);
         let module = root.join("go.mod").is_file().then(|| module_in(root))?;
-        let replaced =
-            words.iter().find(|word| *word != "replace").filter(|_| words.iter().any(|word| word == "=>"));
+        let replaced = words.first().filter(|_| words.len() > 1);
         Some(Module { path: replaced.cloned().unwrap_or(module.path), ..module })
     };
-    lines_of(file).into_iter().filter_map(module).collect()
+    let manifest = Manifest::read(file).unwrap_or_default();
+    ["use", "replace"].iter().flat_map(|keyword| manifest.directives(keyword)).filter_map(module).collect()
 }
 
 /// Translates the paths in the stack traces of one program.

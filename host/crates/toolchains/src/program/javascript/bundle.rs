@@ -41,7 +41,7 @@ pub(super) struct Bundle {
     pub runtime: Option<Runtime>,
 }
 
-pub(super) fn make(esbuild: &Found, entry: &Path, model: ProcessModel) -> Result<Bundle> {
+pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessModel) -> Result<Bundle> {
     let work = BuildDirectory::open(entry)?;
     let work_path = dunce::canonicalize(&work.path)?;
     let call = |input: &Path, flags: &[&[&str]], output: &Path| {
@@ -68,6 +68,7 @@ pub(super) fn make(esbuild: &Found, entry: &Path, model: ProcessModel) -> Result
         fs::write(&module, close_function(&fs::read_to_string(&module)?))?;
         call(&module, &[LOWERING, OUTPUT_FLAGS, &["--platform=node"]], &bundle)??;
     }
+    crate::inputs::esbuild::of(&metafile, directory_of(entry))?.record(source);
     let (text, map) = (fs::read_to_string(&bundle)?, fs::read_to_string(bundle.with_extension("js.map"))?);
     let project = project_of(entry);
     let places = Places::read(&text, &map, &work_path, &project, |path| !path.starts_with(&work_path))?;

@@ -64,7 +64,7 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
         return Err(runtime.refusal(&entry));
     }
     let (esbuild, componentize) = (LANGUAGE.require(&ESBUILD)?, LANGUAGE.require(&COMPONENTIZE)?);
-    let bundle = bundle::make(&esbuild, &entry, model).map_err(|error| explain(error, &entry))?;
+    let bundle = bundle::make(&esbuild, source, &entry, model).map_err(|error| explain(error, &entry))?;
     // Programs can see the names of the shim's classes.
     let (shim, naming): (_, &[&str]) = if properties(model).has_revised_javascript_shim {
         (&SHIM, &["--keep-names"])

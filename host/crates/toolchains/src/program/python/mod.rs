@@ -59,16 +59,19 @@ pub(super) fn build(source: &Path) -> Result<Program> {
     };
     let tool = LANGUAGE.require(&COMPONENTIZE)?;
     let (packages, notes) = packages_of(directory, &tool);
-    let Modules { entry, files, .. } = modules::collect(&entry, &packages, &native)?;
+    let Modules { entry, files, mut inputs, .. } = modules::collect(&entry, &packages, &native)?;
+    [directory, project_of(directory)].iter().for_each(|root| inputs.add(&root.join("requirements.txt")));
+    inputs.record(source);
     let source = json!({ "entry": entry, "package": package, "files": files, "unbuffered": is_unbuffered })
         .to_string();
-    let interpreter = LANGUAGE.interpreter(&inputs()?, &[(&tool, ARGUMENTS)], |_| Ok(Vec::new()))?;
+    let interpreter =
+        LANGUAGE.interpreter(&interpreter_files()?, &[(&tool, ARGUMENTS)], |_| Ok(Vec::new()))?;
     let program = script::program(&interpreter, &source, native)?;
     Ok(Program { notes, ..program })
 }
 
 /// The files that the interpreter is built from.
-fn inputs() -> Result<Vec<(PathBuf, Vec<u8>)>> {
+fn interpreter_files() -> Result<Vec<(PathBuf, Vec<u8>)>> {
     let shim = script::inputs(&SHIM, "python/_simulator", "py").into_iter();
     let extension = (EXTENSION_FILE.into(), wat::parse_str(EXTENSION)?);
     Ok(shim.map(|(path, text)| (path, text.into_bytes())).chain([extension]).collect())

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+use crate::Inputs;
 use crate::program::{Native, Unsupported, directory_of};
 use crate::python::project::project_of;
 
@@ -23,6 +24,7 @@ pub(super) struct Modules {
     pub entry: String,
     /// The text of each file, by its path in the simulator.
     pub files: BTreeMap<String, String>,
+    pub inputs: Inputs,
     bytes: usize,
     /// Every word in the files.
     words: BTreeSet<String>,
@@ -84,6 +86,8 @@ impl Modules {
         if self.files.contains_key(&inside) {
             return Ok(());
         }
+        self.inputs.add(file);
+        self.inputs.add_scan(directory_of(file), &[".py"]);
         let bytes = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
         // Python accepts other encodings if the file declares one, and Latin-1 is the usual one.
         let text = String::from_utf8(bytes)

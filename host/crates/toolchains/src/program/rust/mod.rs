@@ -1,6 +1,5 @@
 //! Rust programs: built by Cargo for `wasm32-wasip1-threads`, in a [`Mirror`] of the project.
 
-mod dependencies;
 mod features;
 mod gaps;
 mod mistakes;
@@ -16,15 +15,15 @@ use glomers_protocol::diagnostics;
 use glomers_runtime::program::{ProcessModel, properties};
 
 use self::gaps::Suspects;
-use super::stamp::{Dependencies, Stamp};
 use super::{
     Module, Native, Unsupported, Variant, compile_error, directory_of, enclosing, only, quoted, shown,
 };
+use crate::backdating::Backdating;
 use crate::build_directory::BuildDirectory;
 use crate::cargo::{cargo, package_name, profile};
 use crate::cargo_metadata::{Metadata, Package, Target};
 use crate::cargo_mirror::Mirror;
-use crate::compiler::{SourceError, is_final};
+use crate::compiler::{SourceError, is_final, unless_unchanged};
 use crate::files::{update, with_extension};
 use crate::inputs::{self, Inputs, dep_info};
 use crate::instrumentation::{self, Probes};
@@ -59,9 +58,6 @@ const ASSERTIONS: [&str; 2] =
 
 /// The oldest version of tokio that is known to run threads and timers on WASI.
 const TOKIO: (u32, u32) = (1, 54);
-
-/// A module, and the paths that it depends on if they are known.
-type Built = (Module, Option<Dependencies>);
 
 /// Reads the workspace around `source`.
 fn metadata(source: &Path) -> Result<Metadata> {
@@ -102,25 +98,11 @@ pub(super) fn has_binaries(source: &Path) -> bool {
 }
 
 /// Builds the program, with coverage probes if there is a place to list them.
-pub(super) fn build(variant: &Variant, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Module> {
-    if probes.is_some() {
-        return compile(variant, model, probes).map(|(module, _)| module);
-    }
-    let source = &variant.source;
-    let stamp = Stamp::new(variant, model).with_toolchain(&dependencies::toolchain(directory_of(source)));
-    // The build may lock the same directory, so this lock is not held meanwhile.
-    let stored = stamp.load(&BuildDirectory::open(source)?.path);
-    if let Some(module) = stored.filter(|_| Inputs::recorded(source).is_some()) {
-        return Ok(module);
-    }
-    let (module, dependencies) = compile(variant, model, None)?;
-    if let Some(dependencies) = dependencies {
-        stamp.store(&BuildDirectory::open(source)?.path, &module, dependencies);
-    }
-    Ok(module)
-}
-
-fn compile(variant: &Variant, model: ProcessModel, mut probes: Option<&mut Probes>) -> Result<Built> {
+pub(super) fn build(
+    variant: &Variant,
+    model: ProcessModel,
+    mut probes: Option<&mut Probes>,
+) -> Result<Module> {
     let source = &variant.source;
     let metadata = enclosing(directory_of(source), "Cargo.toml").map(|_| metadata(source)).transpose()?;
     let is_project = |metadata: &Metadata| !candidates(metadata, source).is_empty() || !has_main(source);
@@ -174,7 +156,7 @@ fn build_target(
     cache: &BuildDirectory,
     model: ProcessModel,
     probes: Option<&mut Probes>,
-) -> Result<Built> {
+) -> Result<Module> {
     let Executable { source, metadata, package, target, .. } = *executable;
     let features: Vec<_> = executable.features.iter().map(String::as_str).collect();
     let kind = if target.is("bin") { "--bin" } else { "--example" };
@@ -189,6 +171,11 @@ fn build_target(
     };
     let root = &metadata.workspace_root;
     let inputs = Inputs::recorded(source).filter(|_| probes.is_some());
+    // The mirror links to the files outside the project, so Cargo sees their original times.
+    let backdating = Backdating::check(cache.path.join("sources.json"));
+    if backdating.is_suspected() {
+        Mirror::empty(&cache.path).touch_sources();
+    }
     let mirror = Mirror::of(root, &cache.path, inputs.as_ref())?;
     let package_directory = directory_of(&package.manifest_path);
     let mut project = Project {
@@ -215,17 +202,19 @@ fn build_target(
             project.settings.extend(OVERFLOW_CHECKS.map(str::to_owned));
         }
     }
-    ensure_target(&project.directory)?;
+    add_target(&project.directory, TARGET)?;
     project.update_tokio()?;
     let packages = if patches::are_enabled(model) { project.dependencies(&features)? } else { Vec::new() };
     let patched = patches::apply(&packages, model, &cache.path)?;
     project.settings.extend(patched.settings);
-    let (mut notes, mut paths) = (patched.notes, None);
+    let mut notes = patched.notes;
     let wasm = match probes {
         Some(probes) => {
             let mut build = instrumentation::rust::Build::new(&cache.path, TARGET, probes);
             build.instrument_packages(&mirror, &mirror.path(package_directory), &features)?;
-            project.build_with_probes(build, &mirror, model, &inputs.unwrap_or_default())?
+            let inputs = inputs.unwrap_or_default();
+            backdating.finish(&inputs);
+            project.build_with_probes(build, &mirror, model, &inputs)?
         }
         None => match project.compile(&mut project.build_command(None)?)? {
             Ok(wasm) => {
@@ -234,22 +223,13 @@ fn build_target(
                     .without(&cache.path);
                 notes.extend(portability::notes(&inputs));
                 notes.extend(features::note(executable, &inputs));
-                let read = dep_info::prerequisites(&fs::read_to_string(artefact.with_extension("d"))?);
-                let read = read.iter().map(|path| mirror.original(&project.root.join(path)));
-                let members: Vec<_> = metadata.packages.iter().map(|member| &*member.manifest_path).collect();
-                paths = dependencies::of(
-                    source,
-                    &inputs,
-                    read.filter(|path| !path.starts_with(&cache.path)).collect(),
-                    &members,
-                );
-                inputs::record(source, Ok(inputs.clone()));
+                backdating.finish(&inputs);
+                inputs.record(source);
                 with_visible_gaps(wasm, model, &inputs, || {
                     project.compile(&mut project.build_command(Some(&inputs))?)
                 })?
             }
             Err(messages) => {
-                inputs::forget(source);
                 report_failure(source, &mirror.restore_paths(&messages), Some(&source_dirs(root)))?;
                 return Err(match run(project.cargo("check").args(&project.selection))? {
                     Err(messages) => compile_error(source, &mirror.restore_paths(&messages)),
@@ -264,7 +244,7 @@ fn build_target(
         format!("the simulated build uses tokio 1.{used}, because 1.{locked} does not run on WASI; your Cargo.lock is unchanged")
     });
     notes.extend(note);
-    Ok((Module { wasm, native, notes }, paths))
+    Ok(Module { wasm, native, notes })
 }
 
 /// Returns `wasm`, or the result of `build_unoptimized` if the program calls a function that WASI lacks. See [`gaps`].
@@ -281,12 +261,6 @@ fn with_visible_gaps(
     let unoptimized =
         build_unoptimized()?.map_err(anyhow::Error::msg).context("cannot build without optimization")?;
     Ok(if suspects.occur_in(&unoptimized) { unoptimized } else { wasm })
-}
-
-/// Adds the target if it is missing. Two rustup processes must not install it at once.
-fn ensure_target(directory: &Path) -> Result<()> {
-    let _lock = BuildDirectory::open(Path::new(TARGET))?;
-    add_target(directory, TARGET)
 }
 
 /// One executable of a mirrored workspace.
@@ -428,14 +402,14 @@ fn has_main(file: &Path) -> bool {
 }
 
 /// Builds a program that is not part of a Cargo project.
-fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Built> {
+fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Module> {
     let files = if source.is_dir() { with_extension(source, "rs")? } else { vec![source.to_owned()] };
     let file = only(
         source,
         files.into_iter().filter(|file| has_main(file)).map(|file| (file.clone(), file)).collect(),
     )?;
     let (directory, cache) = (directory_of(&file), BuildDirectory::open(&file)?);
-    ensure_target(directory)?;
+    add_target(directory, TARGET)?;
     let relative = Path::new(".").join(file.file_name().unwrap_or_default());
     let rustc = |input: &Path, output: &Path| {
         let mut command = Command::new("rustc");
@@ -470,28 +444,27 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
         let wasm = compile(&mut command)?.map_err(|messages| instrumentation::compile_error(&messages))?;
         let wasm = finish(wasm, &Inputs::recorded(source).unwrap_or_default(), &mut command)?;
         build.finish()?;
-        return Ok((Module { wasm, native, notes: Vec::new() }, None));
+        return Ok(Module { wasm, native, notes: Vec::new() });
     }
-    let mut command = rustc(&relative, &output);
-    let wasm = match compile(command.args(flags).arg("--emit=link,dep-info"))? {
-        Ok(wasm) => wasm,
-        Err(messages) => {
-            inputs::forget(source);
-            // The modules of a file without Cargo could be anywhere below its directory.
-            let is_alone = fs::read_to_string(&file).is_ok_and(|text| !text.contains("mod "));
-            report_failure(source, &messages, is_alone.then_some(&[directory.to_owned()]))?;
-            return Err(match run(rustc(&relative, &cache.path.join("native")).arg("--emit=metadata"))? {
-                Err(messages) => compile_error(source, &messages),
-                Ok(_) => unsupported(&messages, native),
-            });
-        }
+    let failure = |messages: String| {
+        // The modules of a file without Cargo could be anywhere below its directory.
+        let is_alone = fs::read_to_string(&file).is_ok_and(|text| !text.contains("mod "));
+        report_failure(source, &messages, is_alone.then_some(&[directory.to_owned()]))?;
+        Err(match run(rustc(&relative, &cache.path.join("native")).arg("--emit=metadata"))? {
+            Err(messages) => compile_error(source, &messages),
+            Ok(_) => unsupported(&messages, native.clone()),
+        })
     };
-    let mut inputs = Inputs::default();
-    let rules = fs::read_to_string(output.with_extension("d"))?;
-    let read: Vec<_> = dep_info::prerequisites(&rules).iter().map(|file| directory.join(file)).collect();
-    read.iter().for_each(|file| inputs.add(file));
-    inputs::record(source, Ok(inputs.clone()));
-    let module =
-        Module { wasm: finish(wasm, &inputs, &mut command)?, native, notes: portability::notes(&inputs) };
-    Ok((module, dependencies::of(source, &inputs, read, &[])))
+    // rustc has no cache, but it quickly lists the files and the variables that it would read now.
+    let rules = run(rustc(&relative, "-".as_ref()).args(&flags).arg("--emit=dep-info"))?;
+    let read = dep_info::prerequisites(rules.as_deref().unwrap_or_default());
+    let inputs = Inputs::from_iter(read.iter().map(|file| directory.join(file)));
+    let version = run(Command::new("rustc").arg("-vV").current_dir(directory))?;
+    let mut command = rustc(&relative, &output);
+    let settings = format!("{:?}", (command.args(flags), model.number(), version, &rules));
+    let wasm = unless_unchanged(&cache.path.join("finished.wasm"), &settings, &inputs, || {
+        compile(&mut command)?.map_or_else(failure, |wasm| finish(wasm, &inputs, &mut command))
+    })?;
+    inputs.record(source);
+    Ok(Module { wasm, native, notes: portability::notes(&inputs) })
 }

@@ -289,11 +289,6 @@ impl<'e> Port<'e> {
     }
 }
 
-/// Whether the last build in `products` has ported packages.
-pub(super) fn is_recorded(products: &Path) -> bool {
-    products.join(DIRECTORY).join(RECORD).is_file()
-}
-
 /// The files that the ported ones replace.
 fn sources_in(directory: &Path) -> impl Iterator<Item = PathBuf> {
     ["go", "s"].into_iter().flat_map(|extension| with_extension(directory, extension).unwrap_or_default())

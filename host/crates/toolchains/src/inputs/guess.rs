@@ -1,0 +1,55 @@
+//! The files to watch if no compiler has listed them, because the build has failed or has not ended.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::{DIRECTORY, Inputs};
+use crate::files::entries;
+use crate::language::scratch_of;
+use crate::program::enclosing;
+use crate::sources::{MANIFESTS, SOURCES, concerns_sources, directories_below, source_dirs};
+
+impl Inputs {
+    /// Adds the present and future files in these directories that look like sources, or have one of `suffixes`.
+    pub fn add_sources(&mut self, directories: &[PathBuf], suffixes: &[&str]) {
+        let suffixes = [&SOURCES[..], &MANIFESTS, &[DIRECTORY], suffixes].concat();
+        for directory in directories {
+            self.add_scan(directory, &suffixes);
+            let found = entries(directory).filter(|path| self.scans[directory].matches(path));
+            Vec::from_iter(found).iter().for_each(|file| self.add(file));
+        }
+    }
+
+    /// The files that a compiler's messages mention. They may be missing, or outside `directory`.
+    pub(crate) fn mentioned(messages: &str, directory: &Path) -> Inputs {
+        let parts = messages.split(['`', '"', '\'', ':', '\n']);
+        let parts = parts.map(|part| part.trim_start_matches([' ', '-', '>']));
+        let paths = parts.filter(|part| Path::new(part).extension().is_some());
+        paths.map(|part| directory.join(part)).filter(|path| !path.is_dir()).collect()
+    }
+
+    /// The files in which the fix of a failed build of `source` may be: the inputs of an earlier build, the
+    /// files in the compiler's messages, and the sources around all of these.
+    pub fn after_failure(source: &Path, messages: &str) -> Inputs {
+        let scratch = scratch_of(source);
+        let mut inputs = Inputs::mentioned(messages, source).without(&scratch);
+        inputs.merge(&Inputs::recorded(source).unwrap_or_default().refreshed());
+        let parents = inputs.files().filter(|file| concerns_sources(file)).filter_map(Path::parent);
+        // A directory above the project can be very large.
+        let (above, mut beside): (Vec<_>, Vec<_>) = BTreeSet::from_iter(parents.map(Path::to_owned))
+            .into_iter()
+            .partition(|directory| source.starts_with(directory));
+        beside.extend(enclosing(source, "go.mod").map(Path::to_owned));
+        let own = source_dirs(source);
+        let directories = [above, directories_below(beside, &concerns_sources), own.clone()].concat();
+        inputs.add_sources(&directories, &[]);
+        // The missing file may hold data, or be in a package that the messages quote.
+        directories.iter().for_each(|directory| inputs.add_scan(directory, &[".json"]));
+        for name in messages.split('"').skip(1).step_by(2).filter(|name| !name.starts_with(['.', '/'])) {
+            let package = Path::new("node_modules").join(name.split('/').next().unwrap_or(name));
+            source.ancestors().for_each(|above| inputs.add_scan(&above.join(&package), &[""]));
+        }
+        own.iter().for_each(|directory| inputs.add_scan(directory, &[""]));
+        inputs.without(&scratch)
+    }
+}

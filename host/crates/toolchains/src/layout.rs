@@ -1,0 +1,123 @@
+//! Maps a plugin's directory to its component, and a name or a component to the directories that it may mean.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use glomers_protocol::repository;
+
+use super::language::Packaging;
+use super::local_dependencies::workspace_of;
+use super::sources::{concerns_sources, directories_below};
+use super::{Inputs, Language, cargo, cargo_mirror, files, language_of, program};
+
+/// The files to which the plugin in `dir` is written, the main one first.
+///
+/// A plugin's file is in its own `plugins`. `plugins/NAME` and `plugins/lang/NAME` use the directory around them,
+/// and a member of a Cargo workspace also uses the one in the root, unless that file is another plugin's.
+pub(super) fn components_of(dir: &Path) -> Result<Vec<PathBuf>> {
+    let dir = &*files::canonical(dir)?;
+    let language = language_of(dir)?;
+    let (name, is_crate) = (language.name_of(dir)?, language.packaging == Packaging::Crate);
+    let file_in = |root: &Path| root.join("plugins").join(format!("{name}.wasm"));
+    let workspace = || cargo::workspace_root(dir).unwrap_or_else(|_| workspace_of(dir).to_owned());
+    let around = dir.ancestors().skip(2).find(|root| owners(root, &name).iter().any(|it| it == dir));
+    let root = if is_crate { Some(workspace()) } else { around.map(Path::to_owned) };
+    let may_share = |root: &PathBuf| {
+        let is_inside = match repository::root_of(dir) {
+            Some(repository) => root.starts_with(repository),
+            None => Language::marked(root).is_some(),
+        };
+        let owner = owners(root, &name).into_iter().find(|owner| has_name(owner, &name));
+        root != dir && is_inside && owner.is_none_or(|owner| owner == dir)
+    };
+    Ok(match root.filter(may_share) {
+        None => vec![file_in(dir)],
+        Some(root) if !dir.starts_with(root.join("plugins")) => vec![file_in(dir), file_in(&root)],
+        Some(root) if is_crate && !cargo::has_sdk(&root) => vec![file_in(&root), file_in(dir)],
+        Some(root) => vec![file_in(&root)],
+    })
+}
+
+/// The directories to which `plugins/NAME.wasm` in `root` may belong, in the order of their claims.
+fn owners(root: &Path, name: &str) -> [PathBuf; 3] {
+    [root.to_owned(), root.join("plugins").join(name), root.join("plugins/lang").join(name)]
+}
+
+/// The component of the plugin in a directory, if it has been built. This needs no toolchain.
+pub fn existing_component(source: &Path) -> Option<PathBuf> {
+    components_of(source).ok()?.into_iter().find(|file| file.is_file())
+}
+
+/// Whether a build has written `file`, but the plugin in `source` has its component elsewhere.
+pub fn is_superseded(file: &Path, source: &Path) -> bool {
+    let is_elsewhere =
+        |all: Vec<PathBuf>| dunce::canonicalize(file).is_ok_and(|it| all[0].is_file() && !all.contains(&it));
+    source_of(file).is_some() && components_of(source).is_ok_and(is_elsewhere)
+}
+
+/// Where a test puts its build of `source` if it must not replace `component`.
+pub fn test_component(source: &Path, component: &Path) -> PathBuf {
+    source.join("plugins/.test").join(component.file_name().unwrap_or_default())
+}
+
+/// Whether a directory has a plugin of this name, even if an edit has made its sources unrecognizable. The
+/// directory of a Go program counts too.
+fn has_name(dir: &Path, name: &str) -> bool {
+    if dir.join("Cargo.toml").is_file() && cargo::is_plugin(dir) {
+        return cargo::plugin_name(dir).is_ok_and(|own| own == name);
+    }
+    let was_built = || {
+        dunce::canonicalize(dir).is_ok_and(|dir| Inputs::recorded(&dir).is_some())
+            && files::source_entries(dir).any(|file| file.is_file() && concerns_sources(&file))
+            && !program::is_program(dir)
+    };
+    dir.ends_with(name) && (super::is_plugin(dir) || cargo::has_malformed_manifest(dir) || was_built())
+}
+
+/// The plugins that the name `name` means in the directory `plugins`: the one that contains it, or else those
+/// in it and beside it.
+pub fn plugins_at(plugins: &Path, name: &str) -> Vec<PathBuf> {
+    let root = plugins.parent().filter(|_| plugins.ends_with("plugins")).unwrap_or(plugins);
+    let mut found = vec![plugins.join(name), plugins.join("lang").join(name), root.join(name)];
+    found.retain(|dir| has_name(dir, name));
+    if has_name(root, name) && (found.is_empty() || is_project(root)) { vec![root.to_owned()] } else { found }
+}
+
+/// The plugins and workloads below `root` whose name or directory is `name`.
+pub fn plugins_named(root: &Path, name: &str, is_searched: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
+    let may_hold_plugins =
+        |dir: &Path| (!dir.is_symlink() || dir.ends_with(name)) && !is_foreign(dir) && is_searched(dir);
+    let mut found = directories_below(vec![root.to_owned()], &may_hold_plugins);
+    found.retain(|dir| match dir.ends_with(name) && super::is_plugin(dir) {
+        true => is_project(dir),
+        false => has_name(dir, name),
+    });
+    found
+}
+
+/// Whether a directory is hidden, or holds dependencies, output or another Git worktree.
+fn is_foreign(dir: &Path) -> bool {
+    dir.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
+        || ["vendor", "testdata", "target", "site-packages"].iter().any(|name| dir.ends_with(name))
+        || cargo_mirror::is_output(dir)
+        || std::fs::read_to_string(dir.join(".git")).is_ok_and(|link| link.contains("/worktrees/"))
+}
+
+/// Whether a directory is the project of a plugin or a workload. Go marks programs with the same file.
+pub fn is_project(dir: &Path) -> bool {
+    // A plugin crate is never a program, and asking Cargo takes time.
+    super::is_plugin(dir) && (dir.join("Cargo.toml").is_file() || !program::is_program(dir))
+}
+
+/// The directory from which `host build` makes a component, such as `plugins/echo` for `plugins/echo.wasm`; none if there
+/// is none. The component need not exist.
+pub fn source_of(wasm: &Path) -> Option<PathBuf> {
+    let wasm = std::path::absolute(wasm).ok()?;
+    let (name, plugins) = (wasm.file_stem()?.to_str()?, wasm.parent()?);
+    let tested = wasm.ancestors().find(|source| test_component(source, &wasm) == wasm);
+    tested.map(Path::to_owned).or_else(|| plugins_at(plugins, name).into_iter().next()).or_else(|| {
+        let root = plugins.parent().filter(|_| plugins.ends_with("plugins"))?;
+        let found = plugins_named(if cargo::is_workspace(root) { root } else { plugins }, name, &|_| true);
+        found.into_iter().find(|dir| dir.starts_with(plugins) || workspace_of(dir) == root)
+    })
+}

@@ -1,0 +1,60 @@
+//! Makes the builds of one source wait for each other, and lets one pass its result to those that waited.
+//! Maelstrom starts up to 25 nodes at once, and has no time for 25 calls of a compiler.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{env, fs};
+
+use glomers_protocol::watch;
+use glomers_runtime::guest::cache;
+use glomers_runtime::sandbox::file_lock::FileLock;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::build_directory::BuildDirectory;
+use super::files::replace_file;
+
+/// The right to build a source.
+pub(super) struct Turn {
+    file: PathBuf,
+    /// A hash of all that two builds must have in common, apart from files.
+    key: String,
+    began: Duration,
+    _lock: FileLock,
+}
+
+impl Turn {
+    /// Returns `None` without a writable cache. Each process then builds by itself.
+    pub fn wait(source: &Path, variant: &str) -> Option<Turn> {
+        let directory = BuildDirectory::path_of(source).ok()?;
+        cache::hold(&directory);
+        fs::create_dir_all(&directory).ok()?;
+        let purpose = format!("to build {}", source.file_name().unwrap_or_default().display());
+        let lock = FileLock::acquire(&directory.join("plugin.lock"), &purpose).ok()?;
+        // `host test` gives each node a variable of its own.
+        let variables = env::vars_os().filter(|(name, _)| !name.as_encoded_bytes().starts_with(b"GLOMERS_"));
+        let key = format!(
+            "{:?}",
+            (variant, env::current_exe(), env::current_dir(), BTreeMap::from_iter(variables))
+        );
+        let key = blake3::hash(key.as_bytes()).to_string();
+        Some(Turn { file: directory.join("result"), key, began: watch::now(), _lock: lock })
+    }
+
+    /// When the previous build ran, and what it passed on, if it had the same settings.
+    pub fn previous<T: DeserializeOwned>(&self) -> Option<(Range<Duration>, T, Vec<u8>)> {
+        let mut header = fs::read(&self.file).ok()?;
+        let bytes = header.split_off(memchr::memchr(b'\n', &header)? + 1);
+        let (key, period, result): (String, Range<Duration>, T) = serde_json::from_slice(&header).ok()?;
+        (key == self.key && period.end <= self.began).then_some((period, result, bytes))
+    }
+
+    /// If this fails, the next process builds too.
+    pub fn pass_on(&self, result: impl Serialize, bytes: &[u8]) {
+        if let Ok(header) = serde_json::to_vec(&(&self.key, self.began..watch::now(), result)) {
+            let _ = replace_file(&self.file, &[&header, &b"\n"[..], bytes].concat());
+        }
+    }
+}

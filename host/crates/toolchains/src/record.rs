@@ -1,0 +1,84 @@
+//! The record of a source's latest successful build, in the cache, and what it says about a component.
+
+use std::path::{Path, PathBuf};
+
+use glomers_protocol::watch::Stamp;
+use serde::{Deserialize, Serialize};
+
+use super::build_directory::BuildDirectory;
+use super::files::{read_json, write_json};
+use super::inputs::{Inputs, hash, modified};
+use super::{source_of, sources};
+
+const FILE: &str = "build.json";
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Record {
+    pub inputs: Inputs,
+    /// The hash of the component. A program has none.
+    pub component: Option<String>,
+}
+
+impl Record {
+    pub fn read(source: &Path) -> Option<Record> {
+        read_json(&BuildDirectory::path_of(source).ok()?.join(FILE))
+    }
+
+    pub fn write(&self, source: &Path) {
+        let _ = BuildDirectory::path_of(source).map(|directory| write_json(&directory.join(FILE), self));
+    }
+}
+
+impl Inputs {
+    /// Records the inputs of the program at `source`.
+    pub(super) fn record(&self, source: &Path) {
+        Record { inputs: self.clone(), component: None }.write(source);
+    }
+
+    /// The inputs of the latest successful build of `source`, which is a canonical path.
+    pub fn recorded(source: &Path) -> Option<Inputs> {
+        Record::read(source).map(|record| record.inputs)
+    }
+}
+
+/// What is known of a component without a build.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Freshness {
+    /// No known input has changed. A compiler may still produce something else.
+    Unchanged,
+    /// Something other than the latest build has written the file, and no input has changed since.
+    CopiedIn,
+    /// These inputs have changed. The list is not empty.
+    Stale(Vec<PathBuf>),
+}
+
+impl Freshness {
+    /// Compares a component with the plugin in `source`, which is a canonical path.
+    pub fn of(source: &Path, component: &Path) -> Freshness {
+        let (time, stamp) = (modified(component), Stamp::of(component).unwrap_or_default());
+        let is_newer = |file: &PathBuf| modified(file) > time;
+        let (changed, otherwise): (Vec<_>, _) = match Record::read(source) {
+            None => (sources::likely_sources(source).filter(is_newer).collect(), Freshness::Unchanged),
+            Some(record) if record.component == hash(component) => {
+                (record.inputs.edited().collect(), Freshness::Unchanged)
+            }
+            Some(Record { inputs, .. }) => {
+                let is_later = |file: &PathBuf| Stamp::of(file).is_none_or(|it| it.changed > stamp.changed);
+                let newer = inputs.files().map(Path::to_owned).filter(is_newer);
+                (newer.chain(inputs.edited().filter(is_later)).collect(), Freshness::CopiedIn)
+            }
+        };
+        if changed.is_empty() { otherwise } else { Freshness::Stale(changed) }
+    }
+
+    /// An input that has changed.
+    pub fn change(&self) -> Option<&Path> {
+        if let Freshness::Stale(changed) = self { changed.first().map(PathBuf::as_path) } else { None }
+    }
+}
+
+/// A source of a component that has changed since it was built. If the cache has no record of the build, this goes by file names.
+pub fn newer_source(wasm: &Path) -> Option<PathBuf> {
+    let source = dunce::canonicalize(source_of(wasm).filter(|_| wasm.exists())?).ok()?;
+    Freshness::of(&source, wasm).change().map(Path::to_owned)
+}

@@ -1,0 +1,36 @@
+//! Names the code that a command has run, for its verdict. A name alone could mean another plugin.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Mutex;
+
+use glomers_protocol::printable;
+use glomers_toolchains::from_here;
+
+use super::bundled;
+use super::terminal::{lock, note_details};
+
+static TESTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+/// Notes the directory or file of a plugin, a workload or a program.
+pub(super) fn add(path: &Path) {
+    let is_carried = || std::fs::read(path).is_ok_and(|wasm| bundled::is_unpacked(path, &wasm));
+    let real = dunce::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+    lock(&TESTED).insert(match from_here(&real) {
+        _ if bundled::is_source(path) || path.is_file() && is_carried() => {
+            format!("{} (bundled)", real.file_stem().unwrap_or_default().display())
+        }
+        here if here == "." => real.display().to_string(),
+        relative => Path::new(".").join(relative).display().to_string(),
+    });
+}
+
+/// The line for a verdict, without its line break.
+pub(super) fn line() -> String {
+    format!("  tested: {}", printable(&Vec::from_iter(lock(&TESTED).clone()).join(", ")))
+}
+
+/// Prints the line to standard error, for a command whose output has no place for it.
+pub(super) fn note() {
+    note_details(line().trim_start());
+}
