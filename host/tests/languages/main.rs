@@ -7,6 +7,7 @@ mod busy_swaps;
 mod campaigns;
 mod causes;
 mod checks;
+mod clean_builds;
 mod code_coverage;
 mod conversations;
 mod crash_sweep;
