@@ -3,30 +3,45 @@
  * started with is not new: if the saved state lacks it, the predecessor has deleted it.
  */
 import { log } from './console.js';
-import { isRecord, nameOf, valueAt } from './fields.js';
+import { TOP_LEVELS, isRecord, nameOf, placesOf, renameCheck, valueAt, withoutData } from './fields.js';
 
 /** @typedef {import('./fields.js').Field} Field */
 
-/** @typedef {{ field: Field, value: unknown }} Default A new field and its initial value. */
+/** @typedef {{ field: any[], value: unknown }} Default The steps to a new field, and its initial value. */
 
 /** Matches a line that may test whether a value exists, or that stores it for such a test. */
 const MAY_TEST = /\?|\|\||&&|!|==|\b(?:if|in|switch|hasOwn\w*)\b|\b(?:const|let|var) [\w$]+ =/;
 
+/** @typedef {{ fields: Field[], initFields?: Field[] }} FieldLists A version's fields at its start, and those that its `init` adds. */
+
 /**
- * The new fields. A nested object in which the predecessor had no fields is a collection, and gets no entries.
- * @param {Field[]} inherited the fields that the predecessor started with
- * @param {Field[]} own the fields that this version starts with
+ * Compares the fields of two versions, for both forms of state. Call it before the state is loaded. A nested object in which the
+ * predecessor had no fields is a collection, and gets no entries but those in `declared`.
+ * @param {FieldLists} inherited
+ * @param {FieldLists} own
  * @param {unknown} initial this version's state
- * @returns {Default[]}
+ * @param {(value: unknown) => string} textOf
+ * @param {Field[]} [declared]
+ * @returns {{ defaults: Default[], firstRename: ReturnType<typeof renameCheck> }}
  */
-export function defaultsOf(inherited, own, initial) {
-  const known = new Set(inherited.map(nameOf));
-  const records = new Set(inherited.map((field) => nameOf(field.slice(0, -1))));
-  return own
-    .filter((field) => !known.has(nameOf(field)) && (field.length === 1 || records.has(nameOf(field.slice(0, -1)))))
-    .map((field) => ({ field, value: valueAt(initial, field) }))
-    .filter(({ value }) => value !== undefined && typeof value !== 'function');
+export function compareFields(inherited, own, initial, textOf, declared = []) {
+  const old = [...inherited.fields, ...(inherited.initFields ?? [])];
+  // What `init` adds can be compared only if both versions have listed it.
+  const current = [...own.fields, ...((inherited.initFields && own.initFields) ?? [])];
+  const parentOf = (/** @type {Field} */ field) => nameOf(field.slice(0, -1));
+  const [known, records, fixed] = [new Set(old.map(nameOf)), new Set(old.map(parentOf)), new Set(declared.map(nameOf))];
+  const mayBeNew = (/** @type {Field} */ field) => field.length === 1 || records.has(parentOf(field)) || (fixed.has(nameOf(field)) && known.has(parentOf(field)));
+  const added = current.filter((field) => !known.has(nameOf(field)) && mayBeNew(field));
+  const uncertain = [...inherited.fields.filter((field) => !isNearRoot(field)), ...((own.initFields && inherited.initFields) ?? [])];
+  const renamable = [...inherited.fields.filter(isNearRoot), ...withoutData(uncertain, added, initial)];
+  return {
+    defaults: added.flatMap((field) => placesOf(initial, field)),
+    firstRename: renameCheck(renamable, [...current.filter(isNearRoot), ...added], initial, textOf),
+  };
 }
+
+/** @type {(field: Field) => boolean} Whether every release of the SDK lists this field. */
+export const isNearRoot = (field) => field.length <= TOP_LEVELS && !field.includes(null);
 
 /**
  * Whether `load` relies on a field, as in `limit = saved.limit`. Only such a field may be added to its argument, because

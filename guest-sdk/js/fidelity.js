@@ -6,14 +6,19 @@
  *
  * The notes follow the JSON text as one line of spaces and tabs, so every other SDK and release reads the state as before.
  */
+import { decode, encode } from './utf8.js';
 
-/** @typedef {[notes: Note[], fields: string[][], hasOnlyDoubles: boolean, initFields?: string[][], types?: import('./state.js').Types]} Attachment */
+/** @typedef {[notes: Note[], fields: string[][], hasOnlyDoubles: boolean, initFields?: string[][], types?: import('./state/declared.js').Types]} Attachment */
 
 /** @typedef {(string | null)[]} Path Names of members. `null` stands for all members or elements. */
 
 /** @typedef {[path: Path, kind: string, becomes: string, count: number]} Note Values that JSON turns into another type. */
 
 const LANGUAGE = 'js';
+
+/** The spaces and tabs of each byte. */
+const BLANKS = Array.from({ length: 256 }, (_, byte) => byte.toString(2).padStart(8, '0').replaceAll('0', ' ').replaceAll('1', '\t'));
+const BYTES = new Map(BLANKS.map((blanks, byte) => [blanks, byte]));
 
 /** @type {(value: unknown) => boolean} TypeScript does not declare this function yet. */
 export const isRawJson = /** @type {any} */ (JSON).isRawJSON;
@@ -114,16 +119,14 @@ function collectNotes(values, path, notes, problems) {
  * @param {string[][]} fields the fields that this version starts with
  * @param {boolean} hasOnlyDoubles
  * @param {string[][]} [initFields] the fields that its `init` adds
- * @param {import('./state.js').Types} [types] those of a declared state
+ * @param {import('./state/declared.js').Types} [types] those of a declared state
  * @returns {string}
  */
 export function attach(notes, fields, hasOnlyDoubles, initFields, types) {
   const optional = [hasOnlyDoubles, initFields, types];
   while (optional.length > 0 && !optional.at(-1)) optional.pop();
   if (notes.length === 0 && fields.length === 0 && optional.length === 0) return '';
-  const bytes = new TextEncoder().encode(JSON.stringify([LANGUAGE, notes, fields, ...optional]));
-  const bits = Array.from(bytes, (byte) => byte.toString(2).padStart(8, '0')).join('');
-  return `\n${bits.replaceAll('0', ' ').replaceAll('1', '\t')}`;
+  return `\n${Array.from(encode(JSON.stringify([LANGUAGE, notes, fields, ...optional])), (byte) => BLANKS[byte]).join('')}`;
 }
 
 /**
@@ -132,10 +135,10 @@ export function attach(notes, fields, hasOnlyDoubles, initFields, types) {
  * @returns {Attachment}
  */
 export function attachedTo(text) {
-  const bits = text.slice(text.trimEnd().length + 1).replaceAll(' ', '0').replaceAll('\t', '1');
-  const bytes = Uint8Array.from(bits.match(/[01]{8}/g) ?? [], (byte) => Number.parseInt(byte, 2));
+  const line = text.slice(text.trimEnd().length + 1);
+  const bytes = new Uint8Array(line.length / 8).map((_, index) => BYTES.get(line.slice(8 * index, 8 * index + 8)));
   try {
-    const [language, notes, fields, hasOnlyDoubles = false, initFields, types] = JSON.parse(new TextDecoder().decode(bytes));
+    const [language, notes, fields, hasOnlyDoubles = false, initFields, types] = JSON.parse(decode(bytes));
     return language === LANGUAGE ? [notes, fields, hasOnlyDoubles, initFields ?? undefined, types] : [[], [], false];
   } catch {
     return [[], [], false];

@@ -4,28 +4,86 @@
  */
 import { isRawJson } from './fidelity.js';
 
-/** @typedef {string[]} Field The names that lead to a member of the state. */
+/** @typedef {(string | null)[]} Field The names that lead to a member of the state. `null` stands for all members of a collection. */
+
+/** @typedef {string | ((collection: any) => unknown)} Step A name, or a function that finds one member of a collection. */
 
 /** An object with more members is a collection, and its keys are data. */
 const MAX_MEMBERS = 32;
 
-/** This also ends the walk through a cycle. */
-const MAX_DEPTH = 3;
+/** Below these levels, a shared object is listed once. That also ends the walk through a cycle. */
+export const TOP_LEVELS = 3;
+
+/** A deeper object is part of a linked structure. */
+const MAX_DEPTH = 32;
 
 /** If `init` leaves more fields, it has loaded data, for example from the disk. */
 const MAX_INIT_FIELDS = 256;
 
 /**
- * The fields of a state, and of the objects in it.
- * @param {any} value
- * @param {Field} [parent]
+ * The fields of a state, and of the objects in it. In a collection, only those count that its first records have in common.
+ * @param {any} state
  * @returns {Field[]}
  */
-export function fieldsOf(value, parent = []) {
-  if (!isRecord(value) || parent.length === MAX_DEPTH) return [];
-  const names = Object.keys(value);
-  if (parent.length > 0 && names.length > MAX_MEMBERS) return [];
-  return names.flatMap((name) => [[...parent, name], ...fieldsOf(value[name], [...parent, name])]);
+export function fieldsOf(state) {
+  const seen = new Set();
+  /** @type {(values: any[], parent: Field) => Field[]} */
+  const below = (values, parent) => {
+    const objects = values.filter((it) => typeof it === 'object' && it !== null && (parent.length < TOP_LEVELS || (!seen.has(it) && seen.add(it))));
+    if (objects.length === 0 || parent.length === MAX_DEPTH) return [];
+    if (objects.every((it) => isRecord(it) && (parent.length === 0 || Object.keys(it).length <= MAX_MEMBERS))) {
+      const names = Object.keys(objects[0]).filter((name) => objects.every((it) => Object.hasOwn(it, name)));
+      return names.flatMap((name) => [[...parent, name], ...below(objects.map((it) => it[name]), [...parent, name])]);
+    }
+    const membersOf = (/** @type {any} */ it) => (it instanceof Map ? [...it.values()] : isRecord(it) ? Object.values(it) : Array.isArray(it) ? it : []);
+    return below(objects.flatMap((it) => membersOf(it).slice(0, MAX_MEMBERS)).slice(0, MAX_MEMBERS), [...parent, null]);
+  };
+  return isRecord(state) ? below([state], []) : [];
+}
+
+/**
+ * A step to each member of an initial container. It also finds the corresponding member of a saved one.
+ * @param {any} container
+ * @returns {Step[]}
+ */
+export function stepsOf(container) {
+  if (container instanceof Map) return Array.from(container.keys(), (key) => (other) => (other instanceof Map ? other.get(key) : undefined));
+  if (!Array.isArray(container)) return isRecord(container) ? Object.keys(container) : [];
+  const orderIn = new Map([[container, container]]);
+  return Object.keys(container).map((index) => (other) => {
+    if (!orderIn.has(other)) orderIn.set(other, Array.isArray(other) ? inOrderOf(container, other) : []);
+    return orderIn.get(other)[index];
+  });
+}
+
+/**
+ * The plugin may have sorted or rotated an array. If a field identifies its records, this restores their initial order.
+ * @param {any[]} initial
+ * @param {any[]} saved
+ * @returns {any[]}
+ */
+function inOrderOf(initial, saved) {
+  for (const name of initial.length > 1 && typeof initial[0] === 'object' ? Object.keys(initial[0] ?? {}) : []) {
+    const [keys, byKey] = [initial.map((it) => it?.[name]), new Map(Array.from(saved, (it) => [it?.[name], it]))];
+    const isKey = new Set(keys).size === keys.length && byKey.size === saved.length;
+    if (isKey && keys.filter(byKey.has, byKey).length === Math.min(keys.length, saved.length)) return keys.map(byKey.get, byKey);
+  }
+  return saved;
+}
+
+/**
+ * The members of a state that a field stands for.
+ * @param {unknown} state
+ * @param {Field} field
+ * @returns {{ field: Step[], value: any }[]}
+ */
+export function placesOf(state, field) {
+  let places = [{ field: [], value: state }];
+  for (const name of field) {
+    const below = places.flatMap((it) => (name === null ? stepsOf(it.value) : [name]).map((step) => ({ field: [...it.field, step], value: memberAt(it.value, step) })));
+    places = below.filter(({ value }) => value !== undefined);
+  }
+  return places;
 }
 
 /**
@@ -38,7 +96,9 @@ export function addedByInit(state, declared) {
   if (!isRecord(state) || Object.keys(state).length > MAX_INIT_FIELDS) return undefined;
   const known = new Set(declared.map(nameOf));
   const added = fieldsOf(state).filter((field) => !known.has(nameOf(field)));
-  return added.length > MAX_INIT_FIELDS ? undefined : added;
+  // A level is listed whole or not at all, because a field that is left out would look new.
+  const firstUnlisted = added.map((field) => field.length).sort((one, other) => one - other)[MAX_INIT_FIELDS] ?? Infinity;
+  return added.filter((field) => field.length < firstUnlisted);
 }
 
 /**
@@ -68,9 +128,11 @@ export function withoutData(initFields, added, initial) {
 export function renameCheck(inherited, own, initial, textOf) {
   const known = new Set(inherited.map(nameOf));
   const removed = inherited.filter((field) => valueAt(initial, field) === undefined);
-  const added = own.filter((field) => !known.has(nameOf(field)));
-  if (removed.length === 0 || added.length === 0) return undefined;
-  const textAt = (/** @type {unknown} */ state, /** @type {Field} */ field) => textOf([valueAt(state, field)]);
+  /** @type {(field: Field) => Step[][]} */
+  const expanded = (field) => (field.includes(null) ? placesOf(initial, field).map((it) => it.field) : [field]);
+  const added = removed.length > 0 ? own.filter((field) => !known.has(nameOf(field))).flatMap(expanded) : [];
+  if (added.length === 0) return undefined;
+  const textAt = (/** @type {unknown} */ state, /** @type {Step[]} */ field) => textOf([valueAt(state, field)]);
   const defaults = added.map((field) => textAt(initial, field));
   return (loaded) => {
     const stray = removed.find((field) => valueAt(loaded, field) !== undefined);
@@ -91,17 +153,23 @@ export function isRecord(value) {
 
 /**
  * @param {any} state
- * @param {Field} field
- * @returns {unknown}
+ * @param {(Step | null)[]} field
+ * @returns {any} for a field of a collection, its first value
  */
 export function valueAt(state, field) {
-  return field.reduce((value, name) => (isRecord(value) && Object.hasOwn(value, name) ? value[name] : undefined), state);
+  return field.includes(null) ? placesOf(state, /** @type {Field} */ (field))[0]?.value : field.reduce(memberAt, state);
+}
+
+/** @type {(container: any, step: Step) => any} */
+export function memberAt(container, step) {
+  if (typeof step === 'function') return step(container);
+  return isRecord(container) && Object.hasOwn(container, step) ? container[step] : undefined;
 }
 
 /**
- * @param {Field} field
+ * @param {(Step | null)[]} field
  * @returns {string}
  */
 export function nameOf(field) {
-  return `state.${field.join('.')}`;
+  return `state.${field.map((step) => (typeof step === 'string' ? step : '*')).join('.')}`;
 }

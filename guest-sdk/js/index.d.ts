@@ -35,8 +35,13 @@ export interface StateOptions {
   version?: number;
   /** Returns today's form of a state of another version, or `undefined` to refuse it. */
   convert?: (saved: Json, version: number) => unknown;
-  /** The classes whose instances the state may hold, besides those of its initial fields. */
-  classes?: (new (...values: never[]) => object)[];
+  /**
+   * The classes whose instances the state may hold, besides the plugin's top-level ones. An instance in place of its class is an
+   * example, from which older instances get their new fields.
+   */
+  classes?: object[];
+  /** The fields that are not saved, as in `['cache', 'peers.*.timer', 'Peer.timer']`. A swap gives them their initial values. */
+  exclude?: string[];
 }
 
 export const node: {
@@ -50,7 +55,8 @@ export const node: {
   settings: Map<string, string>;
   /**
    * Declares the node's state, and returns it. Reports show it, and a hot swap passes it on. Besides JSON values, it may hold a
-   * `Set`, `Map`, `BigInt`, `Date`, `Uint8Array` or `Message`. A field that is new in a version keeps its initial value.
+   * `Set`, `Map`, `BigInt`, `Date`, typed array, `Message` or instance of a class. A new field gets its initial value. Change this
+   * object in place, because a swap does not see a copy of it.
    */
   state<State extends object>(initial: State, options?: StateOptions): State;
   /**

@@ -2,10 +2,11 @@
  * Swapping the plugin while its node runs: the state goes from one version, or one algorithm, to the next, as JSON.
  */
 import { isWaiting as isCalling } from './calls.js';
+import { picture } from './console.js';
 import { withoutConverted } from './conversions.js';
-import { defaultsOf, fill, fillLoaded, isRequiredBy } from './defaults.js';
+import { compareFields, fill, fillLoaded, isNearRoot, isRequiredBy } from './defaults.js';
 import { attach, attachedTo, describeLosses, lostNotes, notesOn, rawValues } from './fidelity.js';
-import { addedByInit, fieldsOf, nameOf, renameCheck, valueAt, withoutData } from './fields.js';
+import { addedByInit, fieldsOf, nameOf, valueAt } from './fields.js';
 import { LARGE_STATE, parse, parseState, stringify } from './json.js';
 import { afterInit, hasInit, hasStartHook, identify, isHandling, migration, runInit, runStartHooks } from './node.js';
 import { START, runAs } from './owner.js';
@@ -85,7 +86,10 @@ export function startFresh(context) {
   const initial = initialState();
   fields = fieldsOf(initial);
   const mayGrow = hasStartHook() ? hasInit() : started !== undefined;
-  const listInitFields = () => { initFields = addedByInit(mayGrow ? initialState() : initial, fields); };
+  const listInitFields = () => {
+    initFields = addedByInit(mayGrow ? initialState() : initial, fields);
+    migration?.declared?.recordOrigins();
+  };
   if (!hasStartHook()) return afterInit(started, listInitFields);
   return afterInit(runInit(), () => {
     listInitFields();
@@ -159,20 +163,17 @@ function load(saved, initial, withDefaults) {
   if (migration.declared) return loadDeclared(text, saved.version);
   if (text.length >= LARGE_STATE) loadedText = text;
   const [inheritedNotes, inheritedFields, hasOnlyDoubles, inheritedInitFields] = attachedTo(text);
-  const inherited = [...inheritedFields, ...(inheritedInitFields ?? [])];
-  // What `init` adds can be compared only if both versions have listed it.
-  const own = [...fields, ...((inheritedInitFields && initFields) ?? [])];
-  const hasFieldNotes = inherited.length > 0 || inheritedInitFields !== undefined;
-  const defaults = withDefaults && hasFieldNotes ? defaultsOf(inherited, own, initial) : [];
-  const required = defaults.filter(({ field }) => isRequiredBy(migration.load, field));
+  const textOf = (value) => stringify(value, listed);
+  const changes = compareFields({ fields: inheritedFields, initFields: inheritedInitFields }, { fields, initFields }, initial, textOf);
+  const hasFieldNotes = inheritedFields.length > 0 || inheritedInitFields !== undefined;
+  const defaults = withDefaults && hasFieldNotes ? changes.defaults.filter(({ value }) => typeof value !== 'function') : [];
+  const required = defaults.filter(({ field }) => field.every((step) => typeof step === 'string') && isRequiredBy(migration.load, field));
 
   // A conversion may move and retype anything, so the predecessor's notes apply only to the same version.
   const isSameVersion = saved.version === migration.version;
   const notes = [...(isSameVersion ? inheritedNotes : []), ...prepared.notes];
   for (const { field, value } of required) notesOn([value], field, notes);
-  const textOf = (value) => stringify(value, listed);
-  const fromInit = withoutData((initFields && inheritedInitFields) ?? [], defaults.map(({ field }) => field), initial);
-  const firstRename = isSameVersion ? renameCheck([...inheritedFields, ...fromInit], own, initial, textOf) : undefined;
+  const firstRename = isSameVersion ? changes.firstRename : undefined;
 
   const result = runAs(START, () => {
     const state = current(parseState(text, isSameVersion && hasOnlyDoubles), saved.version);
@@ -198,17 +199,24 @@ function loadDeclared(text, version) {
   const { root } = migration.declared;
   const [notes, inheritedFields, hasOnlyDoubles, inheritedInitFields, types] = attachedTo(text);
   const convert = version === migration.version ? undefined : (state) => current(state, version);
-  migration.declared.load(parseState(text, hasOnlyDoubles), types, convert, (state) => {
+  const topLevel = (state) => Object.keys(state).map((name) => [name]);
+  const isTopLevel = (field) => field.length === 1;
+  let firstRename;
+  const losses = migration.declared.load(parseState(text, hasOnlyDoubles), types, convert, (state) => {
+    const inherited = convert
+      ? { fields: [...fieldsOf(state), ...inheritedFields.filter((field) => !isTopLevel(field))], initFields: inheritedInitFields?.filter((field) => !isTopLevel(field)) }
+      : { fields: [...inheritedFields, ...(types ? [] : topLevel(state))], initFields: inheritedInitFields };
+    const own = { fields: [...fields, ...topLevel(root)], initFields };
+    const changes = compareFields(inherited, own, root, picture, migration.declared.fields.filter((field) => types?.format || (types && isNearRoot(field))));
+    firstRename = convert ? undefined : changes.firstRename;
     // Below the top level, `init` may have added data instead of fields.
-    const ofInit = ((initFields && inheritedInitFields) ?? []).filter((field) => field.length === 1);
-    const present = (types ? [] : Object.keys(state)).map((name) => [name]);
-    const inherited = convert ? [...fieldsOf(state), ...inheritedFields.filter((field) => field.length > 1)] : [...inheritedFields, ...ofInit, ...present];
-    const removed = (convert ? inheritedFields.filter((field) => field.length === 1) : inherited).filter((field) => !hasField(root, field));
-    for (const field of removed) Reflect.deleteProperty(Object(valueAt(state, field.slice(0, -1))), field.at(-1));
-    fill(state, defaultsOf(inherited, [...fields, ...Object.keys(root).map((name) => [name])], root));
+    const ofInit = ((initFields && inheritedInitFields) ?? []).filter(isTopLevel);
+    const removable = convert ? inheritedFields.filter(isTopLevel) : [...inherited.fields.filter(isNearRoot), ...ofInit];
+    return { removed: removable.filter((field) => !hasField(root, field)), defaults: changes.defaults };
   });
   const lost = convert ? [] : lostNotes(root, notes);
-  if (lost.length > 0) prepared.loss = `${describeLosses(lost)}. With node.state, increase the version, and do that in \`convert\``;
+  if (lost.length > 0) losses.push(`${describeLosses(lost)}. With node.state, increase the version, and do that in \`convert\``);
+  prepared.loss = [...losses, firstRename?.(root)].filter(Boolean).join('; ');
 }
 
 /**

@@ -12,7 +12,7 @@ import { MAX_REQUEST_DEPTH, parse, stringifyBody } from './json.js';
 import { RESIDENT, START, enterHandler, owner, rootOf, runAs } from './owner.js';
 import { captureStack, placesIn } from './places.js';
 import { Promise } from './promise.js';
-import { DeclaredState } from './state.js';
+import { DeclaredState } from './state/declared.js';
 
 /** The last request of a client that the host has forgotten. It forgets them in the order of their numbers. */
 let expiredUntil = 0n;
@@ -157,13 +157,13 @@ export const node = {
    * Declares the node's state, and returns it. See `index.d.ts`.
    * @template {object} T
    * @param {T} initial
-   * @param {{ version?: number, convert?: (saved: any, version: number) => unknown, classes?: Function[] }} [options]
+   * @param {{ version?: number, convert?: (saved: any, version: number) => unknown, classes?: object[], exclude?: string[] }} [options]
    * @returns {T}
    */
-  state(initial, { version = 1, convert, classes = [] } = {}) {
+  state(initial, { version = 1, convert, classes = [], exclude = [] } = {}) {
     if (isConnected || migration !== undefined) throw new Error(ONE_STATE);
     natural(version, 'the version of node.state');
-    migration = { version, convert, save: () => initial, declared: new DeclaredState(initial, classes) };
+    migration = { version, convert, save: () => initial, declared: new DeclaredState(initial, classes, exclude) };
     return initial;
   },
 
@@ -300,7 +300,9 @@ export function runStartHooks() {
 export function state() {
   const shown = show();
   if (typeof shown?.then === 'function') throw new TypeError('node.inspect needs the state itself, not a promise');
-  return picture(shown);
+  const text = picture(shown);
+  // JSON alone cannot show a cycle.
+  return text[0] === '"' && shown === migration?.declared?.root ? picture(migration.declared.encode().json) : text;
 }
 
 /** Whether a handler waits for something. */

@@ -45,10 +45,10 @@ function summarize(value, budget) {
   return contents && `[${contents}]`;
 }
 
-/** @type {(read: () => unknown) => string | undefined} The state itself has none. */
+/** @type {(read: () => unknown) => string} */
 function summaryOf(read) {
   try {
-    return migration.declared && read() === migration.declared.root ? undefined : summarize(read(), BUDGET).toWellFormed();
+    return summarize(read(), BUDGET).toWellFormed();
   } catch {
     // A proxy or an unusual container must not prevent a swap.
     return '';
@@ -65,5 +65,6 @@ export function recordVariables(moment) {
 /** @returns {string} */
 export function reportVariables() {
   const all = variables().map(([place, read], index) => ({ ...place, ...summaries[index], now: summaryOf(read) }));
-  return JSON.stringify(all.filter(({ now }) => now !== undefined));
+  const warnings = (migration?.declared?.latestWarnings ?? []).map((warning) => ({ name: '', file: '', line: 0, started: '', now: '', warning }));
+  return JSON.stringify([...warnings, ...all]);
 }

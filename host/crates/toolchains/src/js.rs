@@ -5,6 +5,7 @@
 pub(super) mod engine;
 mod imports;
 mod interpreter;
+mod own_code;
 mod variables;
 
 use std::fs;
@@ -195,6 +196,7 @@ fn add_places(source: &Source, sdk: &Path, bundle: &Path) -> Result<Places> {
     let text = read(bundle)?;
     let places = Places::read(&text, &map, &scratch, &source.dir, is_own)?;
     let text = variables::with_list(&text, &places, &source.dir).unwrap_or(text);
+    let text = own_code::with_description(&text).unwrap_or(text);
     let text = with_jobs(&text).unwrap_or(text).replace(RETURN_AGAIN, RETURN_ONCE);
     let text = text.replacen(ASYNC_HELPER, &format!("{ASYNC_HELPER}{TRY_SDK_ASYNC}"), 1);
     let text = format!("{text}\nglobalThis.glomersPlaces = {};\n", serde_json::to_string(&places)?);

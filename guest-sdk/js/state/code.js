@@ -1,0 +1,75 @@
+/* What the build tells the SDK about the plugin's code: its top-level names and its object literals. A unit test has no build. */
+import { literalsOf } from './syntax.js';
+
+/** A top-level object with more members is data, and not a group of constants. */
+const MAX_CONSTANTS = 64;
+
+/** Matches all code that can give an object a getter, a hidden property or a symbol as a key. */
+const UNUSUAL_PROPERTY = /\b[gs]et [^\n(]+\(|definePropert|__define[GS]etter|\bSymbol\b|Object\.create\((?!null\))/;
+
+export const pluginCode = {
+  isKnown: false,
+  /** If this is false, saving skips a check that would double its time. */
+  mayHaveUnusualProperties: true,
+  /** @type {Map<string, any>} The top-level values and their members, by names such as `NONE` and `Role.LEADER`. */
+  constants: new Map(),
+  /** @type {import('./syntax.js').Template[]} */
+  literals: [],
+  /** @type {Set<string>} The properties that an assignment may add to an object. */
+  assigned: new Set(),
+};
+
+/**
+ * @param {string} source the author's modules
+ * @param {boolean} isWhole whether the plugin has no other code, such as a package
+ * @param {Record<string, any>} values
+ * @param {(value: unknown) => boolean} isState
+ * @returns {void}
+ */
+export function readCode(source, isWhole, values, isState) {
+  pluginCode.isKnown = true;
+  pluginCode.mayHaveUnusualProperties = !isWhole || UNUSUAL_PROPERTY.test(source);
+  pluginCode.literals = literalsOf(source);
+  pluginCode.assigned = new Set(Array.from(source.matchAll(/\.([\w$]+) [?|]{0,2}= /g), (match) => match[1]));
+  pluginCode.constants = new Map(Object.entries(values));
+  for (const [name, value] of Object.entries(values)) {
+    const keys = Object(value) === value && !isState(value) && !ArrayBuffer.isView(value) ? Object.keys(value) : [];
+    if (keys.length > MAX_CONSTANTS) continue;
+    for (const key of keys) pluginCode.constants.set(`${name}.${key}`, Object.getOwnPropertyDescriptor(value, key).value);
+  }
+}
+
+/** Only constants and classes, which begin with a capital, mean the same for every object and at every time. */
+const constantScope = new Proxy({}, {
+  has: () => true,
+  get(_, name) {
+    if (typeof name !== 'string' || name === 'undefined') return undefined;
+    if (/^[A-Z]/.test(name) && pluginCode.constants.has(name)) return pluginCode.constants.get(name);
+    if (/^[A-Z]/.test(name) && name in globalThis) return globalThis[name];
+    throw new ReferenceError(name);
+  },
+  set(_, name) {
+    throw new ReferenceError(String(name));
+  },
+});
+
+/** @type {Map<string, Function>} */
+const compiledCode = new Map();
+
+/**
+ * Evaluates a field's initializer, unless it depends on an argument, on the object or on a variable.
+ * @param {import('./syntax.js').Initializer | undefined} initializer
+ * @returns {{ value: unknown } | undefined}
+ */
+export function constantValue(initializer) {
+  const code = initializer?.code;
+  try {
+    if (!compiledCode.has(code)) {
+      if (code === undefined || /\b(?:this|function)\b|=>|\) \{|\+\+|--/.test(code)) return undefined;
+      compiledCode.set(code, new Function('scope', `with (scope) return (${code});`));
+    }
+    return { value: compiledCode.get(code)(constantScope) };
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,247 @@
+/*
+ * The state that `node.state` declares. A swap refills the declared containers, so a variable that refers to one stays valid.
+ */
+import { log } from '../console.js';
+import { fill } from '../defaults.js';
+import { fieldsOf, nameOf, placesOf, valueAt } from '../fields.js';
+import { linKv, lwwKv, seqKv } from '../kv.js';
+import { node } from '../node.js';
+import { pluginCode, readCode } from './code.js';
+import { StateDecoder, outlineOf } from './decoder.js';
+import { StateEdits } from './edits.js';
+import { EXCLUDE_ADVICE, encodeState } from './encoder.js';
+import { LEAVES, classOf, classes, findClass, hasElements, hasFields, hasMembers, kindOf, refill, replaceMembers, stepTo, withKind } from './kinds.js';
+import { pack } from './packing.js';
+
+/** @typedef {import('../fields.js').Field} Field */
+/** @typedef {import('./encoder.js').Type} Type */
+
+/**
+ * What travels behind the JSON. wit/state.md describes each member.
+ * @typedef {{ type: number, table: Type[], kinds: Record<string, string>, replaced: string[], format?: number, rows?: Type[],
+ *   root?: number, references?: import('./packing.js').Packed, classes?: Record<string, Record<string, string>>,
+ *   literals?: Record<string, string>[], losses?: string[], caveat?: string }} Types
+ */
+
+/** A reader of format 1 refuses this table, and quotes its kind. */
+const NEWER_FORMAT = { type: 1, table: /** @type {Type[]} */ ([[''], ['a newer SDK (run `host new .` to update this one)']]) };
+
+/** The number of objects and functions of the initial state that are recorded. More than that are data from the disk. */
+const MAX_ORIGINS = 2000;
+
+const MAX_LOSSES = 10;
+
+export class DeclaredState {
+  /** @type {string[]} The warnings of the latest `encode`. */
+  latestWarnings = [];
+  /** @type {{ field: Field, name: string, value: any, kind: string }[]} The declared values that need a type, innermost first. */
+  #declared;
+  /** @type {Map<unknown, string>} */
+  #origins = new Map();
+  /** @type {string[][]} */
+  #excluded;
+
+  /**
+   * @param {object} root
+   * @param {any[]} listed classes, or example instances
+   * @param {string[]} excluded
+   */
+  constructor(root, listed, excluded) {
+    if (!Array.isArray(excluded) || excluded.some((path) => typeof path !== 'string')) {
+      throw new TypeError("the option `exclude` of node.state needs a list of paths, as in ['cache', 'peers.*.timer']");
+    }
+    for (const it of listed) listClass(typeof it === 'function' ? it.prototype : Object.getPrototypeOf(it), typeof it === 'function' ? undefined : it);
+    if (!hasFields(kindOf(root))) throw new TypeError('node.state needs an object with fields, as in node.state({ values: new Set() })');
+    this.root = root;
+    /** The fields of the declaration, without those that `init` adds. */
+    this.fields = fieldsOf(root).filter((field) => !field.includes(null));
+    this.#excluded = excluded.map((path) => path.split('.'));
+    this.#declared = this.fields.toReversed()
+      .map((field) => ({ field, name: nameOf(field), value: valueAt(root, field), kind: kindOf(valueAt(root, field)) }))
+      .filter(({ kind }) => hasFields(kind) || hasElements(kind) || (kind in LEAVES && kind !== 'number' && kind !== 'undefined'));
+    this.recordOrigins();
+    Reflect.set(globalThis, 'glomersReadCode', this.#readCode.bind(this));
+  }
+
+  /** @type {(source: string, isWhole: boolean, values: Record<string, any>) => void} The build calls this after the top level. */
+  #readCode(source, isWhole, values) {
+    readCode(source, isWhole, values, (value) => value === this.root || this.#declared.some((it) => it.value === value));
+    for (const [name, value] of Object.entries(values)) if (typeof value === 'function' && /^[A-Z]/.test(name)) listClass(value.prototype);
+  }
+
+  /** @returns {void} Records where the functions and objects of the initial state are. */
+  recordOrigins() {
+    this.#origins = new Map([[this.root, 'state']]);
+    for (const [value, path] of /** @type {Map<any, string>} */ (this.#origins)) {
+      const kind = kindOf(value);
+      if (!hasMembers(kind) || this.#origins.size + (hasElements(kind) ? (value.size ?? value.length) : Object.keys(value).length) > MAX_ORIGINS) continue;
+      listClass(Object.getPrototypeOf(value));
+      replaceMembers(value, (member, key) => {
+        if (!this.#origins.has(member)) this.#origins.set(member, path + stepTo(value, key));
+        return member;
+      });
+    }
+  }
+
+  /** @type {(state: object) => import('./encoder.js').Context} */
+  #context(state) {
+    const declared = new Set([this.root, ...this.#declared.filter(({ field, value }) => valueAt(this.root, field) === value).map((it) => it.value)]);
+    const handles = Object.entries({ node, linKv, seqKv, lwwKv, console });
+    const names = new Map();
+    for (const [name, value] of [...handles.map(([key, handle]) => [`glomers:${key}`, handle]), ...pluginCode.constants]) {
+      const isRefilled = value === this.root || (declared.has(value) && !Object.isFrozen(value) && !/^[A-Z].*\./.test(name));
+      if ((Object(value) === value || typeof value === 'symbol') && !isRefilled && !names.has(value)) names.set(value, name);
+    }
+    return { names, declared, origins: this.#origins, handles: new Set(handles.map(([, handle]) => handle)), excluded: this.#excludedIn(state) };
+  }
+
+  /** @type {(state: object) => Map<unknown, Set<string>>} */
+  #excludedIn(state) {
+    const excluded = new Map();
+    for (const path of this.#excluded) {
+      const base = path.length === 2 && findClass(`class ${path[0]}`)?.prototype;
+      const holders = base
+        ? Array.from(classes.values(), (it) => it.prototype).filter((it) => it === base || it instanceof base.constructor)
+        : placesOf(state, path.slice(0, -1).map((step) => (step === '*' ? null : step))).map(({ value }) => Object(value));
+      for (const holder of holders) excluded.set(holder, (excluded.get(holder) ?? new Set()).add(path.at(-1)));
+    }
+    for (const [holder, names] of excluded) excluded.get(Object.getPrototypeOf(holder))?.forEach(names.add, names);
+    return excluded;
+  }
+
+  /** @returns {{ json: unknown, types: Types }} */
+  encode() {
+    const { json, type, table, needsFormat2, references, warnings, losses, caveat } = encodeState(this.root, this.#context(this.root));
+    this.latestWarnings = [...warnings.values()];
+    const used = table.map(([kind]) => kind).filter(classes.has, classes);
+    const types = {
+      ...(needsFormat2 ? { ...NEWER_FORMAT, root: type, rows: table, references: pack(references), losses, caveat } : { type, table }),
+      kinds: Object.fromEntries(this.#declared.map(({ name, kind }) => [name, kind])),
+      replaced: this.#declared.filter(({ field, value }) => valueAt(this.root, field) !== value).map(({ name }) => name),
+      format: 2,
+      classes: Object.fromEntries(used.map((kind) => [kind, outlineOf(classes.get(kind).fields)])),
+      literals: pluginCode.literals.map(outlineOf),
+    };
+    return { json, types };
+  }
+
+  /** @returns {string[]} Describes the values that a swap cannot keep. */
+  warnings() {
+    this.encode();
+    return this.latestWarnings;
+  }
+
+  /**
+   * Replaces the state with a saved one.
+   * @param {unknown} json
+   * @param {Types | undefined} types without them, each field gets the kind of its initial value
+   * @param {((saved: any) => any) | undefined} convert
+   * @param {(saved: any) => { removed: Field[], defaults: import('../defaults.js').Default[] }} compareFields
+   * @returns {string[]} the losses
+   */
+  load(json, types, convert, compareFields) {
+    this.recordOrigins();
+    const reusable = this.#declared.filter(({ field, name, value, kind }) => {
+      // Without types, it is unknown whether two fields still share their declared container.
+      const isDoubtful = (!types || convert) && this.#declared.some((other) => other.value === value && other.name !== name);
+      return !(kind in LEAVES) && !isDoubtful && !Object.isFrozen(value) && valueAt(this.root, field) === value && !types?.replaced.includes(name);
+    });
+    // Filling a large set directly saves building it twice.
+    const direct = reusable.filter(({ field, value, kind }) => {
+      const isPlainField = field.length === 1 && !this.#excluded.some(([name]) => name === field[0] || findClass(`class ${name}`));
+      return !convert && isPlainField && hasElements(kind) && value.size === 0 && reusable.filter((it) => it.value === value).length === 1;
+    });
+    const decoder = new StateDecoder(types ?? {});
+    const decoded = decoder.decode(json, types?.root ?? types?.type ?? 0, Object.fromEntries(direct.map((it) => [it.field[0], it.value])));
+    const saved = convert ? this.#converted(decoded, convert) : this.#withFields(decoded);
+    const edits = new StateEdits(decoder, types ?? {}, this.#context(saved), convert !== undefined);
+    const { removed, defaults } = compareFields(saved);
+    for (const field of removed) {
+      const marker = decoder.markers.get(valueAt(saved, field));
+      if (marker?.role === 'data' && !convert) edits.lose(nameOf(field), ` is ${marker.description}, which a swap cannot keep: ${EXCLUDE_ADVICE}`);
+      Reflect.deleteProperty(Object(valueAt(saved, field.slice(0, -1))), field.at(-1));
+    }
+    const added = fill(saved, defaults);
+    if (!convert) this.#checkScalars(saved, types?.kinds ?? {}, edits);
+    edits.apply(saved, this.root, added.some(({ value }) => Object(value) === value));
+    this.#refillDeclared(saved, reusable, convert ? undefined : types?.kinds, edits, new Set(decoder.anchors));
+    if (saved !== this.root) refill(this.root, saved);
+    edits.replacements.set(saved, this.root);
+    // The members of a converted state may still refer to its old root.
+    if (decoder.anchors[0] === decoded) edits.replacements.set(decoded, this.root);
+    edits.relink(this.root, new Set([node.peers, node.nodes, ...this.#declared.map(({ value }) => value)]));
+    // Go saves an empty slice or map as null.
+    for (const { field, value, kind } of types || convert ? [] : reusable) {
+      if (field.length === 1 && valueAt(this.root, field) === null) Reflect.set(this.root, field[0], refill(value, hasFields(kind) ? {} : []));
+    }
+    return [...(types?.losses ?? []), ...edits.losses.values()].slice(0, MAX_LOSSES);
+  }
+
+  /** @type {(decoded: any, convert: (saved: any) => any) => any} */
+  #converted(decoded, convert) {
+    const kept = Object.keys(this.root).filter((name) => valueAt(decoded, [name]) !== undefined && typeof decoded[name] !== 'symbol');
+    const saved = this.#withFields(convert(decoded));
+    const reset = kept.filter((name) => !Object.hasOwn(saved, name)).map((name) => nameOf([name]));
+    if (reset.length > 0) log('warn', `\`convert\` leaves out ${reset.join(', ')}, so the swap resets that; pass the other fields on with \`...rest\``);
+    return saved;
+  }
+
+  /** @type {(saved: object, kinds: Record<string, string>, edits: StateEdits) => void} Finds the fields that have become scalars. */
+  #checkScalars(saved, kinds, edits) {
+    for (const field of this.fields) {
+      const [name, value, kind] = [nameOf(field), valueAt(saved, field), typeof valueAt(this.root, field)];
+      if (!kinds[name] || kinds[name] !== kindOf(value) || !['number', 'string', 'boolean'].includes(kind) || this.#declared.some((it) => it.name === name)) continue;
+      if (kind === 'number' && typeof value === 'bigint' && Number.isSafeInteger(Number(value))) valueAt(saved, field.slice(0, -1))[field.at(-1)] = Number(value);
+      else edits.lose(name, ` was saved as ${kinds[name]}, and is now declared as ${kind}: increase the version, and add \`convert\``);
+    }
+  }
+
+  /**
+   * Gives each declared field its kind, and moves its contents into the declared container.
+   * @param {object} saved
+   * @param {object[]} reusable
+   * @param {Record<string, string> | undefined} kinds those that the predecessor declared
+   * @param {StateEdits} edits
+   * @param {Set<unknown>} shared
+   * @returns {void}
+   */
+  #refillDeclared(saved, reusable, kinds, edits, shared) {
+    const refilled = new Set();
+    const textOf = (/** @type {object} */ value) => JSON.stringify(encodeState(value, this.#context(saved)).json);
+    for (const declared of this.#declared) {
+      const { field, name, kind } = declared;
+      const loaded = valueAt(saved, field);
+      if (loaded === undefined || loaded === null || loaded === declared.value || refilled.has(loaded)) continue;
+      if (shared.has(loaded) && kindOf(edits.replacements.get(loaded)) === kind) continue;
+      // Format 1 lists three levels.
+      const isRetyped = kinds?.[name] !== kind && !(kinds && field.length > 3 && !kinds[name]);
+      let value = isRetyped ? withKind(loaded, kind, name) : loaded;
+      if (kindOf(value) === kind && reusable.includes(declared)) {
+        if (!refilled.has(declared.value)) value = refill(declared.value, value);
+        else if (textOf(value) === textOf(declared.value)) value = declared.value;
+        else edits.lose(name, ' now shares its container with another field, whose contents differ: increase the version, and add `convert`');
+        refilled.add(declared.value);
+      }
+      if (value !== loaded && typeof loaded === 'object') edits.replace(loaded, value, shared.has(loaded));
+      Reflect.set(Object(valueAt(saved, field.slice(0, -1))), field.at(-1), value);
+    }
+  }
+
+  /**
+   * A state with one field can take over from a plugin that saved only that value.
+   * @param {unknown} saved
+   * @returns {any}
+   */
+  #withFields(saved) {
+    if (hasFields(kindOf(saved))) return saved;
+    const names = Object.keys(this.root);
+    if (names.length !== 1) throw new Error('the saved state is not an object; increase the version, and add `convert`');
+    return { [names[0]]: saved };
+  }
+}
+
+/** @type {(prototype: object | undefined, example?: object) => void} */
+function listClass(prototype, example) {
+  const listed = prototype && classOf(prototype);
+  if (listed) Object.assign(listed, { isListed: true, example: example ?? listed.example });
+}

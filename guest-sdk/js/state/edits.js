@@ -1,0 +1,253 @@
+/*
+ * Fits a decoded state to this version: it adds the new fields of classes and literals, and replaces the markers. An object's
+ * *counterpart* is the object at the same place in this version's initial state.
+ */
+import { log, picture } from '../console.js';
+import { memberAt, stepsOf } from '../fields.js';
+import { constantValue, pluginCode } from './code.js';
+import { StateDecoder } from './decoder.js';
+import { EXCLUDE_ADVICE, encodeState } from './encoder.js';
+import { classes, hasFields, hasMembers, isAccessor, kindOf, refill, replaceMembers, setField, stepTo, withKind } from './kinds.js';
+import { literalEdits, literalFor } from './literals.js';
+
+/** @typedef {import('./syntax.js').Template} Template */
+
+const CONVERT_ADVICE = 'increase the version and add `convert`';
+
+/** @type {(saved: any, initial: any) => Map<any, any>} */
+function counterpartsOf(saved, initial) {
+  const pairs = new Map([[saved, initial]]);
+  for (const [value, counterpart] of pairs) {
+    for (const step of stepsOf(counterpart)) {
+      const [member, other] = [memberAt(value, step), memberAt(counterpart, step)];
+      if (member !== other && hasMembers(kindOf(member)) && hasMembers(kindOf(other)) && !pairs.has(member)) pairs.set(member, other);
+    }
+  }
+  return pairs;
+}
+
+export class StateEdits {
+  /** @type {Map<string, string>} The first loss of each kind. */
+  losses = new Map();
+  /** @type {Map<any, any>} The objects that others have replaced. */
+  replacements = new Map();
+  /** @type {Map<any, any>} The objects whose contents must move to another one, which has a private method or is bound to a function. */
+  #moves = new Map();
+  /** @type {Map<any, any>} */
+  #counterparts = new Map();
+  /** @type {Set<string>} */
+  #logged = new Set();
+  #decoder;
+  #types;
+  #context;
+  #isConverted;
+  #editOf;
+
+  /**
+   * @param {StateDecoder} decoder
+   * @param {Partial<import('./declared.js').Types>} types
+   * @param {import('./encoder.js').Context} context
+   * @param {boolean} isConverted
+   */
+  constructor(decoder, types, context, isConverted) {
+    [this.#decoder, this.#types, this.#context, this.#isConverted] = [decoder, types, context, isConverted];
+    this.#editOf = literalEdits(types.literals);
+  }
+
+  /**
+   * @param {object} saved
+   * @param {object} root
+   * @param {boolean} hasNewObjects whether a new field holds an object, which may refer to other parts of the initial state
+   * @returns {void}
+   */
+  apply(saved, root, hasNewObjects) {
+    const { markers, outdated, names } = this.#decoder;
+    const { excluded, handles } = this.#context;
+    for (const [value, name] of names) this.#restoreConstant(value, name);
+    if (markers.size + outdated.size + excluded.size === 0 && !this.#editOf && !hasNewObjects) return;
+    this.#counterparts = counterpartsOf(saved, root);
+    const paths = new Map([[saved, 'state']]);
+    for (const [value, path] of paths) {
+      if (hasFields(kindOf(value))) this.#editRecord(value, path);
+      for (const name of excluded.get(value) ?? excluded.get(Object.getPrototypeOf(value)) ?? []) {
+        if (Object.hasOwn(value, name)) setField(value, name, this.#decoder.placeholder({ role: 'excluded' }));
+      }
+      replaceMembers(value, (member, key) => {
+        if (markers.has(member)) return this.#resolve(member, value, key, path + stepTo(value, key));
+        if (hasMembers(kindOf(member)) && !paths.has(member) && !handles.has(member)) paths.set(member, path.slice(0, 200) + stepTo(value, key));
+        return member;
+      });
+    }
+  }
+
+  /**
+   * Makes every reference lead to the object that is now in the state.
+   * @param {object} root
+   * @param {Set<unknown>} independent the initial objects that do not stand for the loaded ones at their places
+   * @returns {void}
+   */
+  relink(root, independent) {
+    const { replacements } = this;
+    for (const [value, target] of this.#moves) if (!replacements.has(value)) replacements.set(value, refill(target, value));
+    if (this.#decoder.anchors.length + this.#counterparts.size === 0) return;
+    const kept = new Set(replacements.values());
+    for (const [value, initial] of this.#counterparts) {
+      if (value === initial || kept.has(initial) || independent.has(initial) || this.#context.names.has(initial)) continue;
+      replacements.set(initial, value);
+    }
+    const containers = new Set([root]);
+    for (const container of containers) {
+      replaceMembers(container, (member) => {
+        const replaced = replacements.get(member) ?? member;
+        const result = replacements.get(replaced) ?? replaced;
+        if (hasMembers(kindOf(result)) && !this.#context.handles.has(result)) containers.add(result);
+        return result;
+      });
+    }
+  }
+
+  /**
+   * Records that a declared container has taken a value's contents. If `convert` has put one value into two fields, each gets a copy.
+   * @type {(value: object, container: object, isShared: boolean) => void}
+   */
+  replace(value, container, isShared) {
+    this.#moves.delete(value);
+    if (isShared || !this.#isConverted) this.replacements.set(value, container);
+  }
+
+  /** @type {(path: string, problem: string) => void} */
+  lose(path, problem) {
+    if (!this.losses.has(problem)) this.losses.set(problem, `${path}${problem}`);
+  }
+
+  /** @type {(level: string, path: string, text: string) => void} */
+  #logOnce(level, path, text) {
+    if (!this.#logged.has(text)) log(level, `${path}${text}`);
+    this.#logged.add(text);
+  }
+
+  /** @type {(value: object, name: string) => void} This keeps a comparison such as `role === Role.LEADER` true. */
+  #restoreConstant(value, name) {
+    const constant = pluginCode.constants.get(name);
+    if (kindOf(constant) === kindOf(value) && this.#textOf(constant) === this.#textOf(value)) {
+      for (const [part, own] of counterpartsOf(value, constant)) this.replacements.set(part, own);
+    } else if (/^[A-Z]/.test(name)) {
+      log('warn', `the state refers to ${name}, which has changed; it keeps a copy of the old value, ${picture(value).slice(0, 80)}`);
+    }
+  }
+
+  /** @type {(value: object) => string} */
+  #textOf(value) {
+    return JSON.stringify(encodeState(value, this.#context).json);
+  }
+
+  /** @type {(value: any, path: string) => void} */
+  #editRecord(value, path) {
+    const savedKind = this.#decoder.outdated.get(value);
+    const edit = !savedKind && kindOf(value) === 'Object' ? this.#editOf?.(value) : undefined;
+    if (savedKind) {
+      this.#editInstance(value, savedKind, path);
+    } else if (edit?.isCertain) {
+      this.#editFields(value, edit.old, edit.fields, path, 'its object literal');
+    } else if (edit) {
+      const name = [...edit.fields.keys()].find((field) => !Object.hasOwn(value, field));
+      if (name) this.#logOnce('warn', path, ` lacks the field \`${name}\`, which a similar object literal has gained; if it needs that, ${CONVERT_ADVICE}`);
+    }
+  }
+
+  /** @type {(value: any, savedKind: string, path: string) => void} */
+  #editInstance(value, savedKind, path) {
+    const counterpart = this.#counterparts.get(value);
+    if (kindOf(value) === 'Object') {
+      if (hasFields(kindOf(counterpart))) Object.setPrototypeOf(value, Object.getPrototypeOf(counterpart));
+      else this.lose(path, ` is an instance of ${savedKind}: list that class in the option \`classes\` of node.state, or ${CONVERT_ADVICE}`);
+    }
+    const kind = kindOf(value);
+    if (!classes.has(kind)) return;
+    const { fields, privateField, privateMethod, prototype } = classes.get(kind);
+    // Format 1 does not list the fields of a class.
+    const old = this.#types.classes?.[savedKind] ?? Object.fromEntries(Object.keys(value).filter((name) => !pluginCode.assigned.has(name)).map((name) => [name, '']));
+    this.#editFields(value, old, fields, path, kind);
+    if (!(privateField ?? privateMethod) || this.#moveToCounterpart(value)) return;
+    this.lose(path, ` cannot get the private member ${privateField ?? privateMethod} of ${kind} without its constructor: remove the \`#\``);
+    try {
+      // This instance serves only if the swap is forced.
+      this.#moves.set(value, new prototype.constructor());
+    } catch {
+      // The constructor needs arguments.
+    }
+  }
+
+  /** @type {(value: object) => boolean} */
+  #moveToCounterpart(value) {
+    const counterpart = this.#counterparts.get(value);
+    const isPossible = kindOf(counterpart) === kindOf(value) && !Object.isFrozen(counterpart);
+    if (isPossible) this.#moves.set(value, counterpart);
+    return isPossible;
+  }
+
+  /** @type {(value: any, old: Record<string, string>, fields: Template, path: string, owner: string) => void} */
+  #editFields(value, old, fields, path, owner) {
+    const removed = Object.keys(old).filter((name) => !fields.has(name) && Object.hasOwn(value, name));
+    for (const name of removed) if (this.#decoder.markers.has(value[name]) && this.#decoder.markers.get(value[name]).role !== 'data') delete value[name];
+    const stray = !this.#isConverted && removed.find((name) => Object.hasOwn(value, name));
+    for (const [name, initializer] of fields) {
+      if (Object.hasOwn(old, name)) {
+        if (initializer.kind && initializer.kind !== old[name] && kindOf(value[name]) === old[name]) this.#retype(value, name, initializer.kind, path);
+        continue;
+      }
+      if (Object.hasOwn(value, name)) continue;
+      if (stray) this.lose(path, `.${stray} is no longer a field of ${owner}, and \`${name}\` is new: keep the old field, or ${CONVERT_ADVICE}`);
+      const initial = this.#initialValue(value, name, initializer);
+      if (initial) {
+        setField(value, name, initial.value);
+        if (!stray) this.#logOnce('info', path, `.${name} is new, and gets the initial value of ${owner}`);
+      } else if (this.#types.format === undefined && initializer.code === undefined) {
+        this.#logOnce('warn', path, ` lacks the field \`${name}\` of ${owner}; if it needs that, ${CONVERT_ADVICE}`);
+      } else if (!(this.#context.excluded.get(value) ?? this.#context.excluded.get(Object.getPrototypeOf(value)))?.has(name)) {
+        const example = classes.has(owner) ? 'put an example instance into the option `classes`, ' : '';
+        this.lose(path, `.${name} is new in ${owner}, and has no constant initial value: give it one, ${example}or increase the version and set it in \`convert\``);
+      }
+    }
+  }
+
+  /** @type {(holder: any, name: string, kind: string, path: string) => void} */
+  #retype(holder, name, kind, path) {
+    const value = holder[name];
+    if (!this.replacements.has(value)) this.replacements.set(value, withKind(value, kind, `${path}.${name}`));
+    holder[name] = this.replacements.get(value);
+  }
+
+  /** @type {(holder: object, name: string, initializer: import('./syntax.js').Initializer | undefined) => { value: unknown } | undefined} */
+  #initialValue(holder, name, initializer) {
+    const counterpart = this.#counterparts.get(holder);
+    if (counterpart && Object.hasOwn(counterpart, name)) {
+      if (typeof counterpart[name] === 'function') this.#moveToCounterpart(holder);
+      return { value: counterpart[name] };
+    }
+    const example = classes.get(kindOf(holder))?.example;
+    if (!example || !Object.hasOwn(example, name)) return constantValue(initializer);
+    const { json, type, table, references } = encodeState([example[name]], this.#context);
+    const decoder = new StateDecoder({ table, references });
+    const [value] = decoder.decode(JSON.parse(JSON.stringify(json)), type);
+    return decoder.markers.size === 0 ? { value } : constantValue(initializer);
+  }
+
+  /** @type {(placeholder: symbol, holder: any, key: any, path: string) => unknown} */
+  #resolve(placeholder, holder, key, path) {
+    const { description, role, name, origin } = this.#decoder.markers.get(placeholder);
+    const counterpart = this.#counterparts.get(holder);
+    const initial = counterpart instanceof Map ? counterpart.get(key) : counterpart?.[key];
+    if (this.replacements.has(holder) && kindOf(this.replacements.get(holder)) === kindOf(holder)) return undefined;
+    if (origin && counterpart && this.#context.origins.get(isAccessor(counterpart, key) ? counterpart : initial) === origin) {
+      // The function may be bound to its object.
+      this.#moveToCounterpart(holder);
+      return initial;
+    }
+    if (name && pluginCode.constants.has(name)) return pluginCode.constants.get(name);
+    for (const handle of this.#context.handles) if (this.#context.names.get(handle) === name) return handle;
+    if (role !== 'excluded') this.lose(path, ` is ${description}, which a swap cannot keep: ${EXCLUDE_ADVICE}`);
+    if (!hasFields(kindOf(holder))) return initial;
+    return this.#initialValue(holder, key, (classes.get(kindOf(holder))?.fields ?? literalFor(holder))?.get(key))?.value;
+  }
+}

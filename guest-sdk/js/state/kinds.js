@@ -1,0 +1,200 @@
+/* The kinds of values that a declared state can hold, and the operations that all containers share. */
+import { isRawJson } from '../fidelity.js';
+import { Message } from '../node.js';
+import { membersOfClass } from './syntax.js';
+
+/**
+ * A class of the plugin. `isListed` says whether a successor can find it without an instance.
+ * @typedef {{ prototype: any, fields: import('./syntax.js').Template, privateField?: string, privateMethod?: string,
+ *   isListed: boolean, example?: any }} Class
+ */
+
+const TYPED_ARRAYS = [
+  Uint8Array, Int8Array, Uint8ClampedArray, Uint16Array, Int16Array, Uint32Array, Int32Array, Float32Array, Float64Array, BigInt64Array, BigUint64Array,
+];
+
+/** @type {Map<unknown, string | undefined>} */
+const KINDS = new Map([Object, Array, Set, Map, Date, RegExp, ...TYPED_ARRAYS].map((type) => [type.prototype, type.name]));
+KINDS.set(null, 'Dictionary');
+
+/** @type {Map<string, Class>} By kind. */
+export const classes = new Map();
+
+/**
+ * For each kind without members, the conversions to JSON and back.
+ * @type {Record<string, [(value: any) => unknown, (json: any) => unknown]>}
+ */
+export const LEAVES = {
+  bigint: [String, BigInt],
+  number: [(number) => (number === 0 ? 0 : String(number)), (json) => (json === 0 ? -0 : Number(json))],
+  undefined: [() => null, () => undefined],
+  Date: [(date) => date.toJSON(), (json) => new Date(json ?? Number.NaN)],
+  RegExp: [({ source, flags, lastIndex }) => [source, flags, lastIndex], ([source, flags, lastIndex]) => Object.assign(RegExp(source, flags), { lastIndex })],
+};
+const elementToJson = (/** @type {unknown} */ it) => (Object.is(it, -0) ? '-0' : Number.isFinite(it) ? it : String(it));
+for (const type of /** @type {any[]} */ (TYPED_ARRAYS)) {
+  LEAVES[type.name] = [(array) => (/^[FB]/.test(type.name) ? Array.from(array, elementToJson) : [...array]), (json) => type.from(json)];
+}
+
+/** @type {(type: any) => string} esbuild adds an underscore to the name of a class that refers to itself. */
+export const className = (type) => String(type?.name ?? '').replace(/^_/, '');
+
+/** @type {(value: object) => boolean} Whether this is a promise or a timer, which every swap ends. */
+export const isTask = (value) => 'then' in value || 'unref' in value;
+
+/**
+ * Gives a class a kind, unless it extends a built-in class, whose data is not in fields.
+ * @param {any} prototype
+ * @returns {Class | undefined}
+ */
+export function classOf(prototype) {
+  if (KINDS.has(prototype) || prototype === Message.prototype) return classes.get(KINDS.get(prototype));
+  KINDS.set(prototype, undefined);
+  const members = [];
+  for (let base = prototype; base !== Object.prototype; base = Object.getPrototypeOf(base)) {
+    if (base?.constructor?.prototype !== base || /\[native code\]/.test(Function.prototype.toString.call(base.constructor))) return undefined;
+    members.unshift(membersOfClass(Function.prototype.toString.call(base.constructor)));
+  }
+  const kind = `class ${className(prototype.constructor)}`;
+  if (classes.has(kind) || isTask(prototype)) return undefined;
+  const fields = members.flatMap((it) => [...it.fields]);
+  KINDS.set(prototype, kind);
+  classes.set(kind, {
+    prototype,
+    fields: new Map(fields.filter(([name]) => name[0] !== '#')),
+    privateField: fields.find(([name]) => name[0] === '#')?.[0],
+    privateMethod: members.flatMap((it) => it.methods).find((name) => name[0] === '#'),
+    isListed: false,
+  });
+  return classes.get(kind);
+}
+
+/**
+ * This version's class for a saved kind. esbuild numbers a name that two modules have, and that number can change.
+ * @param {string} kind
+ * @returns {Class | undefined}
+ */
+export function findClass(kind) {
+  const alike = [...classes].filter(([own]) => own.replace(/\d$/, '') === kind.replace(/\d$/, ''));
+  return classes.get(kind) ?? (alike.length === 1 ? alike[0][1] : undefined);
+}
+
+/**
+ * The name of a value's kind, or `undefined` for an object that cannot be saved.
+ * @param {unknown} value
+ * @returns {string | undefined}
+ */
+export function kindOf(value) {
+  if (typeof value !== 'object' || value === null) return typeof value;
+  const prototype = Object.getPrototypeOf(value);
+  if (prototype === null && isRawJson(value)) return 'raw';
+  return KINDS.get(prototype) ?? (value instanceof Message ? 'Message' : classOf(prototype) && KINDS.get(prototype));
+}
+
+/** @type {(kind: string | undefined) => boolean} Whether values of this kind become JSON objects. */
+export const hasFields = (kind) => kind === 'Object' || kind === 'Dictionary' || classes.has(kind);
+
+/** @type {(kind: string | undefined) => boolean} */
+export const hasElements = (kind) => kind === 'Array' || kind === 'Set' || kind === 'Map';
+
+/** @type {(kind: string | undefined) => boolean} */
+export const hasMembers = (kind) => hasFields(kind) || hasElements(kind) || kind === 'Message';
+
+/**
+ * Creates a container from the elements, pairs or fields in `contents`.
+ * @param {string} kind
+ * @param {any} contents
+ * @returns {object}
+ */
+export function create(kind, contents) {
+  if (kind === 'Set') return new Set(contents);
+  if (kind === 'Map') return new Map(contents);
+  if (kind === 'Array') return [...contents];
+  return Object.setPrototypeOf(contents, kind === 'Dictionary' ? null : (classes.get(kind)?.prototype ?? Object.prototype));
+}
+
+/**
+ * Converts a value to the kind that its field is declared with.
+ * @param {any} value
+ * @param {string} kind
+ * @param {string} path
+ * @returns {unknown}
+ */
+export function withKind(value, kind, path) {
+  const own = kindOf(value);
+  if (own === kind) return value;
+  if (kind in LEAVES) return LEAVES[kind][1](own === 'raw' ? value.rawJSON : value);
+  const isList = hasElements(own) && (kind !== 'Map' || [...value].every((pair) => Array.isArray(pair) && pair.length === 2));
+  if (hasFields(kind) ? hasFields(own) : isList) return create(kind, value);
+  throw new Error(`${path} was saved as ${own}, and is now declared as ${kind}; increase the version, and add \`convert\``);
+}
+
+/** @type {(object: object, name: string, value: unknown) => boolean} An assignment could call a setter, or change the prototype. */
+export const setField = (object, name, value) => Reflect.defineProperty(object, name, { value, writable: true, enumerable: true, configurable: true });
+
+/** @type {(object: object, name: string) => boolean} */
+export const isAccessor = (object, name) => 'get' in (Object.getOwnPropertyDescriptor(object, name) ?? {});
+
+/**
+ * Replaces the contents of a container.
+ * @param {any} target
+ * @param {any} contents
+ * @returns {object}
+ */
+export function refill(target, contents) {
+  if (target instanceof Set) {
+    target.clear();
+    contents.forEach(target.add, target);
+  } else if (target instanceof Map) {
+    target.clear();
+    if (contents instanceof Map) for (const pair of contents) target.set(pair[0], pair[1]);
+    else for (let index = 0; index < contents.length; index++) target.set(contents[index][0], contents[index][1]);
+  } else if (Array.isArray(target)) {
+    target.length = 0;
+    Object.assign(target, contents).length = contents.length;
+  } else if (Object.getPrototypeOf(target) === Object.prototype && Object.keys(target).length === 0 && !Object.hasOwn(contents, '__proto__')) {
+    Object.assign(target, contents);
+  } else {
+    // A getter stays, and computes its value again.
+    for (const name of Object.keys(target)) Reflect.deleteProperty(isAccessor(target, name) ? contents : target, name);
+    // A sealed object accepts only the assignment.
+    for (const name of Object.keys(contents)) if (!setField(target, name, contents[name])) target[name] = contents[name];
+  }
+  return target;
+}
+
+/** @type {(container: unknown, key: any) => string} The last step of a member's path. */
+export function stepTo(container, key) {
+  if (container instanceof Map) return `.get(${Object(key) === key ? '…' : String(key).slice(0, 40)})`;
+  return Array.isArray(container) || container instanceof Set ? `[${key}]` : `.${key.slice(0, 40)}`;
+}
+
+/**
+ * Replaces each member of a container that is an object, a function or a symbol. The keys of a map count too.
+ * @param {any} container
+ * @param {(member: any, key: any) => unknown} change an entry of a set or a map is removed if this returns `undefined`
+ * @returns {void}
+ */
+export function replaceMembers(container, change) {
+  let isChanged = false;
+  const removed = {};
+  const changed = (/** @type {unknown} */ member, /** @type {unknown} */ key) => {
+    if (Object(member) !== member && typeof member !== 'symbol') return member;
+    const result = change(member, key);
+    isChanged ||= result !== member;
+    return result === undefined ? removed : result;
+  };
+  if (container instanceof Map) {
+    const pairs = Array.from(container, ([key, member]) => [changed(key, removed), changed(member, key)]);
+    if (isChanged) refill(container, pairs.filter((pair) => !pair.includes(removed)));
+  } else if (container instanceof Set) {
+    const elements = Array.from(container, changed);
+    if (isChanged) refill(container, elements.filter((element) => element !== removed));
+  } else {
+    for (const name of Object.keys(container)) {
+      isChanged = false;
+      const result = changed(Object.getOwnPropertyDescriptor(container, name).value, name);
+      if (isChanged) Reflect.set(container, name, result === removed ? undefined : result);
+    }
+  }
+}

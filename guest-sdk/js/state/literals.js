@@ -1,0 +1,74 @@
+/*
+ * Finds the object literals that an edit has changed. A record that a handler creates has no counterpart in the initial state, so
+ * its literal is its only declaration. A saved object belongs to the literal that has its names.
+ */
+import { pluginCode } from './code.js';
+import { outlineOf } from './decoder.js';
+
+/** @typedef {Record<string, string>} Outline */
+
+/**
+ * `isCertain` is false if another literal still creates objects with the old names.
+ * @typedef {{ old: Outline, fields: import('./syntax.js').Template, isCertain: boolean }} LiteralEdit
+ */
+
+/** @type {(outline: Outline) => string} */
+const signatureOf = (outline) => Object.entries(outline).sort().join(' ');
+
+/** @type {(one: object, other: object) => number} */
+const overlapOf = (one, other) => Object.keys(one).filter((name) => Object.hasOwn(other, name)).length;
+
+/** @type {(outline: object) => number} */
+const sizeOf = (outline) => Object.keys(outline).length;
+
+/**
+ * Returns a function that finds the edit of an object's literal, or `undefined` if no literal has changed.
+ * @param {Outline[] | undefined} inherited
+ * @returns {((object: object) => LiteralEdit | undefined) | undefined}
+ */
+export function literalEdits(inherited = []) {
+  const own = pluginCode.literals.map((fields) => ({ fields, outline: outlineOf(fields), signature: signatureOf(outlineOf(fields)) }));
+  const added = [...own];
+  const gone = inherited.filter((old) => {
+    const signature = signatureOf(old);
+    const index = added.findIndex((it) => it.signature === signature);
+    return index < 0 || !added.splice(index, 1);
+  });
+  /** @type {Map<string, LiteralEdit>} */
+  const edits = new Map();
+  for (const old of gone) {
+    const likeness = (/** @type {Outline} */ outline) => overlapOf(old, outline) - sizeOf(outline) / 1000;
+    const [best, ...others] = added.toSorted((one, other) => likeness(other.outline) - likeness(one.outline));
+    if (!best || (2 * overlapOf(old, best.outline) < sizeOf(old) && (gone.length !== added.length || sizeOf(old) !== sizeOf(best.outline)))) continue;
+    // If two literals disagree about a field, it has no initial value.
+    const rivals = others.filter(({ outline }) => overlapOf(old, outline) === overlapOf(old, best.outline));
+    const fields = new Map(Array.from(best.fields, ([name, it]) => [name, rivals.every((rival) => rival.fields.get(name)?.code === it.code) ? it : { kind: it.kind }]));
+    const keepsNames = (/** @type {Outline} */ outline) => sizeOf(outline) === sizeOf(old) && overlapOf(old, outline) === sizeOf(old);
+    edits.set(signatureOf(old), { old, fields, isCertain: !own.some((it) => !added.includes(it) && keepsNames(it.outline)) });
+  }
+  if (edits.size === 0) return undefined;
+  /** @type {Map<string, LiteralEdit | undefined>} */
+  const byNames = new Map();
+  return (object) => {
+    const key = Object.keys(object).join();
+    if (!byNames.has(key)) byNames.set(key, creatorsOf(object, inherited).map((old) => edits.get(signatureOf(old))).find(Boolean));
+    return byNames.get(key);
+  };
+}
+
+/**
+ * The largest literals that can have created an object, which assignments may have extended since.
+ * @param {object} object
+ * @param {Outline[]} outlines
+ * @returns {Outline[]}
+ */
+function creatorsOf(object, outlines) {
+  const names = Object.keys(object).filter((name) => !pluginCode.assigned.has(name));
+  const fitting = outlines.filter((outline) => overlapOf(outline, object) === sizeOf(outline) && names.every((name) => Object.hasOwn(outline, name)));
+  return fitting.filter((outline) => fitting.every((other) => sizeOf(other) <= sizeOf(outline)));
+}
+
+/** @type {(object: object) => import('./syntax.js').Template | undefined} This version's literal for an object. */
+export function literalFor(object) {
+  return pluginCode.literals.find((fields) => fields.size === sizeOf(object) && Object.keys(object).every(fields.has, fields));
+}
