@@ -2,54 +2,50 @@
 
 import dataclasses
 import json
+import sys
 from collections import Counter, deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from . import fidelity
-from .coercion import coerce_fields
-from .decoding import Decoder
-from .encoding import Encoder, Type, Unsavable, to_text
+from .defaults import compare_fields
+from .fields import fields_of, places_of
+from .log import logger
 from .migration import Migration, Refused
+from .state import graph, kinds, literals, sources, trailer
+from .state.coercion import Coercion
+from .state.decoding import Decoder
+from .state.encoding import Context, encode
+from .state.markers import marker_for
 
-_TAG = "python-types"
+_MAX_LOSSES = 10
 
-
-def _is_record(value: Any) -> bool:
-    return dataclasses.is_dataclass(type(value))
-
-
-def _containers(owner: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:
-    """The containers and dataclasses in the fields of a dataclass, innermost first."""
-    for field in dataclasses.fields(owner):
-        value: Any = getattr(owner, field.name, None)
-        if _is_record(value) and not value.__dataclass_params__.frozen:
-            yield from _containers(value, (*path, field.name))
-            yield (*path, field.name), value
-        elif isinstance(value, (list, set, dict, deque, bytearray)):
-            yield (*path, field.name), value
+_Path = tuple[str, ...]
 
 
-def _at(value: Any, path: tuple[str, ...]) -> Any:
+def _containers(owner: Any, path: _Path, seen: set[int]) -> Iterator[tuple[_Path, Any]]:
+    """The containers and records in the fields of a record, innermost first."""
+    seen.add(id(owner))
+    for name, value in kinds.attributes_of(owner).items():
+        kind: Any = type(value)
+        is_record = kinds.is_record(kind) and not kinds.is_frozen(kind)
+        if is_record and id(value) not in seen:
+            yield from _containers(value, (*path, name), seen)
+        if is_record or isinstance(value, (list, set, dict, deque, bytearray)):
+            yield (*path, name), value
+
+
+def _at(value: Any, path: _Path) -> Any:
     for name in path:
         value = getattr(value, name, None)
     return value
 
 
-def _refill(target: Any, source: Any) -> None:
-    if _is_record(target):
-        for name in getattr(source, "__dict__", None) or [field.name for field in dataclasses.fields(source)]:
-            object.__setattr__(target, name, getattr(source, name))
-    else:
-        target.clear()
-        (target.update if isinstance(target, (set, dict)) else target.extend)(source)
-
-
 class DeclaredState(Migration):
     """Takes the place of `on_save` and `on_load`."""
 
-    def __init__(self, root: Any, version: int, convert: Any) -> None:
-        if not _is_record(root):
+    def __init__(self, root: Any, version: int, convert: Any, exclude: Iterable[str] = ()) -> None:
+        if not dataclasses.is_dataclass(type(root)):
             raise TypeError(f"node.state needs a dataclass, as in `node.state(State())`, not {root!r}")
         for name, value in vars(type(root)).items():
             if isinstance(value, (list, set, dict, deque)) and not name.startswith("_") and name not in root.__dataclass_fields__:
@@ -57,58 +53,146 @@ class DeclaredState(Migration):
                 raise TypeError(f"{type(root).__name__}.{name} has no annotation, so it is not part of the state; write `{example}`")
         super().__init__(version, save=lambda: root, convert=convert)
         self.root = root
-        declared = dict(_containers(root, ()))
-        uses = Counter(map(id, declared.values()))
-        self._declared = {path: value for path, value in declared.items() if uses[id(value)] == 1}
+        self.latest_warnings: list[str] = []
+        """The warnings of the latest save."""
+        self._excluded = [path.split(".") for path in ([exclude] if isinstance(exclude, str) else exclude)]
+        self._declared = dict(_containers(root, (), set()))
+        self._declared_fields = fields_of(root)
+        self._enums: dict[str, dict[str, Any]] = {}
+        self._follows_format_1 = False
+
+    def _context(self) -> Context:
+        context = Context(enums=self._enums)
+        own = type(self.root).__module__
+        for module_name, module in (sources.modules or {own: sys.modules.get(own)}).items():
+            for name, value in getattr(module, "__dict__", {}).items():
+                kind: Any = type(value)
+                if value is not self.root and (name.isupper() if kinds.is_record(kind) else not isinstance(value, (type, tuple)) and marker_for(value).role == "code"):
+                    context.names.setdefault(id(value), f"{module_name}:{name}")
+        for *parents, name in self._excluded:
+            holders = [id(it) for _, it in places_of(self.root, [None if step == "*" else step for step in parents])]
+            for key in holders or [".".join(parents)]:
+                context.excluded.setdefault(key, set()).add(name)
+        return context
 
     def picture(self) -> str:
         """The state for reports."""
-        return to_text(Encoder().encode(self.root)[0])
+        return kinds.to_text(encode(self.root, dataclasses.replace(self._context(), enums={}) if self._excluded else Context()).form)
+
+    def warnings(self) -> list[str]:
+        """Describes the values that a swap cannot keep."""
+        return list(encode(self.root, self._context()).warnings.values())
 
     def saved(self, *, with_init_fields: bool) -> bytes:
-        encoder = Encoder()
-        try:
-            form, number = encoder.encode(self.root)
-        except Unsavable as error:
-            raise Refused(str(error)) from None
-        if encoder.problems:
-            raise Refused(f"{', '.join(encoder.problems.values())}; keep such a value outside the state, or make its class a dataclass")
-        return (to_text(form) + fidelity.line_of([_TAG, number, list(encoder.table), self._replaced()])).encode()
+        encoder = encode(self.root, self._context())
+        self.latest_warnings = list(encoder.warnings.values())
+        details = {
+            "fields": self.fields,
+            "initFields": self.init_fields if with_init_fields else None,
+            "literals": list(map(literals.outline_of, sources.literals)),
+        }
+        return (kinds.to_text(encoder.form) + trailer.write(encoder, self._replaced(), details, follows_format_1=self._follows_format_1)).encode()
 
-    def _replaced(self) -> list[tuple[str, ...]]:
+    def _replaced(self) -> list[_Path]:
         """The fields that no longer hold their declared containers."""
         return [path for path, value in self._declared.items() if _at(self.root, path) is not value]
 
     def prepare(self) -> Any:
-        return self.root
+        return self.record_fields()
 
     def take_over(self, saved: bytes, version: int, initial: Any, *, with_defaults: bool) -> None:
-        tag, *types = fidelity.last_line_of(saved) or [None]
-        number, table, replaced = types if tag == _TAG else (0, [], [])
-        replaced = [*map(tuple, replaced), *self._replaced()]
         try:
-            fields = self._fields(json.loads(saved), number, [Type(*row) for row in table], version)
-        except Unsavable as error:
+            losses = self._take_over(saved, version)
+        except kinds.Unsavable as error:
             raise Refused(str(error)) from None
-        for name, value in fields.items():
-            object.__setattr__(self.root, name, value)
-        for path, container in self._declared.items():
-            value = _at(self.root, path)
-            if value is not container and type(value) is type(container) and path not in replaced:
-                _refill(container, value)
-                object.__setattr__(_at(self.root, path[:-1]), path[-1], container)
-        # An annotation such as `dict` does not say what `on_load` used to rebuild.
-        notes = fidelity.attached_to(saved)[0] if version == self.version else []
-        if lost := [fidelity.describe_loss(note) for note in notes if fidelity.is_lost(fields, note)]:
-            self.loss = f"{'; '.join(lost)}. With node.state, annotate the field with its full type instead"
+        self.loss = "; ".join(losses[:_MAX_LOSSES])
 
-    def _fields(self, form: Any, number: int, table: list[Type], version: int) -> dict[str, Any]:
+    def _take_over(self, saved: bytes, version: int) -> list[str]:
+        types, context, is_converted = trailer.read(saved), self._context(), version != self.version
+        notes, old_fields, old_init_fields = fidelity.attached_to(saved)
+        inherited = types.get("fields", old_fields), types.get("initFields", old_init_fields)
+        defaults, renames = compare_fields(inherited, (self.fields, self.init_fields), self.root, self._declared_fields if "format" in types else [])
+        self._follows_format_1 = "format" not in types
+        reusable = self._reusable(types, context, is_converted=is_converted)
+
+        decoder = Decoder(types, context, self._excluded, builds_classes=not is_converted)
+        fields = self._fields(json.loads(saved), types, decoder, version)
+        # The saved order decides which reference to a shared object comes first.
+        for name in fields:
+            getattr(self.root, "__dict__", {}).pop(name, None)
+        added = dict(getattr(self.root, "__dict__", {}))
+        getattr(self.root, "__dict__", {}).clear()
+        kinds.set_attributes(self.root, fields | added)
+        defaults.fill(self.root)
+        literals.apply_edits(self.root, types.get("literals", []), decoder.coercion, decoder.lose, is_converted=is_converted)
+        self._enums.update(decoder.coercion.enums)
+        self._link(decoder, reusable, context, has_new_objects=any(type(it) not in kinds.SCALARS for it in [*added.values(), *(it for _, it in defaults.values)]))
+
+        for name, path in encode(self.root, self._context()).unbuilt.items() if decoder.unbuilt else ():
+            decoder.lose(path, f" was an instance of {name}, which this version lacks: annotate its field with the new class, or increase the version and add on_convert")
+        losses = list(decoder.losses.values())
+        if not is_converted and renames.is_needed() and (rename := renames.first_rename(self.root)):
+            losses.append(rename)
+        # An annotation such as `dict` does not say what `on_load` used to rebuild.
+        if lost := [fidelity.describe_loss(note) for note in notes if not is_converted and fidelity.is_lost(fields, note)]:
+            losses.append(f"{'; '.join(lost)}. With node.state, annotate the field with its full type instead")
+        return losses
+
+    def _reusable(self, types: dict[str, Any], context: Context, *, is_converted: bool) -> dict[_Path, Any]:
+        """The declared containers that both versions still hold. Only format 2 says whether two fields still share one."""
+        replaced, uses = [*map(tuple, types["replaced"]), *self._replaced()], Counter(map(id, self._declared.values()))
+        knows_sharing = "format" in types and not is_converted
+        candidates = {path: it for path, it in self._declared.items() if path not in replaced and (knows_sharing or uses[id(it)] == 1)}
+        return {path: it for path, it in candidates.items() if id(it) not in context.names and it is not self.root}
+
+    def _link(self, decoder: Decoder, reusable: dict[_Path, Any], context: Context, *, has_new_objects: bool) -> None:
+        """Moves the loaded contents into the declared containers, and makes every reference lead to the object that is in the state."""
+        # `emptied` keeps the replaced objects alive, so that no other gets their IDs.
+        replacements, refilled, emptied = decoder.coercion.replacements, set(), []
+        if replacements:
+            deque(graph.walk(self.root, replacements), 0)
+        for path, container in reusable.items():
+            value = _at(self.root, path)
+            is_placed = id(value) in refilled or replacements.get(id(value), value) is not value
+            if value is container or is_placed or type(value) is not type(container) or id(value) in context.names:
+                continue
+            if id(container) not in refilled:
+                graph.refill(container, value)
+            elif encode(value, context).form != encode(container, context).form:
+                decoder.lose(f"state.{'.'.join(path)}", " now shares its container with another field, whose contents differ: increase the version, and add on_convert")
+                continue
+            refilled.add(id(container))
+            emptied.append(value)
+            replacements[id(value)] = container
+            object.__setattr__(_at(self.root, path[:-1]), path[-1], container)
+        if has_new_objects or decoder.has_taken_objects:
+            replacements |= self._counterparts(decoder.counterparts, {*map(id, self._declared.values()), *context.names})
+        elif not decoder.anchors:
+            return
+        deque(graph.walk(self.root, replacements), 0)
+
+    @staticmethod
+    def _counterparts(pairs: list[tuple[Any, Any]], independent: set[int]) -> dict[int, Any]:
+        """For each mutable object of the initial state, the loaded one at its place. `node.peers` stays what it is."""
+        node = sys.modules[f"{__package__}.node"].node
+        independent |= {id(it) for it in vars(node).values()} | {id(it) for own in sources.modules.values() for it in vars(own).values()}
+        found: dict[int, Any] = {}
+        for initial, loaded in pairs:
+            kind: Any = type(initial)
+            is_mutable = isinstance(initial, (list, set, dict, deque)) or (kinds.is_record(kind) and not kinds.is_frozen(kind))
+            if is_mutable and initial is not loaded and id(initial) not in independent:
+                found.setdefault(id(initial), loaded)
+        return found
+
+    def _fields(self, form: Any, types: dict[str, Any], decoder: Decoder, version: int) -> dict[str, Any]:
         kind = type(self.root)
-        if table:
-            form = Decoder(table, builds_classes=version == self.version).fields(form, table[number], kind, self.root, "state")
+        if types["rows"]:
+            form = decoder.root_fields(form, types["root"], self.root)
             if version == self.version:
                 return form
-        state, names = self._current(form, version), [field.name for field in dataclasses.fields(kind)]
+        names = [field.name for field in dataclasses.fields(kind)]
+        kept = [name for name in names if isinstance(form, dict) and name in form and [name] not in self._excluded]
+        state = self._current(form, version)
         if isinstance(state, kind):
             state = {name: getattr(state, name) for name in names}
         elif not isinstance(state, dict):
@@ -116,4 +200,8 @@ class DeclaredState(Migration):
             if len(names) != 1:
                 raise Refused("the saved state is not a dict; increase the version, and add on_convert")
             state = {names[0]: state}
-        return coerce_fields(state, kind, self.root, "state")
+        if reset := [f"state.{name}" for name in kept if name not in state]:
+            logger.warning("on_convert leaves out %s, so the swap resets that; pass the other fields on with `**saved`", ", ".join(reset))
+        # JavaScript saves a BigInt as a string.
+        coercion = Coercion(frozenset({"str"})) if types.get("hasBigInts") else decoder.coercion
+        return coercion.fields(state, kind, self.root, "state")

@@ -6,7 +6,11 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
-from .fields import MISSING, Field, value_at
+from . import fields
+from .fields import Field, RenameCheck, value_at
+
+FieldLists = tuple[list[Field], list[Field] | None]
+"""A version's fields at its start, and those that its `on_init` adds."""
 
 
 class Saved(dict[str, Any]):
@@ -22,15 +26,10 @@ class Saved(dict[str, Any]):
 
 
 class Defaults:
-    """The new fields. A nested dict in which the predecessor had no fields is a collection, and gets no entries."""
+    """The new fields, with their initial values."""
 
-    def __init__(self, inherited: list[Field], own: list[Field], initial: Any) -> None:
-        known = {tuple(field) for field in inherited}
-        records = {(), *(field[:-1] for field in known)}
-        added = [field for field in own if tuple(field) not in known and tuple(field[:-1]) in records]
-        self.values: list[tuple[Field, Any]] = [
-            (field, value) for field in added if (value := value_at(initial, field)) is not MISSING
-        ]
+    def __init__(self, added: list[Field], initial: Any) -> None:
+        self.values: list[tuple[Field, Any]] = [place for field in added for place in fields.places_of(initial, field)]
 
     @contextmanager
     def offered_in(self, state: Any, as_saved: Callable[[Field, Any], Any]) -> Iterator[Any]:
@@ -38,6 +37,8 @@ class Defaults:
         root = {"state": state}
         parents: list[Saved] = []
         for field, value in self.values:
+            if not all(isinstance(step, str) for step in field):
+                continue
             *above, parent, name = ["state", *field]
             holder = value_at(root, above)
             if type(value_at(holder, [parent])) is dict:
@@ -53,9 +54,23 @@ class Defaults:
     def fill(self, loaded: Any) -> None:
         """Sets the fields that are still missing after `on_load`. This reaches the dicts that `on_save` does not copy."""
         for field, value in self.values:
-            parent = value_at(loaded, field[:-1])
-            if isinstance(parent, dict):
-                parent.setdefault(field[-1], value)
+            fields.set_default(value_at(loaded, field[:-1]), field[-1], value)
+
+
+def compare_fields(inherited: FieldLists, own: FieldLists, initial: Any, declared: list[Field]) -> tuple[Defaults, RenameCheck]:
+    """Compares the fields of two versions, for both forms of state. Call it before the state is loaded. A nested dict in which the
+    predecessor had no fields is a collection, and gets no entries but those in `declared`."""
+    (old, old_init), (current, current_init) = inherited, own
+    known = {tuple(field) for field in old + (old_init or [])}
+    records = {(), *(field[:-1] for field in known)} if old or old_init is not None else set()
+    # What `on_init` adds can be compared only if both versions have listed it.
+    if old_init is None or current_init is None:
+        old_init = current_init = []
+    unknown = [field for field in current + current_init if tuple(field) not in known]
+    added = [field for field in unknown if tuple(field[:-1]) in records or (field in declared and tuple(field[:-1]) in known)]
+    uncertain = [field for field in old if not fields.is_near_root(field)] + old_init
+    renamable = [*filter(fields.is_near_root, old), *fields.without_data(uncertain, added, initial)]
+    return Defaults(added, initial), RenameCheck(renamable, [*filter(fields.is_near_root, current + current_init), *added], initial)
 
 
 def expects_missing_keys(load: Callable[[Any], None]) -> bool:

@@ -76,20 +76,20 @@ def attach(notes: list[Note], fields: list[Field], init_fields: list[Field] | No
 def attached_to(saved: bytes) -> tuple[list[Note], list[Field], list[Field] | None]:
     """What `attach` has put behind a saved state. Another SDK's notes, and ordinary whitespace, count as none."""
     try:
-        *first, (language, notes, fields) = map(_value_of, saved[len(saved.rstrip()) :].split(b"\n")[1:])
+        *first, (language, notes, fields) = lines_of(saved)
         if language == _LANGUAGE:
             return [Note(*note) for note in notes], fields, first[0] if first else None
-    except (ValueError, TypeError, OverflowError):
+    except (ValueError, TypeError):
         pass
     return [], [], None
 
 
-def last_line_of(saved: bytes) -> Any:
-    """The value of the last line from `line_of` behind a saved state, or `None`."""
+def lines_of(saved: bytes) -> list[Any]:
+    """The values of the lines from `line_of` behind a saved state. Ordinary whitespace counts as none."""
     try:
-        return _value_of(saved[saved.rindex(b"\n") + 1 :])
+        return list(map(_value_of, saved[len(saved.rstrip()) :].split(b"\n")[1:]))
     except (ValueError, OverflowError):
-        return None
+        return []
 
 
 def line_of(value: Any) -> str:

@@ -7,8 +7,8 @@ from typing import Any
 
 from . import fidelity, unsavable
 from .body import decode, plain
-from .defaults import Defaults, expects_missing_keys
-from .fields import Field, RenameCheck, added_by_init, fields_of, without_data
+from .defaults import Defaults, compare_fields, expects_missing_keys
+from .fields import Field, added_by_init, fields_of
 
 Save = Callable[[], Any]
 Load = Callable[[Any], None]
@@ -66,19 +66,12 @@ class Migration:
     def take_over(self, saved: bytes, version: int, initial: Any, *, with_defaults: bool) -> None:
         """Loads the state of a predecessor. With defaults, new fields keep their values from `initial`."""
         notes, declared, init_fields = fidelity.attached_to(saved)
-        # What `on_init` adds can be compared only if both versions have listed it.
-        is_init_known = init_fields is not None and self.init_fields is not None
-        own = self.fields + self.init_fields if is_init_known else self.fields
-        has_field_notes = bool(declared) or init_fields is not None
-        defaults = Defaults(declared + (init_fields or []), own if with_defaults and has_field_notes else [], initial)
-        inherited = declared + without_data(init_fields if is_init_known else [], [path for path, _ in defaults.values], initial)
-        if version != self.version:
-            # A conversion may move and retype anything, so the predecessor's notes apply only to the same version.
-            notes, inherited = [], []
-        renames = RenameCheck(inherited, own, initial)
-        self._load(self._current(decode(saved.decode()), version), defaults)
-        losses = [fidelity.describe_loss(note) for note in self._lost_notes(notes, self.initial_notes)]
-        if self.save is not None and renames.is_needed() and (rename := renames.first_rename(self.save())):
+        defaults, renames = compare_fields((declared, init_fields), (self.fields, self.init_fields), initial, [])
+        # A conversion may move and retype anything, so the predecessor's notes apply only to the same version.
+        is_same_version = version == self.version
+        self._load(self._current(decode(saved.decode()), version), defaults if with_defaults else Defaults([], initial))
+        losses = [fidelity.describe_loss(note) for note in self._lost_notes(notes if is_same_version else [], self.initial_notes)]
+        if self.save is not None and is_same_version and renames.is_needed() and (rename := renames.first_rename(self.save())):
             losses.append(rename)
         self.loss = "; ".join(dict.fromkeys(losses))
 
@@ -107,7 +100,7 @@ class Migration:
     def record_fields(self) -> Any:
         """Lists the fields that this version starts with, and returns its state."""
         state = self.initial_state()
-        self.fields = fields_of(state, [])
+        self.fields = fields_of(state)
         return state
 
     def record_init_fields(self, state: Any) -> None:

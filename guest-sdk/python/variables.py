@@ -14,6 +14,7 @@ from typing import Any
 
 from .log import printable
 from .node import Message, node
+from .state import sources
 
 _CACHE_MARK = "glomers:cache"
 
@@ -23,7 +24,6 @@ _BUDGET = 400
 _LEAVES = (str, bytes, bytearray, int, float, Enum, count, date, timedelta, type(None))
 _LISTS = (list, tuple, set, frozenset, deque)
 
-_modules: set[str] = set()
 _variables: list[tuple[ModuleType, dict[str, Any]]] = []
 
 
@@ -40,10 +40,10 @@ def _assigned(tree: ast.AST) -> Iterator[tuple[str, int]]:
 
 def find(module: ModuleType, file: str, lines: list[str]) -> None:
     """Lists the variables of one of the plugin's modules, during the build."""
-    if node._migration.save is None or module.__package__ == __package__:
+    if node._migration.save is None or module.__name__.partition(".")[0] == __package__:
         return
-    _modules.add(module.__name__)
     tree = ast.parse("".join(lines))
+    sources.read(module, tree)
     of_functions = [(name, it.lineno) for it in ast.walk(tree) if isinstance(it, ast.Global) for name in it.names]
     first: dict[str, int] = {}
     for name, line in [*_assigned(tree), *of_functions]:
@@ -61,7 +61,7 @@ def _contents(value: Any) -> Any:
     if isinstance(value, asyncio.Queue):
         return vars(value)["_queue"]
     kind = value if isinstance(value, type) else type(value)
-    if value is getattr(node._migration, "root", None) or not (kind.__module__ in _modules or kind in (SimpleNamespace, Message)):
+    if value is getattr(node._migration, "root", None) or not (kind.__module__ in sources.modules or kind in (SimpleNamespace, Message)):
         return None
     if kind is value:
         return {name: member for name, member in vars(value).items() if not name.endswith("_")}
@@ -102,5 +102,6 @@ def record(moment: str) -> None:
 def report() -> str:
     """The variables with their summaries, as JSON."""
     record("now")
-    state = getattr(node._migration, "root", node)
-    return json.dumps([entry for module, entry in _variables if vars(module).get(entry["name"]) is not state])
+    blank = {"name": "", "file": "", "line": 0, "started": "", "now": ""}
+    warnings = [blank | {"warning": printable(text)} for text in getattr(node._migration, "latest_warnings", ())]
+    return json.dumps(warnings + [entry for _, entry in _variables])

@@ -1,0 +1,246 @@
+"""Gives a saved value the type that a class declares for it. This serves the states that have no table of types, such as those of
+`on_save`, the results of `on_convert`, and the fields whose annotations a version has changed."""
+
+import dataclasses
+import json
+import re
+import typing
+from collections import Counter, defaultdict, deque
+from enum import Enum
+from functools import cache, reduce
+from operator import or_
+from types import UnionType
+from typing import Any
+
+from . import kinds
+from .kinds import LEAVES, LISTS, MAPPINGS, Unbuilt, Unsavable, find, name_of
+from .sources import MISSING, template_of
+
+_SCALARS = (str, int, float, bool)
+
+
+@cache
+def _hints_of(kind: Any) -> dict[str, Any]:
+    """The annotations of a class, with their strings resolved."""
+    try:
+        return typing.get_type_hints(kind)
+    except NameError:
+        # A name may exist only for the type checker.
+        return {name: field.type for name, field in getattr(kind, "__dataclass_fields__", {}).items()}
+
+
+@cache
+def _replaced_words(old: str, new: str) -> frozenset[str]:
+    """The types that an edit has removed from an annotation."""
+    before, after = re.findall(r"\w+", old), re.findall(r"\w+", new)
+    return frozenset([one for one, other in zip(before, after) if one != other] if len(before) == len(after) else Counter(before) - Counter(after))
+
+
+def new_fields(kind: Any, fields: dict[str, Any], example: Any) -> tuple[dict[str, Any], list[str]]:
+    """The initial values of the fields that a saved record did not have, and the names of those without one."""
+    names = [name for name, _ in kinds.annotations_of(kind) if name not in fields and name not in getattr(fields, "annotations", ())]
+    # An immutable value that differs from the initial one is another object.
+    if names and kinds.is_frozen(kind) and any(getattr(example, name, MISSING) != value for name, value in fields.items()):
+        example = MISSING
+    values = {name: kinds.initial_value(kind, name, example) for name in names}
+    optional = {it.name for it in getattr(kind, "__dataclass_fields__", {}).values() if not it.init} - template_of(kind).keys() if names else set()
+    missing = [name for name in names if values[name] is MISSING and name not in optional]
+    return {name: value for name, value in values.items() if value is not MISSING}, missing
+
+
+def enum_member(kind: Any, name: str | None, value: Any) -> Any:
+    """Finds a member or a combination of flags by its name, or by its value if it has none."""
+    try:
+        if name in kind.__members__:
+            return kind[name]
+        return kind(value) if name in (None, "?") else reduce(or_, (kind(int(it, 0)) if it[0].isdigit() else kind[it] for it in str(name).split("|")))
+    except (KeyError, ValueError):
+        return None
+
+
+def _is_container(kind: Any) -> bool:
+    if not isinstance(kind, type):
+        return False
+    return kind in LISTS.values() or kind in MAPPINGS.values() or dataclasses.is_dataclass(kind) or kinds.is_named_tuple(kind)
+
+
+def _mismatch(value: Any, kind: Any, path: str) -> Unsavable:
+    return Unsavable(f"{path} was saved as {value!r:.40}, and is now declared as {kind.__name__}; increase the version, and add on_convert")
+
+
+class Coercion:
+    """Converts the values of one state."""
+
+    def __init__(self, retyped: frozenset[str] = frozenset()) -> None:
+        self.shared: set[int] = set()
+        """The IDs of the objects that the saved state refers to twice. Each is converted once."""
+        self.replacements: dict[int, Any] = {}
+        """Their results, which the caller must put in place of the other references."""
+        self.enums: dict[str, dict[str, Any]] = {}
+        """The saved values of the members whose enums were renamed."""
+        self._retyped = retyped
+        """The names of the types that may become other scalars. Annotations can be wrong, so only an edit counts."""
+
+    def fields(self, value: dict[str, Any], kind: Any, example: Any, path: str) -> dict[str, Any]:
+        """The members of `value` that the class has, with their types. An attribute that was never declared stays."""
+        own, declared = dict(kinds.annotations_of(kind)), getattr(value, "annotations", value)
+        names = [name for name in value if name in own or hasattr(example, name) or (name not in declared and not hasattr(kind, "__slots__"))]
+        examples = (MISSING if type(value[name]) in _SCALARS else kinds.initial_value(kind, name, example) for name in names)
+        return {name: self.field(value, name, kind, inner, path) for name, inner in zip(names, examples)}
+
+    def field(self, fields: dict[str, Any], name: str, kind: Any, example: Any, path: str) -> Any:
+        """Converts one field of a record for `kind`."""
+        value, hint, outer = fields[name], _hints_of(kind).get(name), self._retyped
+        old, new = getattr(fields, "annotations", {}).get(name), dict(kinds.annotations_of(kind)).get(name, "")
+        if hint is None and old == f"={type(value).__name__}":
+            hint = (LISTS | MAPPINGS).get(new[1:])
+        self._retyped = outer if old is None else _replaced_words(old, new)
+        try:
+            return self.coerce(value, hint, example, f"{path}.{name}")
+        finally:
+            self._retyped = outer
+
+    def coerce(self, value: Any, hint: Any, example: Any, path: str) -> Any:
+        """Converts a value to the type `hint`. `example` is the field's initial value, if that is known."""
+        hint = getattr(hint, "__value__", getattr(hint, "__supertype__", hint))
+        if typing.get_origin(hint) in (typing.Union, UnionType):
+            return None if value is None else self._first_fit(value, typing.get_args(hint), example, path)
+        if id(value) not in self.shared:
+            return self._convert(value, hint, example, path)
+        if id(value) not in self.replacements:
+            self.replacements[id(value)] = value
+            try:
+                self.replacements[id(value)] = self._convert(value, hint, example, path)
+            except Unsavable:
+                del self.replacements[id(value)]
+                raise
+        return self.replacements[id(value)]
+
+    def _convert(self, value: Any, hint: Any, example: Any, path: str) -> Any:
+        kind, arguments = typing.get_origin(hint) or hint, typing.get_args(hint)
+        if isinstance(kind, type) and issubclass(kind, Enum):
+            return self._member(value, kind, path)
+        if kind in _SCALARS and (type(value).__name__ in self._retyped or type(value) in kinds.stand_ins) and type(value) is not kind:
+            return self._scalar(value.value if isinstance(value, Enum) else value, kind, path)
+        if name_of(kind) in LEAVES and value is not None and (kind is not float or value in ("inf", "-inf", "nan")):
+            return self._leaf(value, kind, path)
+        if not _is_container(kind):
+            # The annotation says too little, so keep the value's own type.
+            if isinstance(value, Unbuilt) or (type(value) is dict and isinstance(kind, type) and kinds.is_record(kind)):
+                candidates: list[Any] = [find(getattr(value, "name", "")), kind, type(example)]
+                own = next((it for it in candidates if isinstance(it, type) and kinds.is_record(it)), None)
+                return self._record(value, own, example, path) if own else value
+            kind = type(value)
+            if not _is_container(kind):
+                return value
+        if dataclasses.is_dataclass(kind) or kinds.is_named_tuple(kind):
+            return self._record(value, kind, example, path)
+        if issubclass(kind, dict):
+            return self._mapping(value, kind, arguments, example, path)
+        return self._list(value, kind, arguments, example, path)
+
+    def _member(self, value: Any, kind: Any, path: str) -> Any:
+        if isinstance(value, kind):
+            return value
+        member = enum_member(kind, value.name, value.value) if isinstance(value, Enum) else enum_member(kind, None, value)
+        if member is None:
+            raise _mismatch(value, kind, path)
+        if type(value) in kinds.stand_ins and type(value.value) in _SCALARS:
+            self.enums.setdefault(name_of(kind), {})[member.name] = value.value
+        return member
+
+    @staticmethod
+    def _scalar(value: Any, kind: Any, path: str) -> Any:
+        """Converts only if the way back gives the same value."""
+        try:
+            if type(value)(kind(value)) == value:
+                return kind(value)
+        except (ValueError, TypeError, OverflowError, AttributeError):
+            pass
+        raise _mismatch(value, kind, path)
+
+    def _leaf(self, value: Any, kind: Any, path: str) -> Any:
+        try:
+            if kind in (bytes, bytearray) and not isinstance(value, str):
+                return kind(value)
+            return value if isinstance(value, kind) else LEAVES[name_of(kind)][1](kind, value)
+        except (ValueError, TypeError, ArithmeticError, AttributeError, SyntaxError):
+            raise _mismatch(value, kind, path) from None
+
+    def _first_fit(self, value: Any, hints: tuple[Any, ...], example: Any, path: str) -> Any:
+        own = find(value.name) if isinstance(value, Unbuilt) else type(value)
+        hints = tuple(hint for hint in hints if hint is not type(None))
+        exact = [hint for hint in hints if (typing.get_origin(hint) or hint) is own]
+        candidates = exact or [hint for hint in hints if hint not in _SCALARS] or hints
+        if own is None:
+            # The class was renamed. If several classes have its fields, it stays unknown.
+            candidates = [hint for hint in candidates if isinstance(hint, type) and kinds.is_record(hint) and value.keys() <= dict(kinds.annotations_of(hint)).keys()]
+            if len(candidates) > 1:
+                return value
+        *first, last = candidates or hints
+        for hint in first:
+            try:
+                return self.coerce(value, hint, example, path)
+            except Unsavable:
+                continue
+        return self.coerce(value, last, example, path)
+
+    def _record(self, value: Any, kind: Any, example: Any, path: str) -> Any:
+        """Creates a record or a named tuple without running its constructor."""
+        own = find(value.name) if isinstance(value, Unbuilt) else find(kinds.stand_ins[kind]) if kind in kinds.stand_ins else None
+        if (kinds.is_record(own) and issubclass(own, kind)) or (kind in kinds.stand_ins and kinds.is_named_tuple(own)):
+            kind = own
+        if value is None or (isinstance(value, kind) and not isinstance(value, tuple)):
+            return value
+        if kinds.is_named_tuple(type(value)) and value._fields[:1] != ("_0",):
+            kind, value = type(value) if isinstance(value, kind) else kind, value._asdict()
+        elif isinstance(value, (list, tuple)) and kinds.is_named_tuple(kind) and len(value) <= len(kind._fields):
+            value = dict(zip(kind._fields, value))
+        if not isinstance(value, dict):
+            raise _mismatch(value, kind, path)
+        fields = self.fields(value, kind, example, path)
+        added, missing = new_fields(kind, fields, example)
+        if missing := [name for name in missing if name not in getattr(value, "annotations", ())]:
+            raise Unsavable(f"{path}.{missing[0]} is new and has no default; give it one, or increase the version and add on_convert")
+        if kinds.is_named_tuple(kind):
+            return tuple.__new__(kind, map((fields | added).get, kind._fields))
+        record = kinds.blank_record(kind)
+        kinds.set_attributes(record, fields | added)
+        return record
+
+    def _list(self, value: Any, kind: Any, hints: Any, example: Any, path: str) -> Any:
+        # Go saves an empty slice or map as null.
+        if not isinstance(value, (list, tuple, set, frozenset, deque, type(None))):
+            raise _mismatch(value, kind, path)
+        members = list(value or ())
+        if kind is not tuple or ... in hints or len(hints) != len(members):
+            hints = [hints[0] if hints else None] * len(members)
+        members = [it if type(it) is hint and hint in _SCALARS else self.coerce(it, hint, MISSING, f"{path}[*]") for it, hint in zip(members, hints)]
+        return deque(members, getattr(example, "maxlen", getattr(value, "maxlen", None))) if kind is deque else kind(members)
+
+    def _mapping(self, value: Any, kind: Any, hints: tuple[Any, ...], example: Any, path: str) -> Any:
+        if not isinstance(value, (dict, type(None))):
+            raise _mismatch(value, kind, path)
+        key_hint, value_hint, *_ = (*hints, None, None)
+        # A field that is annotated as a dict often starts as a defaultdict or a Counter.
+        if kind is dict:
+            kind = next((type(other) for other in (example, value) if type(other) in MAPPINGS.values()), dict)
+        factory = (getattr(value, "default_factory", None) or getattr(example, "default_factory", None)) if kind is defaultdict else None
+        if kind is defaultdict and not factory and not isinstance(example, defaultdict):
+            raise Unsavable(f"{path} is a defaultdict whose factory is unknown; use a top-level function, or make it a field's default")
+        initial, items = example if isinstance(example, dict) else {}, {}
+        for saved_key, member in (value or {}).items():
+            key = self._key(saved_key, key_hint, path)
+            inner = initial[key] if key in initial else factory() if factory and type(member) not in _SCALARS else MISSING
+            items[key] = self.coerce(member, value_hint, inner, f"{path}[*]")
+        return defaultdict(factory, items) if kind is defaultdict else kind(items)
+
+    def _key(self, key: Any, hint: Any, path: str) -> Any:
+        """JSON has made every key a string."""
+        kind = typing.get_origin(hint) or hint
+        if type(key) is str and isinstance(kind, type) and issubclass(kind, (int, float, tuple)):
+            try:
+                key = json.loads(key)
+            except ValueError:
+                raise _mismatch(key, kind, f"a key of {path}") from None
+        return self.coerce(key, hint, MISSING, path)

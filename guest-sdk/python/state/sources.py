@@ -1,0 +1,146 @@
+"""Reads the fields of plain classes and of dict literals from the plugin's source. Python does not list them at run time, and running
+a constructor to find them could have effects."""
+
+import ast
+import builtins
+import linecache
+import sys
+from collections.abc import Iterator
+from functools import cache
+from types import ModuleType
+from typing import Any, NamedTuple
+
+MISSING: Any = object()
+
+_DISPLAYS: dict[type, str] = {ast.List: "list", ast.Dict: "dict", ast.Set: "set"}
+
+
+class Initializer(NamedTuple):
+    kind: str
+    """Empty unless the code plainly creates a container."""
+    code: str | None
+    """`None` if the value depends on a condition or a local variable."""
+    module: str
+
+
+Template = dict[str, Initializer]
+"""The fields that a class or a literal gives each new object."""
+
+modules: dict[str, ModuleType] = {}
+"""The plugin's own modules."""
+
+literals: list[Template] = []
+"""Their dict literals with fixed keys, except the bodies of outgoing messages."""
+
+assigned: set[str] = set()
+"""The keys that an assignment may add to a dict."""
+
+_classes: dict[str, dict[str, Template]] = {}
+
+
+def read(module: ModuleType, tree: ast.AST) -> None:
+    """Records one of the plugin's modules, during the build."""
+    modules[module.__name__] = module
+    _classes[module.__name__] = _classes_in(tree, module.__name__)
+    literals.extend(_literals_in(tree, module.__name__, set()))
+    stores = [it.slice for it in ast.walk(tree) if isinstance(it, ast.Subscript) and isinstance(it.ctx, ast.Store)]
+    assigned.update(it.value for it in stores if isinstance(it, ast.Constant) and isinstance(it.value, str))
+
+
+@cache
+def template_of(kind: Any) -> Template:
+    """The attributes that `__init__` and `__post_init__` set, in a class and its bases."""
+    fields: Template = {}
+    for base in reversed(kind.__mro__):
+        module = base.__module__
+        if module not in _classes and module.partition(".")[0] not in sys.stdlib_module_names:
+            lines = linecache.getlines(getattr(sys.modules.get(module), "__file__", None) or "")
+            _classes[module] = _classes_in(ast.parse("".join(lines)), module) if not module.startswith("glomers.") else {}
+        fields |= _classes.get(module, {}).get(base.__name__, {})
+    return fields
+
+
+def constant_value(initializer: Initializer) -> Any:
+    """Evaluates an initializer, or returns `MISSING` if it depends on anything but constants, classes and modules."""
+    code = _compiled(initializer)
+    try:
+        return MISSING if code is None else eval(code, vars(sys.modules[initializer.module]))
+    except Exception:  # noqa: BLE001
+        return MISSING
+
+
+@cache
+def _compiled(initializer: Initializer) -> Any:
+    if initializer.code is None:
+        return None
+    tree, scope = ast.parse(initializer.code, mode="eval"), vars(sys.modules[initializer.module])
+    for name in {it.id for it in ast.walk(tree) if isinstance(it, ast.Name)} - _local_names(tree):
+        is_builtin = name not in scope and hasattr(builtins, name) and name != "next"
+        if not (is_builtin or name.lstrip("_")[:1].isupper() or isinstance(scope.get(name), (type, ModuleType))):
+            return None
+    return compile(tree, "<initial value>", "eval")
+
+
+def _local_names(scope: ast.AST) -> set[str]:
+    stored = {it.id for it in ast.walk(scope) if isinstance(it, ast.Name) and isinstance(it.ctx, ast.Store)}
+    return stored | {it.arg for it in ast.walk(scope) if isinstance(it, ast.arg)}
+
+
+def _initializer(value: ast.expr, module: str, local_names: set[str]) -> Initializer:
+    called = ast.unparse(value.func).rpartition(".")[2] if isinstance(value, ast.Call) else ""
+    kind = called if called in ("list", "dict", "set", "deque", "defaultdict", "Counter", "OrderedDict") else _DISPLAYS.get(type(value), "")
+    used = {it.id for it in ast.walk(value) if isinstance(it, ast.Name)} - _local_names(value)
+    is_constant = used.isdisjoint(local_names) and not any(isinstance(it, (ast.Await, ast.Yield)) for it in ast.walk(value))
+    return Initializer(kind, ast.unparse(value) if is_constant else None, module)
+
+
+def _literals_in(tree: ast.AST, module: str, local_names: set[str]) -> Iterator[Template]:
+    members: dict[Any, ast.expr] = {}
+    if isinstance(tree, (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda, ast.ListComp, ast.DictComp)):
+        local_names = local_names | _local_names(tree)
+    elif isinstance(tree, ast.Dict):
+        members = {key.value if isinstance(key, ast.Constant) else None: value for key, value in zip(tree.keys, tree.values)}
+    elif isinstance(tree, ast.Call):
+        if getattr(tree.func, "attr", "") in ("send", "call", "reply"):
+            return
+        called = vars(modules[module]).get(name := getattr(tree.func, "id", ""))
+        if not tree.args and (name == "dict" or (isinstance(called, type) and hasattr(called, "__required_keys__"))):
+            members = {it.arg: it.value for it in tree.keywords}
+    if str(getattr(members.get("type"), "value", "")).endswith("_ok"):
+        return
+    if members and all(isinstance(key, str) for key in members):
+        yield {key: _initializer(value, module, local_names) for key, value in members.items()}
+    for child in ast.iter_child_nodes(tree):
+        yield from _literals_in(child, module, local_names)
+
+
+def _classes_in(tree: ast.AST, module: str) -> dict[str, Template]:
+    classes = {}
+    for definition in (it for it in ast.walk(tree) if isinstance(it, ast.ClassDef)):
+        methods = {it.name: it for it in definition.body if isinstance(it, ast.FunctionDef) and it.args.args}
+        fields: Template = {}
+        for name in ("__init__", "__post_init__"):
+            if name in methods:
+                _add_assignments(fields, methods.pop(name), methods, module, is_unconditional=True)
+        prefix = f"_{definition.name.lstrip('_')}"
+        classes[definition.name] = {prefix + name if name[:2] == "__" != name[-2:] else name: it for name, it in fields.items()}
+    return classes
+
+
+def _add_assignments(fields: Template, method: ast.FunctionDef, unread: dict[str, ast.FunctionDef], module: str, *, is_unconditional: bool) -> None:
+    """Follows the calls of further methods. A field has no code if the constructor goes on to use it."""
+    for statement in method.body:
+        value = getattr(statement, "value", None) if is_unconditional else None
+        targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target] if isinstance(statement, ast.AnnAssign) else []
+        if isinstance(statement, ast.AnnAssign) and statement.value is None:
+            continue
+        for it in ast.walk(statement):
+            if not (isinstance(it, ast.Attribute) and getattr(it.value, "id", "") == method.args.args[0].arg):
+                continue
+            if value and targets == [it]:
+                fields[it.attr] = _initializer(value, module, _local_names(method))
+            elif it.attr in unread:
+                if any(isinstance(call, ast.Call) and call.func is it for call in ast.walk(statement)) or isinstance(it.ctx, ast.Store):
+                    _add_assignments(fields, unread.pop(it.attr), unread, module, is_unconditional=value is not None)
+            elif isinstance(it.ctx, ast.Store) or it.attr in fields:
+                fields[it.attr] = fields.get(it.attr, Initializer("", None, module))._replace(code=None)
