@@ -53,7 +53,10 @@ impl<E: Environment> Runner<E> {
                 if verification.exempt.is_empty() { verdict } else { self.verify(&verification, resaved) };
         }
         let repeated = self.repeats_write(incoming, startup).then(|| REPEATED_WRITE.to_owned());
-        let reasons = startup.loss.clone().into_iter().chain(verdict.err()).chain(repeated);
+        let unread = resaved
+            .filter(|it| *it != saved)
+            .and_then(|it| super::type_table::unread(&saved.bytes, &it.bytes));
+        let reasons = startup.loss.clone().into_iter().chain(unread).chain(verdict.err()).chain(repeated);
         match reasons.reduce(|one, other| format!("{one}. Also, {other}")) {
             Some(reason) if criteria.on_loss == OnLoss::Warn => {
                 Ok(Some(format!("it was forced, although {reason}")))
