@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use glomers_campaign::trial::load;
 use glomers_runtime::guest::Plugin;
@@ -59,4 +60,42 @@ fn a_javascript_state_loads_whole() {
 #[ignore = "suite: python"]
 fn a_python_state_loads_whole() {
     assert_loads("python", "plugin.py");
+}
+
+/// The released SDK takes the state back, or refuses it while the node keeps running with all data.
+fn assert_returns(language: &str, source: &str, text: &str) {
+    with_language(language, |_| {
+        for fixtures in Fixtures::since("ac518f71") {
+            let archive = format!("projects/{language}.tar");
+            let tar = Command::new("tar").args(["-xmf", &archive]).current_dir(fixtures.path("")).status();
+            assert!(tar.unwrap().success());
+            fixtures.run(&format!("new current --lang {language}"), 0);
+            let [released, current] = ["released", "current"].map(|project| {
+                fs::write(fixtures.path(project).join(source), text).unwrap();
+                fixtures.run(&format!("build --draft {project}"), 0);
+                load_plugin(&glomers_toolchains::component_of(&fixtures.path(project)).unwrap())
+            });
+            for (request, must_return) in [("fill", true), ("mix", false)] {
+                let mut node: Driver = Driver::started(&released, &[]);
+                node.try_swap(&current, false).unwrap();
+                assert_eq!(node.ask(request)["type"], "ok");
+                let shown = node.ask("show")["text"].clone();
+                let outcome = node.try_swap(&released, false);
+                assert_eq!(outcome.is_ok(), must_return, "{outcome:?}");
+                assert_eq!(node.ask("show")["text"], shown);
+            }
+        }
+    });
+}
+
+#[test]
+#[ignore = "suite: js"]
+fn a_javascript_state_returns_to_the_released_sdk_or_stays() {
+    assert_returns("js", "plugin.js", include_str!("../languages/declared_state/plugin.js"));
+}
+
+#[test]
+#[ignore = "suite: python"]
+fn a_python_state_returns_to_the_released_sdk_or_stays() {
+    assert_returns("python", "plugin.py", include_str!("../languages/declared_state/plugin.py"));
 }

@@ -47,8 +47,11 @@ fn check(language: &Language) {
     node.expect_refusal(&renamed, "`count` is dropped");
     node.ask("spoil");
     node.expect_refusal(&first, "state.mixed[0][1] is an instance of");
-    node.ask("loop");
-    node.expect_refusal(&first, "state.mixed[1] contains itself");
+
+    // Only `node.state` can rebuild a cycle.
+    let mut node = filled(&first, &["fill", "loop"]);
+    node.try_swap(&first, false).unwrap();
+    node.expect_refusal(&explicit, "state.mixed[0] is an object that the state refers to twice");
 }
 
 crate::each_language!(@suites check js "suite: js" python "suite: python");

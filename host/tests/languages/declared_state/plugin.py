@@ -1,4 +1,3 @@
-import asyncio
 import random
 from collections import Counter, OrderedDict, defaultdict, deque
 from dataclasses import dataclass, field, is_dataclass
@@ -118,7 +117,7 @@ def mix():
 
 @on
 def spoil():
-    state.mixed.append([1, asyncio.Lock()])
+    state.mixed.append([1, random.Random(1)])
 
 
 @on
