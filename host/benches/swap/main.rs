@@ -1,11 +1,11 @@
 //! The pause of a hot swap: the longest time for which a node does not answer while its plugin is replaced.
 //!
-//!     cargo bench --bench swap [LANGUAGE...]
+//!     cargo bench --bench swap [PLUGIN...]
 //!
 //! Each plugin in this directory holds 10 MB of records. Its request `copy` encodes, decodes and encodes them with the language's
 //! own JSON library, which is the least that a verified swap can cost. Swaps and copies alternate.
 //!
-//! The word `state` selects another comparison: the manual's examples of `node.state` against those with `save` and `load`.
+//! `js` and `python` use `node.state`, and `js-explicit` uses `save` and `load`.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -17,17 +17,20 @@ use rustix::process::Signal;
 
 const SWAPS: usize = 5;
 
-const PLUGINS: [(&str, &str); 3] = [("rust", "src/lib.rs"), ("go", "plugin.go"), ("js", "plugin.js")];
+const PLUGINS: [(&str, &str); 5] = [
+    ("rust", "src/lib.rs"),
+    ("go", "plugin.go"),
+    ("js", "plugin.js"),
+    ("js-explicit", "plugin.js"),
+    ("python", "plugin.py"),
+];
 
 fn main() {
     let chosen: Vec<String> = env::args().skip(1).filter(|argument| !argument.starts_with('-')).collect();
     let is_chosen = |name: &str| chosen.is_empty() || chosen.iter().any(|word| word == name);
-    if is_chosen("state") {
-        compare_forms("js", "plugin.js");
-        compare_forms("python", "plugin.py");
-    }
-    for (language, file) in PLUGINS.into_iter().filter(|(language, _)| is_chosen(language)) {
-        let (mut node, _project) = start(language, file, &read(&format!("benches/swap/{language}.txt")));
+    for (name, file) in PLUGINS.into_iter().filter(|(name, _)| is_chosen(name)) {
+        let language = name.trim_end_matches("-explicit");
+        let (mut node, _project) = start(language, file, &read(&format!("benches/swap/{name}.txt")));
         ask(&mut node, r#""type":"grow","count":135000"#);
         let (mut copies, mut pauses): (Vec<_>, Vec<_>) = (1..=SWAPS)
             .map(|swap| {
@@ -42,7 +45,7 @@ fn main() {
             .and_then(|rest| rest.split(',').next())
             .unwrap_or_default();
         println!(
-            "{language}, {size}: pause {pause:.2?}, copy {copy:.2?}, ratio {:.1}",
+            "{name}, {size}: pause {pause:.2?}, copy {copy:.2?}, ratio {:.1}",
             pause.div_duration_f64(copy)
         );
     }
@@ -71,31 +74,6 @@ fn start(language: &str, file: &str, source: &str) -> (Process, tempfile::TempDi
     let mut node = Process::start(Command::new(host_executable()).args(flags).arg(plugin));
     ask(&mut node, r#""type":"init","node_id":"n1","node_ids":["n1"]"#);
     (node, place)
-}
-
-/// Swaps the two forms in turn. Each has a set of a million numbers with nine digits.
-fn compare_forms(language: &str, file: &str) {
-    let example = read(&format!("examples/swap/{}", file.replace("plugin", "set")));
-    let mut nodes = [&example, &read(&format!("benches/swap/{language}-explicit.txt"))]
-        .map(|source| start(language, file, source));
-    let request = r#""type":"add","element":0"#;
-    for (node, _) in &mut nodes {
-        for first in (100_000_000..101_000_000).step_by(10_000) {
-            let values = Vec::from_iter(first..first + 10_000);
-            node.say(&format!(
-                r#"{{"src":"n2","dest":"n1","body":{{"type":"gossip","values":{values:?}}}}}"#
-            ));
-            ask(node, request);
-        }
-    }
-    let mut pauses: Vec<_> =
-        (1..=SWAPS).map(|swap| nodes.each_mut().map(|(node, _)| pause(node, request, swap))).collect();
-    let [declared, explicit] =
-        [0, 1].map(|form| pauses.select_nth_unstable_by_key(SWAPS / 2, |pair| pair[form]).1[form]);
-    println!(
-        "{language}: node.state {declared:.2?}, save and load {explicit:.2?}, ratio {:.2}",
-        declared.div_duration_f64(explicit)
-    );
 }
 
 /// Sends requests one after the other until the node has logged this many swaps. Returns the longest round trip.

@@ -210,7 +210,7 @@ fn the_build_warns_of_a_start_hook_that_precedes_load() {
         let place = tempfile::tempdir().unwrap();
         let project = new_project(place.path(), "early", "python");
         let declared = fs::read_to_string(project.join("plugin.py")).unwrap().replace("@node.on_init", "");
-        let explicit = include_str!("../../benches/swap/python-explicit.txt").to_owned();
+        let explicit = include_str!("script_swaps/explicit_set.txt").to_owned();
         let early = explicit.replace("@node.on_init", "");
         let without_load = early.replace("@node.on_load", "");
         for (source, warns) in
