@@ -11,6 +11,15 @@ export const MAX_REQUEST_DEPTH = 512;
 /** Matches every text with a number that a double might alter. */
 const SUSPECT_NUMBER = /\d(?:[.eE]|\d{15})/g;
 
+/** The characters that the depth scan takes at once, which limits its memory. */
+const CHUNK_LENGTH = 16_384;
+
+/** The characters whose brackets are counted together. So few cannot reach the limit in a list of records. */
+const STEP_LENGTH = 512;
+
+/** If a text has more quotes than this in one step, a pattern removes its strings faster than `split`. */
+const MANY_QUOTES = 48;
+
 const TYPE_FIRST = '{"type":"';
 
 /** The length from which a saved state takes the quicker paths. */
@@ -77,29 +86,52 @@ export function stringifyBody(body) {
 }
 
 /**
- * Scans only a text with so many brackets that it can be deep. One letter at a time: with a pattern for a whole string
- * QuickJS would remember every letter of it for backtracking.
+ * Scans only a text with so many brackets that it can be deep. A loop over its characters would take several times as long
+ * as parsing it, so built-in functions do the work.
+ * @param {string} text
+ * @param {number} maxDepth
+ * @returns {boolean}
  */
 function isTooDeep(text, maxDepth) {
   if (count(text, '[') + count(text, '{') <= maxDepth) return false;
-  const outside = /[[{\]}"]/g;
-  const inString = /["\\]/g;
-  let letters = outside;
   let depth = 0;
-  while (letters.test(text)) {
-    const end = letters.lastIndex;
-    const letter = text[end - 1];
-    if (letter === '\\') {
-      letters.lastIndex = end + 1;
-    } else if (letter === '"') {
-      letters = letters === outside ? inString : outside;
-      letters.lastIndex = end;
-    } else {
-      depth += letter === '[' || letter === '{' ? 1 : -1;
-      if (depth > maxDepth) return true;
+  let unfinished = '';
+  for (let start = 0; start < text.length; start += CHUNK_LENGTH) {
+    const chunk = withoutStrings(unfinished + text.slice(start, start + CHUNK_LENGTH));
+    unfinished = chunk.unfinished;
+    for (let at = 0; at < chunk.structure.length; at += STEP_LENGTH) {
+      const step = chunk.structure.slice(at, at + STEP_LENGTH);
+      const opened = count(step, '[') + count(step, '{');
+      if (depth + opened > maxDepth && depth + greatestDepth(step) > maxDepth) return true;
+      depth += opened - count(step, ']') - count(step, '}');
     }
   }
   return false;
+}
+
+/**
+ * @param {string} chunk a part of a JSON text that begins outside a string
+ * @returns {{ structure: string, unfinished: string }} a text with its brackets, and the start of a string or an escape that
+ * continues in the next chunk
+ */
+function withoutStrings(chunk) {
+  const plain = chunk.split('\\', 2).length === 1 ? chunk : chunk.split('\\\\').join('').split('\\"').join('');
+  const isDense = count(plain.slice(0, STEP_LENGTH), '"') > MANY_QUOTES;
+  const parts = (isDense ? plain.replace(/"[^"]*"|[^"[\]{}]+/g, '') : plain).split('"');
+  let structure = '';
+  for (let index = 0; index < parts.length; index += 2) structure += parts[index];
+  return { structure, unfinished: (parts.length % 2 === 0 ? '"' : '') + (plain.endsWith('\\') ? '\\' : '') };
+}
+
+/** @type {(structure: string) => number} */
+function greatestDepth(structure) {
+  let depth = 0;
+  let greatest = 0;
+  for (const letter of structure) {
+    if (letter === '[' || letter === '{') greatest = Math.max(greatest, ++depth);
+    else if (letter === ']' || letter === '}') depth--;
+  }
+  return greatest;
 }
 
 /** How often a letter occurs, as far as that matters. In QuickJS `split` is several times faster than `indexOf`. */
