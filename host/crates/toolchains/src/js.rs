@@ -2,6 +2,7 @@
 //! after it has run that module's top level. [`interpreter`] takes the snapshot quickly, and componentize-qjs takes it for the
 //! bundles that need more.
 
+mod bindings;
 pub(super) mod engine;
 mod imports;
 mod interpreter;

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use serde_json::json;
 
+use super::bindings::{Pattern, is_name_char};
 use super::{exports, split_exports};
 use crate::source_map::Places;
 use crate::variables::is_cache;
@@ -15,25 +16,34 @@ pub(super) fn with_list(bundle: &str, places: &Places, dir: &Path) -> Option<Str
     let read =
         |file: &String| (!file.contains("node_modules")).then(|| fs::read_to_string(dir.join(file)).ok())?;
     let texts: Vec<_> = places.sources.iter().map(read).collect();
-    let entries = body.split('\n').zip(places.lines.chunks_exact(2)).filter_map(|(code, place)| {
-        // esbuild gives each top-level variable its own `var`, without indentation.
-        let binding = words(code.strip_prefix("var ")?)
-            .next()
-            .filter(|word| word.starts_with(|it: char| !it.is_numeric()))?;
+    // The author's file, its text and the line there, for a line of the bundle that is not marked as a cache.
+    let origin = |index: usize| {
+        let place = places.lines.chunks_exact(2).nth(index)?;
         let (source, line) = (usize::try_from(place[0]).ok()?, usize::try_from(place[1]).ok()?);
         let text = texts[source].as_deref().filter(|text| !is_cache(text, line))?;
+        Some((&places.sources[source], text, line))
+    };
+    let entry = |binding: &str, index: usize| {
+        let (file, text, line) = origin(index)?;
         let name = authored_name(binding, text.lines().nth(line - 1)?);
-        Some(format!(
-            "[{}, () => {binding}],",
-            json!({"name": name, "file": places.sources[source], "line": line})
-        ))
-    });
-    let list: String = entries.collect();
+        Some(format!("[{}, () => {binding}],", json!({"name": name, "file": file, "line": line})))
+    };
+    let mut list = String::new();
+    let lines = std::iter::successors(Some(body), |code| Some(code.split_once('\n')?.1));
+    for (index, code) in lines.enumerate() {
+        // esbuild gives each top-level name or pattern its own `var`, without indentation.
+        if let Some(code) = code.strip_prefix("var ").filter(|_| origin(index).is_some())
+            && let Some(Pattern { names, line_breaks }) = Pattern::parse(code)
+            && origin(index + line_breaks).is_some()
+        {
+            list.extend(names.into_iter().filter_map(|(name, below)| entry(name, index + below)));
+        }
+    }
     Some(format!("{body}\nglobalThis.glomersVariables = [{list}];\nexport {{{exported}}}{rest}"))
 }
 
 fn words(code: &str) -> impl Iterator<Item = &str> {
-    code.split(|letter: char| !(letter.is_alphanumeric() || "_$".contains(letter)))
+    code.split(|letter: char| !is_name_char(letter))
 }
 
 /// esbuild appends a number to a name that another module has too.
