@@ -65,6 +65,7 @@ func onPrepare(id string, idsAt, idCount, settingsAt, settingCount uint32, withI
 func onRestore(version, savedAt, savedLength uint32) unsafe.Pointer {
 	saved := stateAt(savedAt, savedLength)
 	clearArena()
+	running.recordSharing()
 	recordVariables(asPrepared)
 	defer recordVariables(asRestored)
 	if isExclusive {

@@ -36,6 +36,9 @@ import (
 // type or a sync.Map, two fields with one JSON name, invalid UTF-8, or an interface that holds a type which decoding does not
 // produce, such as an int. To reset a field in a swap, tag it `json:"-"`.
 //
+// JSON has no references, so a pointer or a map that occurs twice becomes two copies, unless main or the handler of "init" shares
+// it in the same way. Tests and swaps warn of that.
+//
 // Locks, unexported channels, loggers, a [Node] and a [KV] need no tag. The successor gets new locks. The others must be created
 // again by main, the handler of "init" or [Node.OnStart], or the swap is refused. A timer, a context or a function that these do not
 // create is nil after a swap.
@@ -121,6 +124,7 @@ func (n *Node) start(task resident) {
 
 // startBackground starts the functions that were added before the node started.
 func (n *Node) startBackground() {
+	n.recordSharing()
 	n.hasStarted = true
 	for _, task := range n.background {
 		n.start(task)

@@ -53,17 +53,6 @@ func onLoad(
 	return start(id, ids, pairs, func() error { return running.load(int(version), state) })
 }
 
-// recordDefaults notes what main has put into the state, before the node starts.
-func (n *Node) recordDefaults() {
-	if n.state == nil {
-		return
-	}
-	_, _ = unnoticed(func() ([]byte, error) {
-		n.defaults = defaultsOf(n.state)
-		return nil, nil
-	})
-}
-
 // save returns the state for a successor, or nil while the node is not at rest.
 func (n *Node) save() ([]byte, error) {
 	if n.state != nil && !isAtRest() {

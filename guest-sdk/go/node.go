@@ -63,6 +63,8 @@ type Node struct {
 	state    any
 	version  int
 	defaults defaults
+	// The values that main and init have shared within the state, once they are recorded.
+	initialSharing *sharing
 
 	hasBegun   bool // whether main has called Run
 	hasStarted bool

@@ -20,6 +20,29 @@ type defaults struct {
 	handles  []string
 }
 
+// recordDefaults notes what main has put into the state, before the node starts.
+func (n *Node) recordDefaults() {
+	if n.state != nil {
+		quietly(func() { n.defaults = defaultsOf(n.state) })
+	}
+}
+
+// stateWarnings describes each part of the state that a swap would refuse or split. It relies on recordDefaults.
+func (n *Node) stateWarnings() (warnings []string) {
+	if n.state == nil {
+		return nil
+	}
+	defer func() {
+		if value := recover(); value != nil {
+			warnings = []string{fmt.Sprint("a hot swap would fail: saving the state panics: ", value)}
+		}
+	}()
+	if _, err := marshalState(n.state, n.defaults); err != nil {
+		return []string{"a hot swap would fail: " + err.Error()}
+	}
+	return n.sharingWarnings()
+}
+
 // defaultsOf records a state before the node starts. If it cannot be marshaled yet, there is nothing to record.
 func defaultsOf(state any) (initial defaults) {
 	// A MarshalJSON method may rely on what the handler of "init" creates.

@@ -22,6 +22,7 @@ type watchedVariable struct {
 	Restored *string `json:"restored"`
 	Started  *string `json:"started"`
 	Now      *string `json:"now"`
+	Warning  string  `json:"warning,omitempty"`
 	pointer  any
 }
 

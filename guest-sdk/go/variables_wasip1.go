@@ -3,6 +3,7 @@ package glomers
 import (
 	"encoding/json"
 	"reflect"
+	"slices"
 	"unsafe"
 )
 
@@ -31,8 +32,13 @@ func asNow(variable *watchedVariable, summary *string)      { variable.Now = sum
 //go:wasmexport glomers:node/variables@0.1.1#report
 func onReportVariables() unsafe.Pointer {
 	picture = "[]"
-	if recordVariables(asNow); len(watchedVariables) > 0 {
-		text, _ := unnoticed(func() ([]byte, error) { return json.Marshal(watchedVariables) }) // Strings and numbers cannot fail.
+	recordVariables(asNow)
+	entries := slices.Clip(watchedVariables)
+	for _, warning := range running.sharingWarnings() {
+		entries = append(entries, &watchedVariable{Started: new(""), Now: new(""), Warning: warning})
+	}
+	if len(entries) > 0 {
+		text, _ := unnoticed(func() ([]byte, error) { return json.Marshal(entries) }) // Strings and numbers cannot fail.
 		picture = asString(text)
 	}
 	picked.text, picked.length = addressOf(picture), uint32(len(picture))
