@@ -15,6 +15,8 @@ pub(crate) enum Toolchain {
     /// C or C++.
     C,
     Go,
+    /// JavaScript or Python.
+    Interpreter,
     /// The component has replaced its WASI imports with stubs.
     StubbedWasi,
     Other,
@@ -129,7 +131,7 @@ impl Termination {
                         .to_owned()
                 }
                 Toolchain::StubbedWasi => format!("the plugin aborted without a message; {STUBBED_WASI}"),
-                Toolchain::Go | Toolchain::Other => {
+                Toolchain::Go | Toolchain::Interpreter | Toolchain::Other => {
                     "the plugin aborted without a message; add logging to find the place".to_owned()
                 }
             },

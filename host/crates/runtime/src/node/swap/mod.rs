@@ -103,6 +103,7 @@ mod wait;
 
 pub(super) use self::dispatch::{advance, defers_timers, next_alarm_ns, run_outcome};
 pub use self::handover::restart::{require_restartable, try_restart};
+pub use self::handover::state_warnings::final_state_warnings;
 pub use self::instances::observer::{is_changed_by_inspection, isolate_inspection};
 pub use self::instances::saving::{Protection, Subprocess};
 pub use self::invariants::check_swap_invariants;

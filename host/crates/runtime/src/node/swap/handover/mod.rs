@@ -7,6 +7,7 @@ pub(super) mod recorded_outcomes;
 pub(super) mod restart;
 mod start_checks;
 pub(super) mod startup;
+pub(super) mod state_warnings;
 mod type_table;
 pub(super) mod variables;
 pub(super) mod verification;

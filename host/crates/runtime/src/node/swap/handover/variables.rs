@@ -1,4 +1,5 @@
-//! Names the top-level variables that a swap resets (`variables` in `wit/node.wit`).
+//! Names the top-level variables that a swap resets, and the shared values that it splits (`variables` in
+//! `wit/node.wit`).
 //!
 //! The host compares values and reads no source. A constant, a lock that is free, and a variable that `load` or
 //! the start hook rebuilds therefore cause no warning.
@@ -7,6 +8,7 @@ use glomers_protocol::excerpt;
 use serde::Deserialize;
 
 use super::startup::{Startup, Step};
+use super::state_warnings;
 use crate::guest::{Plugin, Trap};
 use crate::node::Node;
 use crate::node::environment::Environment;
@@ -14,6 +16,7 @@ use crate::node::event::Event;
 use crate::node::swap::instances::copies::Instance;
 use crate::node::swap::instances::saving::{self, Transfer};
 use crate::node::swap::runner::Runner;
+use crate::sandbox::Toolchain;
 
 /// The longest list of names in a warning.
 const MAX_LIST_CHARS: usize = 600;
@@ -32,25 +35,27 @@ struct Variable {
     now: String,
 }
 
-/// Asks a successor that has just started for its variables, if it lists any.
+/// Asks a successor that has just started for its variables, if it can list them.
 pub(super) fn report<E: Environment>(
     successor: &mut Instance<E>,
     startup: &mut Startup,
 ) -> Result<Option<String>, String> {
     let report =
         successor.variables().map_err(|trap| format!("the new plugin crashed while taking over: {trap}"))?;
-    Ok(report
-        .inspect(|_| startup.steps.push(Step::Event(Event::ListVariables)))
-        .filter(|report| report != "[]"))
+    Ok(report.inspect(|_| startup.steps.push(Step::Event(Event::ListVariables))))
 }
 
 impl<E: Environment> Runner<E> {
     /// Compares the running guest's variables with a successor's report. Call it only when the swap is certain,
     /// because the guest's answer is not recorded, and may trap.
     pub(super) fn reset_variables(&mut self, successor: &str) -> Option<String> {
+        let toolchain = self.plugin.toolchain;
+        if successor == "[]" && toolchain != Toolchain::Go {
+            return None;
+        }
         let world = self.core().present();
         let old = self.isolated(world, |runner| runner.guest.variables()).ok()??;
-        Some(format!("the swap reset {}", describe(&old, successor)?))
+        losses("the swap reset", toolchain, &old, successor)
     }
 }
 
@@ -65,12 +70,30 @@ pub(in crate::node::swap) fn foresee<E: Environment>(
     };
     let old =
         saving::list(node, Event::ListVariables, |guest| guest.variables().map(Vec::from_iter))?.concat();
-    if parse(&old).iter().all(|variable| variable.started.as_ref() == Some(&variable.now)) {
+    let toolchain = node.runner.plugin.toolchain;
+    if split_values(toolchain, &old).is_empty()
+        && parse(&old).iter().all(|variable| variable.started.as_ref() == Some(&variable.now))
+    {
         return Ok(None);
     }
     let world = node.core().present();
     let new = node.runner.with_reloaded(plugin, saved, world, |copy| copy.variables().ok()?).flatten();
-    Ok(new.and_then(|new| describe(&old, &new)).map(|text| format!("the swap would reset {text}")))
+    Ok(new.and_then(|new| losses("the swap would reset", toolchain, &old, &new)))
+}
+
+/// The warnings of a Go plugin. Other SDKs mark such values in the saved state, so their successor decides
+/// whether anything is lost.
+fn split_values(toolchain: Toolchain, report: &str) -> Vec<String> {
+    if toolchain == Toolchain::Go { state_warnings::in_report(report) } else { Vec::new() }
+}
+
+/// Compares two reports. `toolchain` built the old plugin, and `lead` introduces the reset variables.
+fn losses(lead: &str, toolchain: Toolchain, old: &str, new: &str) -> Option<String> {
+    // A successor with the same warning has joined the value again.
+    let joined = split_values(toolchain, new);
+    let split = split_values(toolchain, old).into_iter().filter(|warning| !joined.contains(warning));
+    let reset = describe(old, new).map(|text| format!("{lead} {text}"));
+    reset.into_iter().chain(split).reduce(|one, other| format!("{one}; {other}"))
 }
 
 fn parse(report: &str) -> Vec<Variable> {
@@ -97,7 +120,8 @@ fn describe(old: &str, new: &str) -> Option<String> {
     (!names.is_empty()).then(|| {
         format!(
             "{}, which the state lacks. Move each such variable into the state, or mark it with the comment \
-             `glomers:cache`",
+             `glomers:cache`. If it holds the state or a part of it, change the state in place instead of \
+             assigning to the variable",
             excerpt(&names.join(", "), MAX_LIST_CHARS)
         )
     })
@@ -108,6 +132,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_swap_repeats_only_the_warnings_of_go_that_the_successor_lacks() {
+        let report = r#"[{"name":"","file":"","line":0,"started":"","now":"","warning":"shared"}]"#;
+        assert_eq!(losses("", Toolchain::Go, report, "[]").as_deref(), Some("shared"));
+        assert_eq!(losses("", Toolchain::Go, report, report), None);
+        assert_eq!(losses("", Toolchain::Interpreter, report, "[]"), None);
+    }
 
     #[test]
     fn only_a_changed_value_that_does_not_come_back_is_named() {
