@@ -18,7 +18,7 @@ function findIdleMessages() {
     const turn = turns.handled[m];
     if (turn < 0) return false;
     for (let sent = turns.from[turn]; sent < turns.to[turn]; sent++) if (!isRoutine(sent)) return true;
-    return turns.change[turn] >= 0 || synced.has(m);
+    return turns.change[turn] >= 0 || synced.has(m) || isStateOmitted(turns, turns.node[turn], turn);
   };
   const counts = run.types.map(() => ({ all: 0, quiet: 0 }));
   /** @param {number} m */

@@ -98,7 +98,7 @@ function showMoment() {
   const { turns, about } = run;
   if (selection) moment = momentOf(selection);
   const columns = about.nodes.map((name, node) => {
-    const last = lastTurnOf(turns, node, moment), state = stateAfter(turns, node, last), change = changeOf(turns, last);
+    const last = lastTurnOf(turns, node, moment), state = stateAfter(turns, node, last), change = last < 0 || isChangeUnknown(last) ? undefined : changeOf(turns, last);
     return { name, node, last, state, change, before: change && stateBefore(turns, last) };
   });
   const isLate = run['turns-omitted'] && moment === turns.count - 1;

@@ -131,7 +131,10 @@ function changedShortly(turn) {
   return { shown, after };
 }
 const shortChange = turn => changeTexts(turn).join('; ');
+/** @param {number} turn @returns {boolean} */
+const isChangeUnknown = turn => run.turns.cause[turn] !== END && [turn - 1, turn].some(at => isStateOmitted(run.turns, run.turns.node[turn], at));
 function changeTexts(turn) {
+  if (isChangeUnknown(turn)) return ['changes not recorded'];
   const text = value => value === undefined ? 'unset' : clipped(typeof value === 'object' ? compact(value) : told(value), 120);
   const describe = ({ path, old, now, from }) => {
     const name = nameOfField(path);
@@ -146,6 +149,7 @@ function changeTexts(turn) {
 // A node's state before and after a turn: what differs, and folded what does not.
 function differencesOf(turn) {
   const { turns } = run, node = nodeOfTurn(turn), change = changeOf(turns, turn);
+  if (isChangeUnknown(turn)) return [make('p', { class: 'note' }, `The changes to the state of ${node} were not recorded here.`)];
   if (change === undefined) return run.turns.changes.starts[1] ? [make('p', { class: 'note' }, `The state of ${node} did not change.`)] : [];
   const { shown, after } = changedShortly(turn);
   const text = value => value === undefined ? '–' : clipped(told(value), 300);

@@ -115,6 +115,16 @@ function stateAfter(turns, node, turn) {
   recent.set(key, state);
   return state;
 }
+
+/**
+ * Whether the recording has a placeholder instead of a node's state after a turn, so that the turn's effect is unknown.
+ * @param {typeof run.turns} turns @param {number} node @param {number} turn @returns {boolean}
+ */
+function isStateOmitted(turns, node, turn) {
+  const own = turns.changesOf[node], last = own[upper(own, upper(turns.ofChange, turn) - 1) - 1], { starts } = turns.changes;
+  // A placeholder is short, so a long change need not be decoded.
+  return last !== undefined && starts[last + 1] - starts[last] < 100 && turns.changes.get(last).startsWith('["omitted: ');
+}
 const stateBefore = (turns, turn) => stateAfter(turns, turns.node[turn], turn - 1);
 const changeOf = (turns, turn) => turn < 0 || turns.change[turn] < 0 ? undefined : parsed(turns.changes.get(turns.change[turn]));
 
