@@ -186,6 +186,11 @@ pub trait Cluster {
         None
     }
 
+    /// Describes the values in a node's state that a swap cannot keep. The node must not run afterwards.
+    fn state_warnings(&mut self, _node: usize) -> Vec<String> {
+        Vec::new()
+    }
+
     /// The servers through which the nodes talk, if they do not use the simulated network.
     fn broker(&mut self) -> Option<&mut dyn Broker> {
         None

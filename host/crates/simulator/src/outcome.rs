@@ -28,6 +28,12 @@ pub(crate) struct Observations {
     pub crash_causes: Vec<Option<TrapCause>>,
     /// The swaps that succeeded with a warning.
     pub swap_warnings: Vec<SwapWarning>,
+    /// The values in the nodes' final states that a swap cannot keep.
+    pub state_warnings: Vec<String>,
+    /// For each node, the number of turns that it survived.
+    pub live_turns: Vec<usize>,
+    /// Whether a recorded turn has a placeholder instead of a state.
+    pub has_omitted_states: bool,
     /// The degraded node whose repeated crashes ended the run early.
     pub crash_loop: Option<String>,
     /// The operations that the nodes lack or refuse by design, if they are servers.

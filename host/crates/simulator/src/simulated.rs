@@ -10,7 +10,7 @@ use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, Tra
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
     DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, SwapModel, Timeouts,
-    check_swap_invariants, is_changed_by_inspection, isolate_inspection, new_node,
+    check_swap_invariants, final_state_warnings, is_changed_by_inspection, isolate_inspection, new_node,
 };
 use glomers_runtime::sandbox::shortage::Watch;
 use rand::Rng;
@@ -528,6 +528,10 @@ impl Cluster for SimulatedCluster<'_> {
             Ok(())
         });
         state
+    }
+
+    fn state_warnings(&mut self, node: usize) -> Vec<String> {
+        self.nodes[node].node.as_mut().map(final_state_warnings).unwrap_or_default()
     }
 
     fn trap_cause(&self, node: usize) -> Option<TrapCause> {

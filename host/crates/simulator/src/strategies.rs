@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use rand::RngExt;
 
+use super::inspection::budget::StateBudget;
 use super::network::LinkMode;
 use super::random::Seed;
 use super::rejection::ProtocolViolations;
@@ -224,6 +225,10 @@ pub struct Variation {
     /// Whether a run that measures coverage checks invariants only every few events.
     #[doc(hidden)]
     pub samples_states: bool,
+    /// The limit on recorded states, if the user did not request them.
+    pub(crate) state_budget: Option<StateBudget>,
+    /// Whether the run ends with the [check of saved states](crate::inspection::state_check).
+    pub(crate) checks_state: bool,
     /// The points at which other seeds take over the rounds, in order of time.
     #[doc(hidden)]
     pub branches: Vec<Branch>,

@@ -25,6 +25,7 @@ pub use self::optimizer::Optimizer;
 use self::optimizer::TimeLimit;
 use glomers_checker::checker::Valid;
 use glomers_simulator::cluster::Cluster;
+use glomers_simulator::inspection::budget::Allowance;
 use glomers_simulator::readiness::{Aborted, Failure};
 use glomers_simulator::results::Results;
 use glomers_simulator::server_profile::measure_refusals;
@@ -104,6 +105,11 @@ pub trait Subject: Send + Sync + 'static {
     /// Whether its nodes expose their state.
     fn can_inspect(&self) -> bool {
         false
+    }
+
+    /// How much node state a failing run records by default.
+    fn state_allowance(&self) -> Allowance {
+        Allowance::COMPILED
     }
 
     /// Whether the nodes' code can open sockets.

@@ -4,10 +4,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Result;
-use glomers_runtime::guest::Plugin;
+use glomers_runtime::guest::{Plugin, is_interpreted};
 use glomers_runtime::node::SwapModel;
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
+use glomers_simulator::inspection::budget::Allowance;
 use glomers_simulator::simulated::{Setup, SimulatedCluster, set_run_model, set_swap_model};
 use glomers_toolchains::coverage::{self, Probes};
 
@@ -152,6 +153,10 @@ impl Subject for PluginSubject {
 
     fn can_inspect(&self) -> bool {
         self.plugin.can_inspect()
+    }
+
+    fn state_allowance(&self) -> Allowance {
+        if is_interpreted(&self.plugin) { Allowance::INTERPRETED } else { Allowance::COMPILED }
     }
 
     fn uses_disk(&self, test: &Test) -> bool {

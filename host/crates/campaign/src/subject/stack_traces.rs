@@ -132,6 +132,7 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         choose_version(node: usize, is_upgraded: bool);
         disk(node: usize) -> Option<&mut SimulatedDisk>;
         inspect(node: usize, now_ns: u64) -> Option<String>;
+        state_warnings(node: usize) -> Vec<String>;
         broker() -> Option<&mut dyn Broker>;
         machines() -> Option<&mut dyn Machines>;
         dropped_reply(node: usize) -> Option<DroppedReply>;

@@ -13,9 +13,13 @@ use glomers_protocol::quote;
 use glomers_report::store;
 use glomers_runtime::guest::TrapCause;
 use glomers_simulator::inspection::Inspection;
+use glomers_simulator::inspection::budget::{has_omitted_states, limit_states};
 use glomers_simulator::{Progress, Run, Test};
 
 use super::{Outcome, Trial, scenario};
+
+/// How many times the usual states a counterexample may record. Shrinking has already cost many runs.
+const COUNTEREXAMPLE_FACTOR: usize = 64;
 
 /// A run with every event of its nodes recorded.
 #[non_exhaustive]
@@ -33,17 +37,21 @@ pub struct RecordedRun {
 impl Trial {
     /// Adds the nodes' events and states to a run that is not valid, by running it again with inspection. Adds a warning
     /// instead if inspection changes the run. A run that was inspected on request is checked the other way round.
+    ///
+    /// If the states are large, those in the middle of the run are replaced with a placeholder.
     pub fn look_inside(&self, test: &Test, outcome: &mut Outcome) {
         if !self.has_states(&outcome.run) {
             return;
         }
-        let run_with = |inspection| self.run_as(&Test { inspection, ..test.clone() }, &mut |_| {}).run;
+        let mut again = Test { inspection: Inspection::default(), ..test.clone() };
         let warning = if test.inspection.remembers {
             let is_needed = !test.inspection.invariants.is_empty() || test.workload.watches().states;
-            (!is_needed).then(|| side_effect(&run_with(Inspection::default()), &outcome.run)).flatten()
+            (!is_needed).then(|| side_effect(&self.run_as(&again, &mut |_| {}).run, &outcome.run)).flatten()
         } else if outcome.results.valid != Valid::True {
             // Invariants have been checked already.
-            let inspected = run_with(Inspection { remembers: true, ..Inspection::default() });
+            again.inspection.remembers = true;
+            limit_states(&mut again, self.subject.state_allowance(), Some(&outcome.run));
+            let inspected = self.run_as(&again, &mut |_| {}).run;
             let warning = side_effect(&outcome.run, &inspected);
             if warning.is_none() {
                 outcome.run.turns = inspected.turns;
@@ -59,13 +67,17 @@ impl Trial {
     }
 
     /// Repeats a failing run, with the result of [`Trial::look_inside`]. A run with inspection is enough if it equals one of the
-    /// `known` runs, or if invariants inspect the nodes anyway.
+    /// `known` runs, or if invariants inspect the nodes anyway, provided that it could record all states.
     pub(crate) fn run_with_states(&self, test: &Test, known: &[blake3::Hash]) -> Outcome {
         let has_invariants = !test.inspection.invariants.is_empty();
         if !test.inspection.remembers && (has_invariants || !known.is_empty()) {
-            let inspection = Inspection { remembers: true, ..test.inspection.clone() };
-            let outcome = self.run_as(&Test { inspection, ..test.clone() }, &mut |_| {});
-            if has_invariants || known.contains(&fingerprint(&outcome)) {
+            let (mut inspected, mut allowance) = (test.clone(), self.subject.state_allowance());
+            inspected.inspection.remembers = true;
+            allowance.base_bytes *= COUNTEREXAMPLE_FACTOR;
+            limit_states(&mut inspected, allowance, None);
+            let outcome = self.run_as(&inspected, &mut |_| {});
+            if !has_omitted_states(&outcome.run) && (has_invariants || known.contains(&fingerprint(&outcome)))
+            {
                 return outcome;
             }
         }

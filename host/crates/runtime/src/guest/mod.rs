@@ -17,6 +17,7 @@ mod types;
 pub use host::Host;
 pub use instance::Guest;
 pub use plugin::Plugin;
+pub use toolchain::is_interpreted;
 pub use types::{
     Answer, Answers, Assertion, Change, Claim, Context, DiskError, Entries, Entry, Failure, Message, Saved,
     Store,

@@ -2,11 +2,13 @@
 //! Inspection does not change the course of a run.
 
 pub mod assertions;
+pub mod budget;
 pub mod condition;
 pub mod coverage;
 pub mod difference;
 pub(super) mod invariants;
 mod reads;
+pub mod state_check;
 pub mod turns;
 pub mod visits;
 

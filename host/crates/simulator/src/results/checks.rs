@@ -140,6 +140,7 @@ impl Results {
             .chain(fault_coverage::warning(test, run))
             .chain(malformed)
             .chain(self.workload.warnings.iter().cloned())
+            .chain(crate::inspection::state_check::findings(run))
             .collect();
         // A warning that nothing was checked comes first, because it qualifies the verdict.
         warnings.sort_by_key(|warning| !warning.says_that_nothing_was_judged());

@@ -4,6 +4,7 @@ use glomers_checker::history::{Contacts, History};
 
 use super::{Loop, notes};
 use crate::cluster::SwapIncident;
+use crate::inspection::state_check;
 use crate::liveness::Recovery;
 use crate::outcome::{Limitation, LocalRefusal, Outcome};
 use crate::readiness::server::Start;
@@ -56,6 +57,11 @@ impl Loop<'_> {
         let Totals { events, has_written } = self.recorded.unwrap_or_else(|| self.totals());
         let has_follow_up = self.recorded.is_some();
         let Loop { test, mut world, nodes, operations, mut incidents, inside, .. } = self;
+        world.observed.live_turns = inside.live_turns;
+        world.observed.has_omitted_states = inside.has_omitted_states;
+        if incidents.aborted.is_none() {
+            world.observed.state_warnings = state_check::collect(test, nodes.cluster);
+        }
         let last_ns = if has_follow_up { world.now_ns as i64 } else { i64::MAX };
         let logs = nodes
             .cluster

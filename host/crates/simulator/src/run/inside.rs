@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::{Loop, World};
 use crate::Test;
 use crate::cluster::Cluster;
+use crate::inspection::budget::StateBudget;
 use crate::inspection::condition::Seen;
 use crate::inspection::coverage::{Coverage, shape_of};
 use crate::inspection::invariants::{Checker, parse};
@@ -26,6 +27,9 @@ const SAMPLE_EVENTS: usize = 64;
 /// The placeholder for a node's state once the recording has reached its size limit.
 const OMITTED_STATE: &str = r#""omitted: the node states of this run exceed the size limit""#;
 
+/// The placeholder for a state that the budget omits. The report recognizes both by their first word.
+const SKIPPED_STATE: &str = r#""omitted: to record every state, run the test again with --inspect""#;
+
 /// The node states, invariant violations and coverage collected so far.
 pub(super) struct Inside<'t> {
     inspection: &'t Inspection,
@@ -40,6 +44,12 @@ pub(super) struct Inside<'t> {
     /// The total bytes of the states diffed so far. `recorded_bytes` counts those of the recorded changes.
     pub read: usize,
     recorded_bytes: usize,
+    budget: Option<StateBudget>,
+    /// For each node, the placeholder that the recording has instead of its current state.
+    placeholders: Vec<Option<&'static str>>,
+    pub has_omitted_states: bool,
+    /// For each node, the number of turns that it has survived.
+    pub live_turns: Vec<usize>,
     pub turns: Vec<Turn>,
     pub breaches: Vec<Breach>,
     pub coverage: Coverage,
@@ -63,6 +73,10 @@ impl<'t> Inside<'t> {
             invariants: Checker::new(&inspection.invariants, names),
             read: 0,
             recorded_bytes: 0,
+            budget: test.variation.state_budget.clone(),
+            placeholders: vec![None; nodes],
+            has_omitted_states: false,
+            live_turns: vec![0; nodes],
             turns: Vec::new(),
             breaches: Vec::new(),
             coverage: Coverage::default(),
@@ -71,15 +85,24 @@ impl<'t> Inside<'t> {
         }
     }
 
-    /// Whether the recording has reached its size limit. Invariants still get every state.
-    fn is_full(&self) -> bool {
-        self.read > MAX_READ || self.recorded_bytes > MAX_RECORDED_BYTES
+    /// Stops spending the budget, for turns whose recording is discarded.
+    pub fn without_allowance(self) -> Inside<'t> {
+        Inside { budget: self.budget.map(|_| StateBudget::default()), ..self }
+    }
+
+    /// What to record after a node's turn, if not its state. Invariants still get every state.
+    fn next_placeholder(&mut self, node: usize) -> Option<&'static str> {
+        if self.read > MAX_READ || self.recorded_bytes > MAX_RECORDED_BYTES {
+            return Some(OMITTED_STATE);
+        }
+        (!self.budget.as_mut()?.admit(node)).then_some(SKIPPED_STATE)
     }
 
     /// Returns the diff between a node's current state and its last recorded one, and records the current
     /// state.
     fn change(&mut self, node: usize) -> Option<Value> {
-        let text = self.texts[node].as_deref().map(|text| if self.is_full() { OMITTED_STATE } else { text });
+        let text = self.texts[node].as_deref().map(|text| self.placeholders[node].unwrap_or(text));
+        self.has_omitted_states |= self.placeholders[node].is_some();
         let Some(value) = text.map(parse) else {
             self.values[node] = None;
             return Some(serde_json::json!([]));
@@ -203,6 +226,8 @@ impl Loop<'_> {
     /// Inspects a node after a step: records its state change and the messages from ID `first` on, and checks
     /// the invariants.
     pub(super) fn inspect_after_turn(&mut self, node: usize, cause: Cause, first: MessageId) {
+        let is_alive = cause != Cause::End && self.nodes.all[node].is_alive();
+        self.inside.live_turns[node] += usize::from(is_alive);
         if !self.test.inspection.looks() {
             return;
         }
@@ -213,18 +238,26 @@ impl Loop<'_> {
             }
             return;
         }
-        let text = match self.inside.is_full() && self.test.inspection.invariants.is_empty() {
+        let placeholder = if is_alive { self.inside.next_placeholder(node) } else { None };
+        let text = match placeholder {
             _ if self.test.inspection.omits_states => None,
-            true => self.nodes.all[node].is_up().then(|| OMITTED_STATE.to_owned()),
-            false => self.nodes.state(node, self.world.now_ns),
+            Some(placeholder) if self.test.inspection.invariants.is_empty() => Some(placeholder.to_owned()),
+            _ => self.nodes.state(node, self.world.now_ns),
         };
+        if let (Some(budget), Some(text), None) = (&mut self.inside.budget, &text, placeholder) {
+            budget.spend(node, text.len());
+        }
         // The `inspect` call itself may have crashed the plugin.
         self.collect_outputs(cause);
         let sent = [first, self.world.journal.messages().end];
         let mut turn = Turn { time_ns: self.world.now_ns, node, cause, sent, change: None };
         let remembers = self.test.inspection.remembers;
-        if self.inside.update(node, text) {
-            turn.change = remembers.then(|| self.inside.change(node)).flatten();
+        let has_changed = self.inside.update(node, text);
+        let before = std::mem::replace(&mut self.inside.placeholders[node], placeholder);
+        if remembers && (has_changed || before != placeholder) {
+            turn.change = self.inside.change(node);
+        }
+        if has_changed {
             self.inside.check(node, cause, &self.world);
         }
         // Most timer events have no effect, and are not worth recording.

@@ -105,7 +105,7 @@ impl Loop<'_> {
             mem::replace(&mut world.decisions, Decisions::new(&Test { script, ..self.test.clone() }));
         let (journal, now_ns) = (world.journal.copy_messages(), world.now_ns);
         let outcome = (mem::take(&mut world.observed), mem::take(&mut world.measured));
-        let inside = mem::replace(&mut self.inside, Inside::new(self.test));
+        let inside = mem::replace(&mut self.inside, Inside::new(self.test).without_allowance());
         let (incidents, exchanges) =
             (mem::take(&mut self.incidents), mem::take(&mut self.operations.exchanges));
         let answers: Vec<_> = self.nodes.all.iter().map(|node| node.answers).collect();
