@@ -1,5 +1,8 @@
 //! A swap names the top-level variables that it resets. In these plugins, their names begin with `lost`.
 
+mod patterns;
+mod sharing;
+
 use glomers_runtime::node::{Otherwise, SwapOptions};
 use glomers_test_support::driver::Driver;
 use glomers_test_support::tools::with_language;

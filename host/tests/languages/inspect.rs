@@ -1,5 +1,7 @@
 //! `host inspect`.
 
+mod budget;
+
 use std::fs;
 
 use glomers_test_support::root;

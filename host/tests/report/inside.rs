@@ -252,3 +252,24 @@ fn a_step_leads_to_what_is_in_sight() {
     }
     no_complaints(&browser);
 }
+
+#[test]
+#[ignore = "suite: browser"]
+fn an_event_whose_state_is_omitted_does_not_claim_that_nothing_changed() {
+    let mut browser = opened(&test(
+        "-w pn-counter --plugin witness --node-count 1 --rate 40 --time-limit 5 --seed 1 --set hoard=1000 \
+         --final-invariant false",
+    ));
+    for (turn, is_omitted) in
+        [("3", false), ("Math.floor(run.turns.count * 0.8)", true), ("run.turns.count - 1", false)]
+    {
+        browser.eval(&format!("selectTurn({turn})"));
+        assert_eq!(browser.text("#detail").contains("were not recorded"), is_omitted, "{turn}");
+        assert_eq!(
+            browser.eval("typeof stateAfter(run.turns, 0, moment) === 'string'"),
+            is_omitted,
+            "{turn}"
+        );
+    }
+    no_complaints(&browser);
+}

@@ -19,12 +19,11 @@ use anyhow::{Result, bail};
 use clap::Args;
 use glomers_campaign::project_file;
 use glomers_protocol::HOST;
-use glomers_report::recording::Recording;
 
 use self::challenge::Grading;
 use self::changes::{Changes, Interrupt};
 use self::live_report::LiveReport;
-use self::round::{Explanation, Rounds, SelectedRun};
+use self::round::{Explanation, PendingRecording, Rounds, SelectedRun};
 use self::test_list::TestList;
 use super::build_log::{self, BuildLog};
 use super::terminal::{clear_screen, mark_answer, print_line, repeat_answer, with_spinner};
@@ -198,7 +197,7 @@ impl Round<'_> {
     }
 
     /// Shrinks and prints a failure, while a terminal shows `total`. Returns the run for the live report.
-    fn explain(&mut self, shown: SelectedRun, total: &str) -> Result<Option<Recording>> {
+    fn explain(&mut self, shown: SelectedRun, total: &str) -> Result<Option<PendingRecording>> {
         let explain = || self.rounds.explain(shown, self.live_report.is_some(), self.interrupt);
         match with_spinner(&format!("shrinking a failure; {total}"), explain) {
             _ if self.interrupt.is_pending() => Ok(None),
@@ -212,8 +211,12 @@ impl Round<'_> {
         }
     }
 
-    fn update_report(&self, recording: Option<Recording>) -> Result<()> {
-        if let (Some(live_report), Some(recording)) = (self.live_report, recording) {
+    fn update_report(&self, recording: Option<PendingRecording>) -> Result<()> {
+        if let (Some(live_report), Some(record)) = (self.live_report, recording) {
+            let recording = with_spinner("capturing node state", record)?;
+            if self.interrupt.is_pending() {
+                return Ok(());
+            }
             let is_first = live_report.show(&recording);
             print_line(&format!("  latest report: {}", live_report.url()))?;
             if is_first && self.arguments.open {

@@ -1,7 +1,7 @@
 //! Runs the tests of one `host dev` round, compares their metrics with the previous round, and explains the
 //! first failure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -21,15 +21,16 @@ use glomers_runtime::guest::TrapCause;
 use glomers_search::MAX_EVENTS;
 use glomers_search::shrink::Candidate;
 use glomers_simulator::Test;
+use glomers_simulator::inspection::state_check::{self, UNSAVABLE_STATE};
 use glomers_simulator::random::Seed;
 use glomers_simulator::results::Results;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::changes::Interrupt;
 use super::project::TestEntry;
-use crate::cli::host_test;
 use crate::cli::host_test::scenarios::{self, Ready};
 use crate::cli::host_test::shrinking::Failure;
+use crate::cli::{build_log, host_test};
 
 /// The time limit for shrinking a failure. A save also cancels shrinking.
 const SHRINK_BUDGET: Duration = Duration::from_secs(10);
@@ -51,12 +52,15 @@ pub(super) struct TestSummary {
     pub details: String,
 }
 
+/// Completes a run's recording. That may repeat the run, so it is left until the results are printed.
+pub(super) type PendingRecording = Box<dyn FnOnce() -> Result<Recording>>;
+
 /// The terminal output and report data for the selected run.
 pub(super) struct Explanation {
     /// `None` if the run passed.
     pub failure: Option<Failure>,
     /// The recording from which the live report is generated.
-    pub recording: Option<Recording>,
+    pub recording: Option<PendingRecording>,
 }
 
 /// The state that `host dev` keeps between rounds.
@@ -91,6 +95,17 @@ struct SeedResult {
 }
 
 impl SeedResult {
+    /// Adds the values that a swap cannot keep to the round's warnings, unless an earlier run has named them.
+    fn warn_of_state(&self, warned: &mut BTreeSet<String>) {
+        for warning in &self.results.warnings {
+            if warning.which.as_deref() == Some(UNSAVABLE_STATE)
+                && warned.insert(state_check::without_keys(&warning.text))
+            {
+                build_log::warn(format!("warning: {}", warning.text));
+            }
+        }
+    }
+
     /// Whether the run passed with enough activity for the pass to be meaningful.
     fn is_proven(&self) -> bool {
         self.verdict < Verdict::Unproven
@@ -112,12 +127,14 @@ impl Rounds {
         interrupt: &Interrupt,
     ) -> Result<Option<(Vec<TestSummary>, SelectedRun)>> {
         let (mut all, mut shown) = (Vec::new(), None::<SelectedRun>);
+        let mut warned = BTreeSet::new();
         for entry in entries {
             for job in Job::of(entry, interrupt)? {
                 let mut runs = job.run(interrupt);
                 if interrupt.is_pending() {
                     return Ok(None);
                 }
+                runs.iter().for_each(|run| run.warn_of_state(&mut warned));
                 let failures: Vec<&SeedResult> = runs.iter().filter(|result| !result.is_proven()).collect();
                 let has_passed = failures.is_empty();
                 let details = if has_passed {
@@ -165,7 +182,7 @@ impl Rounds {
         interrupt: &Interrupt,
     ) -> Result<Explanation> {
         let SelectedRun { job, result, has_passed } = shown;
-        let Plan { trial, keeping, .. } = &job.plan;
+        let trial = &job.plan.trial;
         let unshrunk = |finding: String| {
             let next_steps = format!("  replay: {}", job.replay(result.seed));
             Failure { timeline: String::new(), finding, next_steps }
@@ -189,7 +206,7 @@ impl Rounds {
             return Ok(Explanation { failure: Some(unshrunk(text)), recording: None });
         }
         let test = trial.test_of(result.seed);
-        let mut outcome = trial.run_as(&test, &mut |_| {});
+        let outcome = trial.run_as(&test, &mut |_| {});
         let is_shown = |problem: &Problem| {
             result.verdict > Verdict::Missed
                 && outcome.results.valid == Valid::False
@@ -197,15 +214,9 @@ impl Rounds {
         };
         let problem = what_is_wrong(&outcome).filter(is_shown);
         let Some(problem) = problem else {
-            trial.look_inside(&test, &mut outcome);
             let failure = (!has_passed).then(|| unshrunk(job.reason(&test, result.verdict, &outcome)));
-            let about = keeping.about(&test, result.seed, job.replay(result.seed), &outcome.run);
-            let results = glomers_report::targets::results_json(
-                &outcome.results,
-                result.verdict,
-                &targets::measure(&job.plan.criteria.targets, &outcome.results),
-            )?;
-            return Ok(Explanation { failure, recording: Some(Recording::of(about, outcome.run, results)) });
+            let record = move || job.record(&test, &result, outcome);
+            return Ok(Explanation { failure, recording: Some(Box::new(record)) });
         };
         let campaign = Campaign::new(&job.plan).interrupted_by(interrupt.cancel_flag());
         let small = campaign.shrink(Candidate::of(&test, &outcome), &problem, SHRINK_BUDGET)?;
@@ -214,7 +225,9 @@ impl Rounds {
             // Ignore errors, since the user may have deleted the old run already.
             let _ = glomers_report::removal::remove_run(&old);
         }
-        Ok(Explanation { failure: Some(Failure::of(trial, &small)), recording: small.kept.recording })
+        let failure = Some(Failure::of(trial, &small));
+        let recording = small.kept.recording.map(|recording| Box::new(|| Ok(recording)) as PendingRecording);
+        Ok(Explanation { failure, recording })
     }
 }
 
@@ -227,6 +240,7 @@ impl Job {
             let seeds = (0..flags.seeds.unwrap_or(1)).map(|offset| Seed(first.wrapping_add(offset)));
             let (words, seeds, mut plan) = (words.clone(), seeds.collect(), flags.plan(Goal::Test)?);
             plan.trial.test.given_up = interrupt.cancel_flag();
+            state_check::enable(&mut plan.trial.test);
             return Ok(vec![Job {
                 words,
                 flags: flags.clone(),
@@ -261,6 +275,16 @@ impl Job {
         };
         let seeds = self.seeds.clone().into_par_iter();
         seeds.filter_map(|seed| (!interrupt.is_pending()).then(|| run(seed))).collect()
+    }
+
+    /// Records a run for the live report, with node states if it has failed.
+    fn record(&self, test: &Test, result: &SeedResult, mut outcome: Outcome) -> Result<Recording> {
+        let Plan { trial, keeping, criteria, .. } = &self.plan;
+        trial.look_inside(test, &mut outcome);
+        let about = keeping.about(test, result.seed, self.replay(result.seed), &outcome.run);
+        let measured = targets::measure(&criteria.targets, &outcome.results);
+        let results = glomers_report::targets::results_json(&outcome.results, result.verdict, &measured)?;
+        Ok(Recording::of(about, outcome.run, results))
     }
 
     /// Summarizes the first failure in a few words, and lists the failing seeds.

@@ -113,7 +113,7 @@ pub(in crate::cli) struct RunOptions {
 
     /// Include node state in the report, even if the run is valid.
     ///
-    /// The report of an invalid run includes it by default.
+    /// The report of an invalid run includes it by default, but omits the middle of the run if the states are large.
     #[arg(long, conflicts_with_all = ["bin", "real_time", "on"], help_heading = "Output")]
     pub inspect: bool,
 

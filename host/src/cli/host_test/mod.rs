@@ -17,6 +17,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use glomers_campaign::verdict::Verdict;
 use glomers_campaign::{Goal, Plan, trial};
+use glomers_simulator::inspection::state_check;
 use glomers_simulator::random::Seed;
 
 use super::code_coverage::CodeCoverage;
@@ -40,10 +41,11 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
         return scenarios::run(arguments, report)
             .unwrap_or_else(|error| status::failed(BAD_ARGUMENTS, &error));
     }
-    let plan = match arguments.plan(Goal::Test) {
+    let mut plan = match arguments.plan(Goal::Test) {
         Ok(plan) => plan,
         Err(error) => return status::failed(BAD_ARGUMENTS, &error),
     };
+    state_check::enable(&mut plan.trial.test);
     arguments.warn_ignored();
     let code = match CodeCoverage::prepare(arguments, &plan.trial) {
         Ok(code) => code,

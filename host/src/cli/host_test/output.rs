@@ -25,11 +25,12 @@ use serde_json::json;
 use super::Arguments;
 use super::replay::next_step;
 use crate::cli::terminal::{
-    self, Stream, mark_answer, note, note_details, print_line, print_next_steps, print_verbatim, with_spinner,
+    self, Stream, mark_answer, note, note_details, print_line, print_next_steps, print_verbatim,
+    set_next_step, with_spinner,
 };
 use crate::cli::{report, tested};
 
-/// Stores a run and prints its verdict. `scenario` is the file that it replays, if any.
+/// Prints a run's verdict, and then collects its states and stores it. `scenario` is the file that it replays, if any.
 pub(in crate::cli) fn store_and_print(
     arguments: &Arguments,
     plan: &Plan,
@@ -39,7 +40,6 @@ pub(in crate::cli) fn store_and_print(
     scenario: Option<&Path>,
 ) -> Result<()> {
     let Plan { trial, criteria, keeping, .. } = plan;
-    with_spinner("capturing node state", || trial.look_inside(test, &mut outcome));
     let (valid, aborted) = (outcome.results.valid, outcome.results.aborted.clone());
     let can_shrink = what_is_wrong(&outcome).is_some_and(|problem| why_large(&problem).is_none());
     let confirmation = confirmation::advice(plan, &outcome)
@@ -47,11 +47,6 @@ pub(in crate::cli) fn store_and_print(
         .map_or_else(String::new, |advice| format!("  {advice}\n"));
     let measured = targets::measure(&criteria.targets, &outcome.results);
     let missed = if verdict == Verdict::Missed { criteria.missed(&outcome.results) } else { Vec::new() };
-    let json = arguments.json.then(|| results_json(&outcome.results, verdict, &measured)).transpose()?;
-    let json = match (json, scenario) {
-        (Some(results), Some(path)) => Some(scenario_json(path, &results)),
-        (json, _) => json,
-    };
     // The report of a crash already quotes the node's log.
     let quotes_log =
         (valid != Valid::True || outcome.results.doubt.is_some()) && outcome.run.crashes.is_empty();
@@ -85,16 +80,47 @@ pub(in crate::cli) fn store_and_print(
         }
         _ => description.clone(),
     };
+    let is_brief = arguments.quiet || arguments.json;
+    let print_verdict = || match &aborted {
+        Some(aborted) => {
+            let (headline, details) = (abort::headline(aborted), abort::details(aborted));
+            mark_answer(&format!("{headline}\n{details}"), "");
+            note(headline);
+            if !is_brief && !details.is_empty() {
+                note_details(details.trim_end());
+            }
+            Ok(())
+        }
+        None if arguments.json => Ok(()),
+        None if arguments.quiet => print_line(&conclusion),
+        None => {
+            mark_answer(&answer, "");
+            print_line(format!("{description}{confirmation}").trim_end())
+        }
+    };
+    // JSON, logs and traces need the complete run, and precede the verdict. The run is stored even if the
+    // output is closed.
+    let printed = (!arguments.json && !keeping.is_looked_at).then(print_verdict);
+    let known = outcome.results.warnings.len();
+    with_spinner("capturing node state", || trial.look_inside(test, &mut outcome));
+    let warnings = verdict::findings(&[], &[], &[], &outcome.results.warnings[known..]);
+    let json = arguments.json.then(|| results_json(&outcome.results, verdict, &measured)).transpose()?;
+    let json = match (json, scenario) {
+        (Some(results), Some(path)) => Some(scenario_json(path, &results)),
+        (json, _) => json,
+    };
     let store =
         || RunResult { outcome, verdict }.store(keeping, test, test.seed, replay.to_owned(), &measured);
     let kept = match with_spinner("storing the run", store) {
         Ok(kept) => kept,
         Err(error) => {
             // Print the verdict even if the run could not be stored, because it may be expensive to repeat.
-            match (&json, &aborted) {
-                (Some(json), _) => print_verbatim(json)?,
-                (None, Some(aborted)) => note(abort::headline(aborted)),
-                (None, None) => print_line(&(description + &conclusion))?,
+            match &json {
+                Some(json) => print_verbatim(json)?,
+                None => printed.unwrap_or_else(print_verdict)?,
+            }
+            if !is_brief && aborted.is_none() {
+                print_line(&format!("{warnings}{conclusion}"))?;
             }
             return Err(error.context("the run finished, but its files could not be saved"));
         }
@@ -111,16 +137,13 @@ pub(in crate::cli) fn store_and_print(
     if let Some(json) = &json {
         print_verbatim(json)?;
     }
-    if let Some(aborted) = &aborted {
-        let (headline, details) = (abort::headline(aborted), abort::details(aborted));
-        mark_answer(&format!("{headline}\n{details}"), &report_path(&kept));
-        note(headline);
-        if !arguments.quiet && !arguments.json {
-            note_details(format!("{details}{}{confirmation}", stored_paths(&kept)).trim_end());
+    printed.unwrap_or_else(print_verdict)?;
+    if aborted.is_some() {
+        set_next_step(&report_path(&kept));
+        if !is_brief {
+            note_details(format!("{}{confirmation}", stored_paths(&kept)).trim_end());
         }
-        return Ok(());
-    }
-    if !arguments.json {
+    } else if !is_brief {
         let next = match valid {
             // A schedule cannot reproduce the timing of a real-time run, so the shrinker cannot use it.
             Valid::False if arguments.real_time && !arguments.shrink => {
@@ -134,12 +157,8 @@ pub(in crate::cli) fn store_and_print(
             }
             _ => String::new(),
         };
-        if arguments.quiet {
-            return print_line(&conclusion);
-        }
-        let next_steps = format!("{}{next}\n{conclusion}", stored_paths(&kept));
-        mark_answer(&answer, &next_steps);
-        print_line((description + &confirmation).trim_end())?;
+        let next_steps = format!("{warnings}{}{next}\n{conclusion}", stored_paths(&kept));
+        set_next_step(&next_steps);
         print_next_steps(&next_steps)?;
     }
     Ok(())

@@ -27,7 +27,7 @@ use super::replay::replay;
 use super::{Arguments, output};
 use crate::cli::junit::{self, Case, Report};
 use crate::cli::plugin::{Rebuild, as_argument};
-use crate::cli::terminal::{mark_answer, note, print_line, print_next_steps, print_verbatim};
+use crate::cli::terminal::{mark_answer, note, print_line, print_next_steps, print_verbatim, set_next_step};
 use crate::cli::{divergence, status, tested};
 
 /// The maximum number of unused schedule entries to list.
@@ -161,6 +161,8 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
         }
         _ => reason(format!("{}: expected {expected}, got ", path.display())),
     };
+    mark_answer(&text, "");
+    print_line(text.trim_end())?;
     trial.look_inside(&trial.test, &mut outcome);
     let measured = targets::measure(&criteria.targets, &outcome.results);
     let kept = RunResult { outcome, verdict }.store(
@@ -171,8 +173,7 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
         &measured,
     )?;
     let next_steps = format!("{}\n  files: {}\n  replay: {command}", tested::line(), from_here(&kept.folder));
-    mark_answer(&text, &next_steps);
-    print_line(text.trim_end())?;
+    set_next_step(&next_steps);
     print_next_steps(&next_steps)
 }
 

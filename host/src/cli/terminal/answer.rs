@@ -35,6 +35,13 @@ pub(in crate::cli) fn mark_answer(finding: &str, next_step: &str) {
     *lock(&ANSWER) = Some(Answer { finding, next_step, rows: 0 });
 }
 
+/// Completes an answer that was printed before its next step was known.
+pub(in crate::cli) fn set_next_step(next_step: &str) {
+    if let Some(answer) = &mut *lock(&ANSWER) {
+        next_step.trim_end().clone_into(&mut answer.next_step);
+    }
+}
+
 /// Adds a line that qualifies the command's answer. It follows each verdict's last lines, or else ends the
 /// output on standard error.
 pub(in crate::cli) fn add_caveat(text: String) {

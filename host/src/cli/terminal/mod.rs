@@ -27,7 +27,7 @@ use glomers_protocol::diagnostics::{self, Diagnostic};
 use glomers_protocol::{HOST, printable};
 use terminal_size::terminal_size_of;
 
-pub(super) use self::answer::{add_caveat, mark_answer, print_next_steps, repeat_answer};
+pub(super) use self::answer::{add_caveat, mark_answer, print_next_steps, repeat_answer, set_next_step};
 pub(super) use self::progress::{Progress, end_progress, show_compilation, shows_progress, with_spinner};
 pub(super) use self::table::{Cell, Table, Tone};
 #[cfg(unix)]
