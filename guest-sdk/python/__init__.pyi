@@ -1,7 +1,7 @@
 """The SDK's API. `__init__.py` has an introduction."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
 from enum import IntEnum
@@ -19,11 +19,17 @@ class Body(dict[str, Any]):
 
 @dataclass
 class Message:
+    """To reply in a later event, keep the message in the state and return `None`. It stays valid after a hot swap."""
+
     src: str
     body: Body
     @property
     def is_expired(self) -> bool:
         """Whether the sender is a client that has stopped waiting, so that a reply would be dropped."""
+    def reply(self, body: dict[str, Any]) -> None:
+        """Replies, if the sender expects that. Only the first reply counts."""
+    def fail(self, error: RpcError) -> None:
+        """Replies with an error."""
 
 class Node:
     id: str
@@ -35,12 +41,14 @@ class Node:
     settings: list[tuple[str, str]]
     """The values of `--set key=value`."""
     @overload
-    def state(self, initial: type[_State], *, version: int = 1) -> _State: ...
+    def state(self, initial: type[_State], *, version: int = 1, exclude: Iterable[str] = ()) -> _State: ...
     @overload
-    def state(self, initial: _State, *, version: int = 1) -> _State:
+    def state(self, initial: _State, *, version: int = 1, exclude: Iterable[str] = ()) -> _State:
         """Declares a dataclass as the node's state, and returns it. Reports show it, and a hot swap passes it on. It may hold
-        the built-in containers, those of `collections`, bytes, enums and other dataclasses. A new field keeps its initial
-        value. To rename or remove one, increase the version and add `on_convert`."""
+        the built-in containers, those of `collections`, bytes, enums, UUIDs, dates, times, and instances of the plugin's own
+        classes. A new field keeps its initial value. To rename or remove one, increase the version and add `on_convert`.
+
+        `exclude` names the fields that are not saved, as "cache" or "Peer.timer"; a swap gives them their initial values."""
     def handler(self, type: str) -> Callable[[_Handler], _Handler]:
         """Registers a coroutine for a type of message. Its result, or an `RpcError` that it raises, is the reply."""
     def on_init(self, init: _Hook) -> _Hook:

@@ -3,7 +3,7 @@
 import asyncio
 import inspect
 import sys
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from contextlib import AbstractAsyncContextManager
 from contextvars import copy_context
 from dataclasses import dataclass
@@ -29,7 +29,7 @@ from .work import Work, pending
 
 @dataclass(slots=True)
 class Message:
-    """A message as it came in."""
+    """A message as it came in. It may be kept in the state, and answered in a later event or after a swap."""
 
     src: str
     """Who sent it."""
@@ -44,6 +44,18 @@ class Message:
         that may take that long should answer earlier, with `ErrorCode.TIMEOUT` if the outcome is not known: see
         `asyncio.timeout`."""
         return self._request is not None and self.src.startswith("c") and self._request <= node.expired_until
+
+    def reply(self, body: dict[str, Any]) -> None:
+        """Replies, if the sender expects that. Only the first reply counts."""
+        text = encode_body(body)
+        if self._request is not None:
+            host.reply(self._request, text)
+
+    def fail(self, error: RpcError) -> None:
+        """Replies with an error."""
+        if not isinstance(error, RpcError):
+            raise TypeError(f"Message.fail takes an RpcError, not {error!r}")
+        _refuse(self.src, self._request, error)
 
 
 Handler = Callable[[Message], Awaitable[dict[str, Any] | None]]
@@ -79,7 +91,7 @@ class Node:
 
     # ---- What a plugin defines ----
 
-    def state(self, initial: Any = None, *, version: int = 1) -> Any:
+    def state(self, initial: Any = None, *, version: int = 1, exclude: Iterable[str] = ()) -> Any:
         """Declares a dataclass as the node's state, and returns the instance. See `__init__.pyi`. The form without an argument
         is deprecated, and returns `inspected()`."""
         if initial is None:
@@ -87,7 +99,7 @@ class Node:
         if self._migration.save is not None or self._migration.load is not None or hasattr(self, "id"):
             raise ValueError(_ONE_STATE)
         root = initial() if isinstance(initial, type) else initial
-        self._migration = DeclaredState(root, version, self._migration.convert)
+        self._migration = DeclaredState(root, version, self._migration.convert, exclude)
         # With an `on_init`, the start hook runs after the state is loaded.
         self._init = self._init or (lambda: None)
         return root
@@ -298,11 +310,11 @@ class Node:
             if answer is not None:
                 host.reply(message.request, answer)
         except RpcError as error:
-            self._refuse(message, error)
+            _refuse(message.src, message.request, error)
         except (Exception, asyncio.CancelledError) as error:
             probation.report(error)
             logger.exception("a handler failed")
-            self._refuse(message, RpcError(ErrorCode.CRASH, summary(error)))
+            _refuse(message.src, message.request, RpcError(ErrorCode.CRASH, summary(error)))
 
     async def _handled(self, message: types.Message) -> str | None:
         """The text of the answer, if there is one and somebody waits for it."""
@@ -326,11 +338,12 @@ class Node:
             error.add_note(f"in the reply to {body['type']!r}")
             raise
 
-    def _refuse(self, message: types.Message, error: RpcError) -> None:
-        if message.request is not None:
-            host.fail(message.request, types.Failure(error.code, printable(error.text)))
-        else:
-            logger.warning("message from %s dropped: %s", message.src, error)
+
+def _refuse(src: str, request: int | None, error: RpcError) -> None:
+    if request is not None:
+        host.fail(request, types.Failure(error.code, printable(error.text)))
+    else:
+        logger.warning("message from %s dropped: %s", src, error)
 
 
 F = TypeVar("F", bound=Callable[..., Any])
