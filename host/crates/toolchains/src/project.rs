@@ -57,7 +57,10 @@ pub fn create(path: &Path, language: &Language) -> Result<PathBuf> {
 }
 
 /// The files of the templates that test their echo handler.
-const ECHO_TESTS: [&str; 4] = ["conversation.txt", "plugin.test.js", "plugin_test.go", "test_plugin.py"];
+const ECHO_TESTS: [&str; 4] = ["conversation.txt", "plugin.test.js", "plugin_test.go", PYTHON_TEST];
+
+/// A project names this file after its plugin, because pytest refuses two test modules of one name.
+const PYTHON_TEST: &str = "test_plugin.py";
 
 /// Like [`create`], but `own` files, given as path and text, replace those of the template, and its echo tests are left out.
 // Shared with `host new --challenge`; not a stable API.
@@ -94,6 +97,9 @@ fn create_plugin(path: &Path, language: &Language, adapt: impl FnOnce(&mut Vec<F
     ensure_absent(&place.dir)?;
     let mut files = (language.template)(&place)?;
     adapt(&mut files);
+    if let Some(test) = files.iter_mut().find(|file| file.path == Path::new(PYTHON_TEST)) {
+        test.path = format!("test_{}.py", name.replace('-', "_")).into();
+    }
     if place.workspace.is_some() || place.sibling.is_some() {
         write_directory(&place.dir, files)?;
     } else {
