@@ -41,7 +41,12 @@ def _tell(kind: Kind, name: str, holds: bool, details: dict[str, Any]) -> None:
     if IS_COMPONENT:
         assert_.check(kind, name, holds, picture(details or None))
     elif not holds:
-        raise AssertionError(f"broken assertion: {name} ({picture(details)})")
+        report_broken(f"broken assertion: {name} ({picture(details)})")
+
+
+def report_broken(text: str) -> None:
+    """Fails a test outside a component. The harness replaces this function, because a plugin could catch the exception."""
+    raise AssertionError(text)
 
 
 _KINDS = {always: Kind.ALWAYS, sometimes: Kind.SOMETIMES, reachable: Kind.REACHABLE, unreachable: Kind.UNREACHABLE}

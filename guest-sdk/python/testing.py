@@ -7,7 +7,7 @@
     node.answer(call, {"type": "gossip_ok"})
 
 Each method returns when the plugin waits for its next event. It fails the test if a handler or a task has an uncaught exception,
-or breaks an assertion. The clocks of `asyncio` and `time` are virtual, but `datetime.now` is not.
+breaks an assertion, or never waits. The clocks of `asyncio` and `time` are virtual, but `datetime.now` is not.
 """
 
 import json
@@ -71,8 +71,7 @@ class RunningNode:
 
     def state(self) -> Any:
         """Returns the state as reports show it."""
-        with self._host.instance.running():
-            return json.loads(self._host.instance.sdk("node").node.inspected())
+        return json.loads(self._host.instance.run(self._host.instance.sdk("node").node.inspected))
 
 
 def start(
@@ -82,10 +81,15 @@ def start(
     id: str | None = None,
     settings: Mapping[str, str] | None = None,
     manual_services: bool = False,
+    service_latency: float = 0,
 ) -> RunningNode:
-    """Starts a node with fresh copies of the project's modules, and an empty disk.
+    """Starts a node with fresh copies of the project's modules, and an empty disk. `plugin` names a module in the test's directory,
+    or in the nearest one above it.
 
     `nodes` are all nodes, by default n1 alone, and `id` is by default the first. With `manual_services`, the test answers the
-    calls to services. Otherwise they are in memory, reply at once, and are never stale."""
+    calls to services. Otherwise they are in memory, and never stale. A message to or from them takes `service_latency` seconds,
+    so that the requests of consecutive calls of `deliver` overlap."""
+    if not service_latency >= 0:
+        raise ValueError(f"service_latency must be at least 0, not {service_latency}")
     names = list(nodes or [id or "n1"])
-    return RunningNode(Host(plugin, id or names[0], names, settings or {}, manual_services))
+    return RunningNode(Host(plugin, id or names[0], names, settings or {}, manual_services, service_latency))

@@ -8,7 +8,8 @@ from types import SimpleNamespace
 from typing import Any, NamedTuple
 
 from .instance import Instance
-from .services import SERVICES, Disk, Services, error_body
+from .services import SERVICES, Disk, Services, error_body, supports
+from .state_check import StateCheck
 
 REQUEST_TIMEOUT_MS = 4900
 """The default of `--request-timeout`."""
@@ -34,15 +35,19 @@ def _pair(first: Any, second: Any) -> tuple[Any, Any]:
 
 
 class Host:
-    def __init__(self, plugin: str, name: str, nodes: list[str], settings: Mapping[str, str], manual_services: bool) -> None:
+    def __init__(
+        self, plugin: str, name: str, nodes: list[str], settings: Mapping[str, str], manual_services: bool, latency: float
+    ) -> None:
         self.sent: list[Sent] = []
         self.services = Services()
         self.instance = Instance(plugin, name)
         self._manual_services = manual_services
+        self._latency_ms = self.instance.sdk("loop").milliseconds(latency)
+        self._state_check = StateCheck(self.instance)
         self._alarms: dict[tuple[str, int], tuple[int, Callable[[], None]]] = {}
         self._requests: dict[int, tuple[str, Any]] = {}
         self._calls: dict[int, tuple[str, str | None]] = {}
-        self._request_ids, self._call_ids, self._timer_ids = count(1), count(1), count(1)
+        self._request_ids, self._call_ids, self._timer_ids, self._transit_ids = count(1), count(1), count(1), count(1)
         self._bursts: Counter[int] = Counter()
         self._node, self._loop = self.instance.sdk("node").node, self.instance.sdk("loop").loop
         self._connect(self.instance.sdk("contract"))
@@ -67,7 +72,8 @@ class Host:
     def advance(self, time_ms: int, is_done: Callable[[], object] = bool) -> None:
         """Runs the alarms that are due in this time. The clock stops early when `is_done` returns a true value."""
         clock, until_ms = self.instance, self.instance.now_ms + time_ms
-        with self.instance.running():
+
+        def run_alarms() -> None:
             while self._alarms:
                 first = min(self._alarms, key=lambda name: self._alarms[name][0])
                 if self._alarms[first][0] > (clock.now_ms if is_done() else until_ms):
@@ -75,8 +81,11 @@ class Host:
                 clock.now_ms, event = self._alarms.pop(first)
                 event()
                 self._loop.turn()
-        if not is_done():
-            clock.now_ms = until_ms
+            if not is_done():
+                clock.now_ms = until_ms
+
+        self.instance.run(run_alarms)
+        self._state_check.after_step()
 
     def deliver(self, src: str, body: dict[str, Any]) -> None:
         self._schedule("message", 0, 0, lambda: (self._finish_call if "in_reply_to" in body else self._receive)(src, body))
@@ -115,13 +124,25 @@ class Host:
         self.instance.sdk("calls").settle(call, outcome)
 
     def _post(self, dest: str, body: dict[str, Any]) -> None:
-        if dest in SERVICES and not self._manual_services:
-            call = body.get("msg_id", 0)
-            reply = {**self.services.serve(dest, body), "in_reply_to": call}
-            self._bursts[self.instance.now_ms] += 1
-            self._schedule("call", call, int(self._bursts[self.instance.now_ms] > _MAX_BURST), lambda: self._finish_call(dest, reply))
-        elif dest != "operator":
+        if dest == "operator":
+            return
+        if self._manual_services or dest not in SERVICES:
             self.sent.append(Sent(dest, body))
+        elif self._latency_ms:
+            self._schedule("transit", next(self._transit_ids), self._latency_ms, lambda: self._serve(dest, body))
+        else:
+            self._serve(dest, body)
+
+    def _serve(self, service: str, body: dict[str, Any]) -> None:
+        if not supports(service, body):
+            return
+        call = body.get("msg_id", 0)
+        reply = {**self.services.serve(service, body), "in_reply_to": call}
+        self._bursts[self.instance.now_ms] += 1
+        after_ms = self._latency_ms or int(self._bursts[self.instance.now_ms] > _MAX_BURST)
+        # Without a latency, the reply replaces the call's timeout.
+        kind, number = ("transit", next(self._transit_ids)) if self._latency_ms else ("call", call)
+        self._schedule(kind, number, after_ms, lambda: self._finish_call(service, reply))
 
     # ---- The imports ----
 

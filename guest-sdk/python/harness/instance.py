@@ -6,12 +6,16 @@ import logging
 import random
 import sys
 import time
-from collections.abc import Generator
+import traceback
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
-from pathlib import Path
 from types import ModuleType
 from typing import Any
 from unittest.mock import patch
+
+from .project import SDK, Project
+from .tasks import DeadTasks
+from .watchdog import Watchdog
 
 _EPOCH_MS = 946_684_800_000
 """As in `host converse`, the wall clock starts with the year 2000."""
@@ -21,7 +25,7 @@ _asyncio: Any = asyncio
 
 
 class _Failures(logging.Handler):
-    """Collects the uncaught exceptions that the SDK logs, and prints its warnings."""
+    """Collects broken assertions and the uncaught exceptions that the SDK logs, and prints its warnings."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -33,20 +37,39 @@ class _Failures(logging.Handler):
         else:
             print(self.format(record), file=sys.stderr)
 
+    def report_broken(self, text: str) -> None:
+        if not self.texts:
+            # The last three frames are those of the SDK.
+            self.texts.append("".join([text, "\n", *traceback.format_stack(limit=6)[:-3]]))
+
+
+def _import_sdk() -> None:
+    """Imports the SDK that this harness belongs to. Another project in `sys.path` may have another release."""
+    spec: Any = importlib.util.spec_from_file_location("glomers", SDK / "__init__.py")
+    sys.modules["glomers"] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(sys.modules["glomers"])
+
 
 class Instance:
     def __init__(self, plugin: str, seed: str) -> None:
-        spec = importlib.util.find_spec(plugin)
-        if spec is None or spec.origin is None:
-            raise ModuleNotFoundError(f"cannot find {plugin}.py; run the test in the plugin's directory")
         self.now_ms = 0
-        self._project = Path(spec.origin).parent
+        self._project = Project(plugin)
         self._modules: dict[str, ModuleType] = {}
         self._random = random.Random(seed).getstate()
+        self._watchdog = Watchdog(lambda: self.now_ms)
         with self.running():
             if sys.version_info < (3, 12):
                 self.sdk("node").start_task = self._start_task
-            self.plugin: Any = importlib.import_module(plugin)
+            self._dead_tasks = DeadTasks(self.sdk, lambda: self.now_ms)
+        self.plugin: Any = self.run(lambda: importlib.import_module(plugin))
+
+    def run(self, work: Callable[[], object]) -> Any:
+        """Runs the plugin's code. Fails as `running` does, and also for an endless loop or a dead task."""
+        with self.running():
+            result = self._watchdog.run(work)
+            for error in self._dead_tasks.take():
+                self.sdk("log").logger.error("a task has died, and no code has retrieved its exception", exc_info=error)
+        return result
 
     def sdk(self, name: str) -> Any:
         """A module of this copy's SDK."""
@@ -54,8 +77,7 @@ class Instance:
 
     def _swap_modules(self, modules: dict[str, ModuleType]) -> dict[str, ModuleType]:
         """Replaces the modules of the project and the SDK, and returns the previous ones."""
-        own = {path.name.removesuffix(".py") for path in self._project.iterdir() if path.suffix == ".py" or any(path.glob("*.py"))}
-        names = [name for name in sys.modules if name.partition(".")[0] in {"glomers", *own}]
+        names = [name for name in sys.modules if name.partition(".")[0] in self._project.modules]
         previous = {name: sys.modules.pop(name) for name in names}
         sys.modules.update(modules)
         return previous
@@ -69,13 +91,21 @@ class Instance:
 
     @contextmanager
     def running(self) -> Generator[None, None, None]:
-        """Lets the plugin's code run. Fails if that has had an uncaught exception."""
+        """Lets the plugin's code run. Fails if that has had an uncaught exception, or has broken an assertion."""
         outer = self._swap_modules(self._modules), random.getstate(), _asyncio._get_running_loop()
         failures = _Failures()
         try:
+            if not self._modules:
+                _import_sdk()
             random.setstate(self._random)
             _asyncio._set_running_loop(self.sdk("loop").loop)
-            with patch.multiple(time, **self._clocks()), patch.multiple(logging.getLogger("glomers"), handlers=[failures]):
+            with (
+                patch.object(sys, "path", self._project.path),
+                patch.multiple(time, **self._clocks()),
+                patch.object(self.sdk("assertions"), "report_broken", failures.report_broken),
+                # A test or a plugin that silences its logs must not silence the failures.
+                patch.multiple(logging.getLogger("glomers"), handlers=[failures], disabled=False, isEnabledFor=lambda _: True),
+            ):
                 yield
         finally:
             self._modules, self._random = self._swap_modules(outer[0]), random.getstate()

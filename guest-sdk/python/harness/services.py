@@ -13,7 +13,12 @@ def error_body(code: int, text: str) -> dict[str, Any]:
 
 
 def _text(value: Any) -> str:
-    return json.dumps(value, sort_keys=True, separators=(",", ":"))
+    return json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+
+
+def supports(service: str, request: Mapping[str, Any]) -> bool:
+    """Whether the service knows the request's type. If not, a node gets no reply, as in Maelstrom."""
+    return request.get("type") in (["ts"] if service == "lin-tso" else ["read", "write", "cas"])
 
 
 class Services:
@@ -26,13 +31,14 @@ class Services:
         if service not in SERVICES:
             raise ValueError(f"{service} is not a service; use one of {', '.join(SERVICES)}")
         kind = request.get("type")
-        if kind not in (["ts"] if service == "lin-tso" else ["read", "write", "cas"]):
+        if not supports(service, request):
             return error_body(10, f"{service} does not support {kind}")
         if kind == "ts":
             return {"type": "ts_ok", "ts": next(self._timestamps)}
         key = service, _text(request.get("key"))
+        may_create = _text(request.get("create_if_not_exists")) not in ("null", "false")
         # As in Maelstrom, a `cas` creates no key in lww-kv.
-        creates = kind == "write" or (kind == "cas" and request.get("create_if_not_exists") and service != "lww-kv")
+        creates = kind == "write" or (kind == "cas" and may_create and service != "lww-kv")
         if key not in self._values and not creates:
             return error_body(20, "key does not exist")
         if kind == "read":
