@@ -18,7 +18,7 @@ const postponed = [];
 const unhandled = new Set();
 
 /** Has a job run at the end of the event, as part of the work that runs now. */
-export function queueJob(callback) {
+function queueJob(callback) {
   jobs.push({ run: runCallback, owner, callback });
 }
 
@@ -34,11 +34,6 @@ export function runJobs() {
   if (jobs.length > 0) runQueue();
   if (unhandled.size === 0) return;
   for (const promise of unhandled) throw promise._value;
-}
-
-/** @returns {boolean} */
-export function hasJobs() {
-  return jobs.length > 0;
 }
 
 function runQueue() {
@@ -82,7 +77,7 @@ function nothing() {}
  * A promise for the SDK's own use, which must be passed to `resolve` or `reject` at most once.
  * @returns {any}
  */
-export function pendingPromise() {
+function pendingPromise() {
   return new Promise(nothing);
 }
 
@@ -120,12 +115,12 @@ function deciders(promise) {
   return { resolve: once(resolve), reject: once(reject) };
 }
 
-export function reject(promise, reason) {
+function reject(promise, reason) {
   settle(promise, REJECTED, reason);
 }
 
 /** Fulfils a promise, or makes it follow another. */
-export function resolve(promise, value) {
+function resolve(promise, value) {
   if (value === promise) return reject(promise, new TypeError('a promise cannot wait for itself'));
   if (value === null || (typeof value !== 'object' && typeof value !== 'function')) {
     return settle(promise, FULFILLED, value);
@@ -322,6 +317,20 @@ function gather(promises, watch, join = (found) => found) {
 }
 
 /** Type checkers know only the language's own promises as such. @type {PromiseConstructor} */
-const Typed = /** @type {any} */ (Promise);
+let Typed = /** @type {any} */ (Promise);
+let queue = queueJob;
+let create = pendingPromise;
+let succeed = resolve;
+let fail = reject;
 
-export { Typed as Promise };
+export { Typed as Promise, queue as queueJob, create as pendingPromise, succeed as resolve, fail as reject };
+
+/**
+ * Gives the rest of the SDK another implementation, for a unit test.
+ * @param {{ Promise: PromiseConstructor, queueJob: typeof queue, pendingPromise: typeof create, resolve: typeof succeed,
+ *   reject: typeof fail }} other
+ * @returns {void}
+ */
+export function replacePromises(other) {
+  ({ Promise: Typed, queueJob: queue, pendingPromise: create, resolve: succeed, reject: fail } = other);
+}

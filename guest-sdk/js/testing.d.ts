@@ -7,7 +7,7 @@
  *     const [call] = node.sent();
  *     node.answer(call, { type: 'gossip_ok' });
  *
- * Each method returns when the plugin waits for its next event. It throws if the plugin crashes or breaks an assertion.
+ * Each method returns when the plugin waits for its next event. It throws if the plugin crashes, breaks an assertion, or never waits.
  */
 import type { Json } from './index.js';
 
@@ -18,8 +18,10 @@ export interface Options {
   id?: string;
   /** The values of `--set`. */
   settings?: Record<string, string>;
-  /** Whether the test answers the calls to services. Otherwise they are in memory, reply at once, and are never stale. */
+  /** Whether the test answers the calls to services. Otherwise they are in memory, and never stale. */
   manualServices?: boolean;
+  /** How long a message to or from a service takes. Above the default of 0, the requests of consecutive calls of `deliver` overlap. */
+  serviceLatencyMs?: number;
 }
 
 /** A message from the node. The body of a call has a `msg_id`, and that of a reply has `in_reply_to`. */
@@ -45,5 +47,8 @@ export interface TestNode {
   state(): Json;
 }
 
-/** Starts a node with fresh modules and an empty disk. `plugin` is the path or the URL of `plugin.js` or `plugin.ts`. */
+/**
+ * Starts a node with fresh modules and an empty disk. `plugin` is the path or the URL of `plugin.js` or `plugin.ts`.
+ * A relative path starts at the test's directory, at the nearest one above it that has the file, or else at the working directory.
+ */
 export function start(plugin: string | { href: string }, options?: Options): TestNode;

@@ -4,7 +4,8 @@ import { settle } from '../calls.js';
 import { expire, node, receive } from '../node.js';
 import { fire } from '../timers.js';
 import { clock } from './clock.js';
-import { SERVICES, STORES, disk, errorBody, serve } from './services.js';
+import { SERVICES, STORES, disk, errorBody, serve, supports } from './services.js';
+import { parse, stringify } from './values.js';
 
 /** The default of `--request-timeout`. */
 export const REQUEST_TIMEOUT_MS = 4900;
@@ -12,7 +13,7 @@ export const REQUEST_TIMEOUT_MS = 4900;
 /** What the test can see. `failure` describes the first crash or broken assertion. */
 export const output = { sent: [], log: [], failure: undefined };
 
-export const settings = { manualServices: false };
+export const settings = { manualServices: false, latencyMs: 0 };
 
 /** @type {Map<string, { atMs: number, event: () => void }>} */
 const alarms = new Map();
@@ -28,7 +29,7 @@ const MAX_BURST = 100;
 
 const burst = { atMs: 0, calls: 0 };
 
-const last = { request: 0, call: 0, timer: 0, random: 0 };
+const last = { request: 0, call: 0, timer: 0, transit: 0, random: 0 };
 
 /** @type {(name: string, afterMs: number, event: () => void) => unknown} */
 const schedule = (name, afterMs, event) => alarms.set(name, { atMs: clock.nowMs + afterMs, event });
@@ -63,11 +64,11 @@ function finishCall(src, body) {
   if (open?.dest !== src) return;
   calls.delete(id);
   alarms.delete(`call ${id}`);
-  settle(id, type === 'error' ? { tag: 'err', val: { code, text } } : { tag: 'ok', val: JSON.stringify(open.result(body) ?? null) });
+  settle(id, type === 'error' ? { tag: 'err', val: { code, text } } : { tag: 'ok', val: stringify(open.result(body)) });
 }
 
-/** @returns {number} A service replies at once, except to a loop that would otherwise never let time pass. */
-function latencyMs() {
+/** @returns {number} Without a latency, a service replies at once, except to a loop that would otherwise never let time pass. */
+function burstDelayMs() {
   if (burst.atMs !== clock.nowMs) Object.assign(burst, { atMs: clock.nowMs, calls: 0 });
   return ++burst.calls > MAX_BURST ? 1 : 0;
 }
@@ -76,7 +77,20 @@ function latencyMs() {
 function send(dest, body) {
   if (dest === 'operator') return;
   if (settings.manualServices || !SERVICES.includes(dest)) output.sent.push({ dest, body });
-  else schedule(`call ${body.msg_id}`, latencyMs(), finishCall.bind(null, dest, { ...serve(dest, body), in_reply_to: body.msg_id }));
+  else if (settings.latencyMs > 0) transmit(() => answerAs(dest, body));
+  else answerAs(dest, body);
+}
+
+/** @type {(arrival: () => void) => unknown} */
+const transmit = (arrival) => schedule(`transit ${++last.transit}`, settings.latencyMs, arrival);
+
+/** @type {(service: string, body: any) => void} */
+function answerAs(service, body) {
+  if (!supports(service, body.type)) return;
+  const arrival = finishCall.bind(null, service, { ...serve(service, body), in_reply_to: body.msg_id });
+  // Without a latency, the reply replaces the call's timeout.
+  if (settings.latencyMs > 0) transmit(arrival);
+  else schedule(`call ${body.msg_id}`, burstDelayMs(), arrival);
 }
 
 /** @type {(dest: string, text: string, timeoutMs: number, result?: (reply: any) => unknown) => number} */
@@ -96,7 +110,7 @@ function reply(request, body) {
 }
 
 /** @type {(text: string) => object} The host numbers all messages itself. */
-const withoutIds = (text) => ({ ...JSON.parse(text), msg_id: undefined, in_reply_to: undefined });
+const withoutIds = (text) => ({ ...parse(text), msg_id: undefined, in_reply_to: undefined });
 
 /** @type {(store: string, fields: string, timeoutMs: number) => number} */
 const callStore = (store, fields, timeoutMs) => call(STORES[store], `{${fields}}`, timeoutMs, ({ value }) => value);

@@ -1,6 +1,6 @@
 /* The services and the disk of a unit test, in memory. */
 import { Buffer } from 'node:buffer';
-import { isDeepStrictEqual } from 'node:util';
+import { canonical } from './values.js';
 
 export const STORES = { linearizable: 'lin-kv', sequential: 'seq-kv', 'last-write-wins': 'lww-kv' };
 
@@ -14,22 +14,25 @@ let nextTimestamp = 0;
 /** @type {(code: number, text: string) => object} */
 export const errorBody = (code, text) => ({ type: 'error', code, text });
 
+/** @type {(service: string, type: string) => boolean} A node gets no reply to a request of another type, as in Maelstrom. */
+export const supports = (service, type) => (service === 'lin-tso' ? ['ts'] : ['read', 'write', 'cas']).includes(type);
+
 /**
  * @param {string} service
  * @param {any} request
  * @returns {object} the reply
  */
-export function serve(service, { type, key, value, from, to, create_if_not_exists: mayCreate }) {
+export function serve(service, { type, key, value = null, from, to = null, create_if_not_exists: mayCreate }) {
   if (!SERVICES.includes(service)) throw new Error(`${service} is not a service; use one of ${SERVICES.join(', ')}`);
-  if (!(service === 'lin-tso' ? ['ts'] : ['read', 'write', 'cas']).includes(type)) return errorBody(10, `${service} does not support ${type}`);
+  if (!supports(service, type)) return errorBody(10, `${service} does not support ${type}`);
   if (type === 'ts') return { type: 'ts_ok', ts: nextTimestamp++ };
-  const name = JSON.stringify([service, key]);
+  const name = canonical([service, key]);
   // As in Maelstrom, a `cas` creates no key in lww-kv.
-  const creates = type === 'write' || (type === 'cas' && mayCreate && service !== 'lww-kv');
+  const creates = type === 'write' || (type === 'cas' && (mayCreate ?? false) !== false && service !== 'lww-kv');
   if (!values.has(name) && !creates) return errorBody(20, 'key does not exist');
   if (type === 'read') return { type: 'read_ok', value: values.get(name) };
-  if (type === 'cas' && values.has(name) && !isDeepStrictEqual(values.get(name), from)) {
-    return errorBody(22, `current value ${JSON.stringify(values.get(name))} is not ${JSON.stringify(from)}`);
+  if (type === 'cas' && values.has(name) && canonical(values.get(name)) !== canonical(from)) {
+    return errorBody(22, `current value ${canonical(values.get(name))} is not ${canonical(from)}`);
   }
   values.set(name, type === 'cas' ? to : value);
   return { type: `${type}_ok` };

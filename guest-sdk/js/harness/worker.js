@@ -3,14 +3,15 @@ import process from 'node:process';
 import { setImmediate } from 'node:timers/promises';
 import { workerData } from 'node:worker_threads';
 import { clock } from './clock.js';
+import './promises.js';
 import { milliseconds } from '../arguments.js';
 import { connect } from '../contract.js';
 import { warnOfFrozenValues } from '../frozen.js';
-import { startFresh } from '../migrate.js';
-import { state } from '../node.js';
-import { hasJobs, runJobs } from '../promise.js';
+import { snapshot, startFresh } from '../migrate.js';
+import { migration, state } from '../node.js';
 import { REQUEST_TIMEOUT_MS, deliver, imports, output, settings, takeAlarm } from './host.js';
 import { serve } from './services.js';
+import { parse } from './values.js';
 
 /** The sender of `request`. */
 const CLIENT = 'c0';
@@ -23,17 +24,13 @@ function crash(error) {
 }
 
 /**
- * Runs an event until the plugin waits. Async functions use the promises of Node.js here, so both queues must be empty.
+ * Runs an event until the plugin waits.
  * @param {() => unknown} event
  */
 async function run(event) {
   try {
     event();
     await setImmediate();
-    do {
-      runJobs();
-      await setImmediate();
-    } while (hasJobs());
   } catch (error) {
     crash(error);
   }
@@ -50,16 +47,27 @@ async function advance(timeMs, isDone = () => false) {
   if (!isDone()) clock.nowMs = untilMs;
 }
 
+/** @type {(context: { nodeId: string, nodeIds: string[], settings: string[][] }) => void} Starts the loaded plugin. */
+export function begin(context) {
+  connect(imports);
+  warnOfFrozenValues();
+  startFresh(context);
+}
+
 /** @type {Record<string, (...values: any[]) => unknown>} */
 const commands = {
-  async start(url, { id, nodes = [id ?? 'n1'], settings: values = {}, manualServices = false }) {
+  async start(url, { id, nodes = [id ?? 'n1'], settings: values = {}, manualServices = false, serviceLatencyMs = 0 }) {
     settings.manualServices = manualServices;
+    if (serviceLatencyMs < 0) throw new RangeError(`serviceLatencyMs must be at least 0, not ${serviceLatencyMs}`);
+    settings.latencyMs = milliseconds(serviceLatencyMs, 'serviceLatencyMs');
     // With a static import, a type checker would apply the plugin's globals to this file.
     await import(new URL('../globals.js', import.meta.url).href);
-    await import(url).catch(crash);
-    connect(imports);
-    warnOfFrozenValues();
-    await run(() => startFresh({ nodeId: id ?? nodes[0], nodeIds: nodes, settings: Object.entries(values) }));
+    const context = { nodeId: id ?? nodes[0], nodeIds: nodes, settings: Object.entries(values) };
+    // As in a component, the jobs that the top level queues run after `init`. An `await` between the two would run them earlier.
+    const [plugin, worker, argument] = [url, import.meta.url, context].map((value) => JSON.stringify(value));
+    const entry = `import ${plugin}; import { begin } from ${worker}; begin(${argument});`;
+    await import(`data:text/javascript,${encodeURIComponent(entry)}`).catch(crash);
+    await setImmediate();
     await advance(0);
   },
   async deliver(src, body) {
@@ -76,11 +84,21 @@ const commands = {
   },
   advance: (timeMs) => advance(milliseconds(timeMs, 'the time to advance')),
   sent: () => output.sent.splice(0),
-  service: serve,
+  service: (name, body) => serve(name, parse(JSON.stringify(body))),
   state: () => JSON.parse(state()),
+  warnings() {
+    try {
+      if (migration?.declared) return migration.declared.warnings();
+      if (migration) snapshot();
+      return [];
+    } catch (error) {
+      return [`a swap would fail: ${error?.message ?? error}`];
+    }
+  },
 };
 
 process.setSourceMapsEnabled(true);
+process.on('uncaughtException', crash);
 process.on('unhandledRejection', crash);
 
 workerData.port.on('message', async (/** @type {string} */ text) => {
@@ -90,7 +108,7 @@ workerData.port.on('message', async (/** @type {string} */ text) => {
   try {
     result = await commands[command](...values);
   } catch (error) {
-    failure = error.message;
+    failure = String(error?.message ?? error);
   }
   workerData.port.postMessage(JSON.stringify({ result, log: output.log.splice(0), failure: output.failure ?? failure }));
   Atomics.store(workerData.isDone, 0, 1);
