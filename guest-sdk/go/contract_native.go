@@ -16,6 +16,6 @@ func contractDeclare(kind int32, name string) {}
 
 func contractCheck(kind int32, name string, holds bool, details string) {
 	if claim(kind) == unreachable || !holds {
-		panic(fmt.Sprintf("glomers: broken assertion: %s (%s)", name, details))
+		reportBroken(fmt.Sprintf("glomers: broken assertion: %s (%s)", name, details))
 	}
 }

@@ -22,6 +22,8 @@ func contractCas(store int32, key, from, to string, create bool, timeoutMs uint3
 }
 func contractTimestamp(timeoutMs uint32) uint64 { panic(noHost) }
 
+func reportBroken(text string) { panic(text) }
+
 func diskRead(key string) ([]byte, error)                           { panic(noHost) }
 func diskScan(start, end string, limit uint32) ([]DiskEntry, error) { panic(noHost) }
 func diskWrite(key string, value []byte) error                      { panic(noHost) }

@@ -9,6 +9,7 @@ package glomers
 
 import (
 	"encoding/json"
+	"fmt"
 	"log"
 	"log/slog"
 	"maps"
@@ -30,6 +31,7 @@ type testCommand struct {
 	Nodes          []string
 	Settings       map[string]string
 	ManualServices bool
+	ServiceLatency time.Duration
 }
 
 func init() {
@@ -70,6 +72,8 @@ func (n *Node) carryOut(command testCommand) any {
 		return testHost.sent
 	case "service":
 		return serveInTest(command.Peer, command.Body)
+	case "warnings":
+		return n.warningsInTest()
 	case "state":
 		if n.inspect != nil {
 			return n.inspect()
@@ -81,6 +85,7 @@ func (n *Node) carryOut(command testCommand) any {
 
 func (n *Node) startInTest(command testCommand) {
 	n.id, n.nodeIDs, testHost.manualServices = command.Peer, command.Nodes, command.ManualServices
+	testHost.latency = command.ServiceLatency
 	for _, key := range slices.Sorted(maps.Keys(command.Settings)) {
 		n.settings = append(n.settings, setting{key, command.Settings[key]})
 	}
@@ -90,6 +95,23 @@ func (n *Node) startInTest(command testCommand) {
 		}
 		n.startBackground()
 	}()
+}
+
+// warningsInTest returns nothing if a MarshalJSON method needs a lock that a handler holds. Waiting for it would let time pass.
+func (n *Node) warningsInTest() []string {
+	var found []string
+	go func() {
+		defer func() {
+			if reason := recover(); reason != nil {
+				found = []string{fmt.Sprint("a swap would fail: saving the state panics: ", reason)}
+			}
+		}()
+		if n.state != nil {
+			found = n.stateWarnings()
+		}
+	}()
+	awaitIdle()
+	return found
 }
 
 // requestInTest returns the body of the reply, or nil if there is none in time.

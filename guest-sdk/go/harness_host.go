@@ -6,10 +6,12 @@ package glomers
 // preemption, so it needs no lock.
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -60,6 +62,7 @@ type testRequest struct {
 
 var testHost = struct {
 	manualServices                   bool
+	latency                          time.Duration
 	sent                             []testMessage
 	replies                          chan fieldTexts // It is set during the command "request".
 	requests                         map[uint64]testRequest
@@ -125,13 +128,25 @@ func finishCall(src string, body fieldTexts) {
 }
 
 func postInTest(dest string, body fieldTexts) {
-	if slices.Contains(testServices, dest) && !testHost.manualServices {
-		reply, now := serveInTest(dest, body).with("in_reply_to", body["msg_id"]), time.Now().UnixNano()
-		testHost.bursts[now]++
-		setAlarm(time.Duration(min(testHost.bursts[now]/maxBurst, 1))*time.Millisecond, func() { finishCall(dest, reply) })
-	} else if dest != "operator" {
+	switch {
+	case dest == "operator":
+	case testHost.manualServices || !slices.Contains(testServices, dest):
 		testHost.sent = append(testHost.sent, testMessage{dest, body})
+	case testHost.latency > 0:
+		setAlarm(testHost.latency, func() { answerAs(dest, body) })
+	default:
+		answerAs(dest, body)
 	}
+}
+
+func answerAs(service string, body fieldTexts) {
+	if !serviceSupports(service, fieldOf(body, "type", "")) {
+		return
+	}
+	reply, now := serveInTest(service, body).with("in_reply_to", body["msg_id"]), time.Now().UnixNano()
+	testHost.bursts[now]++
+	burstDelay := time.Duration(min(testHost.bursts[now]/maxBurst, 1)) * time.Millisecond
+	setAlarm(cmp.Or(testHost.latency, burstDelay), func() { finishCall(service, reply) })
 }
 
 func callInTest(dest, body string, timeoutMs uint32, resultField string) uint64 {
@@ -143,6 +158,12 @@ func callInTest(dest, body string, timeoutMs uint32, resultField string) uint64 
 		finishCall(dest, errorBody(Timeout, "no answer from "+dest+" in time").with("in_reply_to", id))
 	})
 	return id
+}
+
+// reportBroken ends the process, because the plugin could recover from a panic.
+func reportBroken(text string) {
+	fmt.Fprintf(os.Stderr, "%s\n\n%s", text, debug.Stack())
+	os.Exit(1)
 }
 
 func contractSend(dest, body string) { postInTest(dest, withoutIDs(body)) }

@@ -6,10 +6,13 @@ package glomers
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // testServices begins with the stores, in the order of their numbers.
@@ -25,28 +28,60 @@ func errorBody(code int, text string) fieldTexts {
 	return fieldTexts{}.with("type", "error").with("code", code).with("text", text)
 }
 
-// canonicalText is the same for equal values, whatever the order of their fields.
+// canonicalText is the same for equal values, whatever the order of their fields and the spelling of their floats.
 func canonicalText(text json.RawMessage) string {
 	var value any
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
 	_ = decoder.Decode(&value) // A missing value counts as null.
-	return string(jsonOf(value))
+	var canonical strings.Builder
+	encoder := json.NewEncoder(&canonical)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(withCanonicalFloats(value)) // It was decoded from JSON.
+	return strings.TrimSpace(canonical.String())
+}
+
+func withCanonicalFloats(value any) any {
+	switch value := value.(type) {
+	case []any:
+		for i, element := range value {
+			value[i] = withCanonicalFloats(element)
+		}
+	case map[string]any:
+		for name, field := range value {
+			value[name] = withCanonicalFloats(field)
+		}
+	case json.Number:
+		if float, err := value.Float64(); err == nil && strings.ContainsAny(string(value), ".eE") {
+			whole, fraction, _ := strings.Cut(strconv.FormatFloat(float, 'f', -1, 64), ".")
+			return json.Number(whole + "." + cmp.Or(fraction, "0"))
+		}
+	}
+	return value
+}
+
+// serviceSupports reports whether a service knows a type of request. If not, a node gets no reply, as in Maelstrom.
+func serviceSupports(service, kind string) bool {
+	if service == "lin-tso" {
+		return kind == "ts"
+	}
+	return kind == "read" || kind == "write" || kind == "cas"
 }
 
 func serveInTest(service string, request fieldTexts) fieldTexts {
 	kind, key := fieldOf(request, "type", ""), service+canonicalText(request["key"])
 	reply := fieldTexts{}.with("type", kind+"_ok")
 	current, exists := testValues[key]
+	flag := canonicalText(request["create_if_not_exists"])
 	// As in Maelstrom, a cas creates no key in lww-kv.
-	creates := kind == "cas" && fieldOf(request, "create_if_not_exists", false) && service != LWWKV
+	creates := kind == "cas" && flag != "null" && flag != "false" && service != LWWKV
 	switch {
 	case !slices.Contains(testServices, service):
 		panic(fmt.Sprintf("%s is not a service; use one of %v", service, testServices))
 	case service == "lin-tso" && kind == "ts":
 		testTimestamp++
 		return reply.with("ts", testTimestamp-1)
-	case service == "lin-tso" || kind != "read" && kind != "write" && kind != "cas":
+	case !serviceSupports(service, kind):
 		return errorBody(NotSupported, service+" does not support "+kind)
 	case kind == "write":
 		testValues[key] = request["value"]
@@ -55,7 +90,7 @@ func serveInTest(service string, request fieldTexts) fieldTexts {
 	case kind == "read":
 		return reply.with("value", current)
 	case exists && canonicalText(current) != canonicalText(request["from"]):
-		return errorBody(PreconditionFailed, fmt.Sprintf("current value %s is not %s", current, request["from"]))
+		return errorBody(PreconditionFailed, fmt.Sprintf("current value %s is not %s", canonicalText(current), canonicalText(request["from"])))
 	default:
 		testValues[key] = request["to"]
 	}

@@ -7,10 +7,10 @@
 //	node.Answer(call, `{"type": "gossip_ok"}`)
 //
 // A body is JSON in a string, or any value that [json.Marshal] accepts. Each method returns when the plugin waits for its next
-// event. It fails the test if the plugin panics or breaks an assertion.
+// event. It fails the test if the plugin crashes, breaks an assertion, or never waits.
 //
 // Each node is a process that runs the package's main function, so it has its own variables. Coverage and the race detector do not
-// see it. This needs Linux or macOS.
+// see it. Its name seeds math/rand and math/rand/v2, but the order of maps stays random. This needs Linux or macOS.
 package glomerstest
 
 import (
@@ -28,8 +28,11 @@ type Options struct {
 	ID string
 	// Settings has the values of --set.
 	Settings map[string]string
-	// ManualServices makes the test answer the calls to services. Otherwise they are in memory, reply at once, and are never stale.
+	// ManualServices makes the test answer the calls to services. Otherwise they are in memory, and never stale.
 	ManualServices bool
+	// ServiceLatency is how long a message to or from a service takes. Above 0, the requests of consecutive calls of [Node.Deliver]
+	// overlap.
+	ServiceLatency time.Duration
 }
 
 // Body is a JSON object. As usual, its numbers are of type float64.
@@ -51,6 +54,7 @@ type Sent struct {
 type Node struct {
 	t     testing.TB
 	child *process
+	steps uint
 }
 
 type command struct {
@@ -60,10 +64,17 @@ type command struct {
 	Options
 }
 
-// Start starts the plugin of the test's package, with an empty disk. The node ends with the test.
+// Start starts the plugin of the test's package, or the nearest one above it, with an empty disk. The node ends with the test.
 func Start(t testing.TB, options Options) *Node {
 	t.Helper()
-	child, err := startProcess()
+	if options.ServiceLatency < 0 {
+		t.Fatalf("ServiceLatency must be at least 0, not %v", options.ServiceLatency)
+	}
+	if len(options.Nodes) == 0 {
+		options.Nodes = []string{cmp.Or(options.ID, "n1")}
+	}
+	id := cmp.Or(options.ID, options.Nodes[0])
+	child, err := startProcess(id)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,18 +83,16 @@ func Start(t testing.TB, options Options) *Node {
 			t.Log("the node's log:\n" + output)
 		}
 	})
-	if len(options.Nodes) == 0 {
-		options.Nodes = []string{cmp.Or(options.ID, "n1")}
-	}
-	n := &Node{t, child}
-	n.run(command{Name: "start", Peer: cmp.Or(options.ID, options.Nodes[0]), Options: options}, nil)
+	n := &Node{t: t, child: child}
+	t.Cleanup(n.checkState)
+	n.step(command{Name: "start", Peer: id, Options: options}, nil)
 	return n
 }
 
 // Request sends a client's request, and returns the body of the reply, which may be an error. Up to 5 s pass until there is one.
 func (n *Node) Request(body any) (reply Body) {
 	n.t.Helper()
-	if n.run(command{Name: "request", Body: n.fields(body)}, &reply); reply == nil {
+	if n.step(command{Name: "request", Body: n.fields(body)}, &reply); reply == nil {
 		n.t.Fatalf("no reply to %v; to answer the node's calls first, use Deliver", body)
 	}
 	return reply
@@ -92,7 +101,7 @@ func (n *Node) Request(body any) (reply Body) {
 // Deliver delivers a message without letting time pass. If it has a msg_id, its reply appears in [Node.Sent].
 func (n *Node) Deliver(src string, body any) {
 	n.t.Helper()
-	n.run(command{Name: "deliver", Peer: src, Body: n.fields(body)}, nil)
+	n.step(command{Name: "deliver", Peer: src, Body: n.fields(body)}, nil)
 }
 
 // Sent returns the messages that the node has sent since the last call of this method.
@@ -115,7 +124,7 @@ func (n *Node) Answer(call Sent, body any) {
 // Advance lets time pass. Timers and tickers fire, and unanswered calls time out.
 func (n *Node) Advance(d time.Duration) {
 	n.t.Helper()
-	n.run(command{Name: "advance", Duration: d}, nil)
+	n.step(command{Name: "advance", Duration: d}, nil)
 }
 
 // Service sends a request to a service as another node would, as in Service("seq-kv", `{"type": "read", "key": "sum"}`).
