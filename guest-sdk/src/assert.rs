@@ -200,7 +200,9 @@ mod backend {
     pub(super) fn fail(assertion: &Assertion, details: String) {
         let claim = if assertion.claim == Claim::Always { "always" } else { "unreachable" };
         let details = if details.is_empty() { details } else { format!(" ({details})") };
-        panic!("broken assertion, {claim}: {}{details}", assertion.name);
+        let text = format!("broken assertion, {claim}: {}{details}", assertion.name);
+        crate::testing::panics::record(text.clone());
+        panic!("{text}");
     }
 }
 

@@ -243,6 +243,18 @@ macro_rules! __export {
         $crate::__export!(migration: $handler, $crate::Migrate, export_migration);
         $crate::__export!(task_list: $handler, $crate::Migrate, export_task_list);
         $crate::__export!(swapping: $handler, $crate::Migrate, export_swapping);
+        // A static constructor, which runs before the plugin's unit tests.
+        #[cfg(all(test, any(unix, windows)))]
+        const _: () = {
+            extern "C" fn register() {
+                $crate::testing::register_swappable::<$handler>();
+            }
+            #[used]
+            #[cfg_attr(all(unix, not(target_vendor = "apple")), unsafe(link_section = ".init_array"))]
+            #[cfg_attr(target_vendor = "apple", unsafe(link_section = "__DATA,__mod_init_func"))]
+            #[cfg_attr(windows, unsafe(link_section = ".CRT$XCU"))]
+            static REGISTER: extern "C" fn() = register;
+        };
     };
     ($module:ident: $handler:ty, $trait:path, $export:ident) => {
         const _: () = {

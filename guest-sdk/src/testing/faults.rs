@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::Cluster;
 use super::disk::Disk;
+use super::{Cluster, run_plugin};
 use crate::error::{Error, ErrorCode, Result};
 use crate::executor::lock;
 use crate::handler::Handler;
@@ -68,6 +68,7 @@ impl<S: Handler> Cluster<S> {
     /// Messages that it has already sent still arrive.
     pub fn kill(&mut self, name: &str) {
         let member = self.members.get_mut(name).unwrap_or_else(|| panic!("there is no node {name}"));
+        member.check_state();
         if member.instance.take().is_some() {
             lock(&self.disks[name]).crash(&mut self.crashes);
         }
@@ -85,13 +86,14 @@ impl<S: Handler> Cluster<S> {
         let unavailable = |reason| Error::new(ErrorCode::TemporarilyUnavailable, format!("{name} {reason}"));
         let member = self.members.get_mut(name).ok_or_else(|| unavailable("does not exist"))?;
         let instance = member.instance.as_mut().ok_or_else(|| unavailable("is dead"))?;
-        let saved = instance.save()?.ok_or_else(|| {
+        let saved = run_plugin(name, || instance.save())?.ok_or_else(|| {
             unavailable(
                 "is not at rest: a handler or its task is unfinished. The host may still swap it; test that with \
                  `host::Simulation` or `host test --nemesis swap=PLUGIN`",
             )
         })?;
-        *instance = Instance::load(member.host.clone(), instance.node().runtime().context.clone(), &saved)?;
+        let context = instance.node().runtime().context.clone();
+        *instance = run_plugin(name, || Instance::load(member.host.clone(), context, &saved))?;
         self.apply_effects(name);
         Ok(())
     }

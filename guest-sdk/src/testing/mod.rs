@@ -10,16 +10,23 @@
 //!
 //! [`Cluster`] has no generators and no checkers, and all three key-value services are linearizable, which is
 //! the simplest behaviour that each of them allows.
+//!
+//! A panic or a broken assertion fails the test, even if the plugin catches it. An event that lasts for 60 s,
+//! or for the seconds in `GLOMERS_SPIN_LIMIT`, ends the test's process. If the plugin exports `migrate`, a
+//! state that cannot be saved causes a warning.
 
 mod disk;
 mod faults;
 mod network;
 mod observation;
 mod operator;
+pub(crate) mod panics;
 mod services;
 mod sim_host;
 mod simulation;
+mod state_check;
 mod storm;
+mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -43,6 +50,8 @@ use sim_host::{Effect, SimHost};
 use storm::StormCounters;
 
 pub use simulation::{Simulation, SimulationError};
+#[doc(hidden)]
+pub use state_check::register_swappable;
 
 /// How long [`Cluster::request`] waits for an answer, in virtual time: as long as Maelstrom's clients do.
 pub const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -56,6 +65,9 @@ pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(4900);
 
 /// The name under which the test itself sends requests.
 const CLIENT: &str = "c1";
+
+/// An ID that no request has, so that a reply to it is dropped.
+const NO_REQUEST: u64 = 0;
 
 /// The initial configuration of a test cluster.
 #[derive(Clone, Debug)]
@@ -110,6 +122,24 @@ struct Member<S: Handler> {
     instance: Option<Instance<S>>,
     host: Arc<SimHost>,
     incarnation: u64,
+    /// How many events this incarnation has handled.
+    events: u64,
+}
+
+impl<S: Handler> Member<S> {
+    fn check_state(&self) {
+        if let Some(instance) = &self.instance {
+            state_check::warn(instance.node());
+        }
+    }
+}
+
+impl<S: Handler> Drop for Member<S> {
+    fn drop(&mut self) {
+        if !std::thread::panicking() {
+            self.check_state();
+        }
+    }
 }
 
 /// The sender of an open request: the test, or one incarnation of a node.
@@ -237,8 +267,8 @@ impl<S: Handler> Cluster<S> {
             node_ids: self.names.clone(),
             settings: Settings::new(self.config.settings.clone()),
         };
-        let instance = Some(Instance::start(host.clone(), context)?);
-        self.members.insert(name.to_owned(), Member { instance, host, incarnation });
+        let instance = Some(run_plugin(name, || Instance::start(host.clone(), context))?);
+        self.members.insert(name.to_owned(), Member { instance, host, incarnation, events: 0 });
         self.apply_effects(name);
         Ok(())
     }
@@ -276,7 +306,7 @@ impl<S: Handler> Cluster<S> {
                 self.deliver(&dest, None, |node| node.on_message(Incoming { src, request, body }));
             }
             Event::Service { operation, request } => {
-                let outcome = self.services.apply(&operation);
+                let Some(outcome) = self.services.serve(&operation) else { return true };
                 self.messages_sent += 1;
                 let latency = self.network.delay();
                 self.schedule(latency, Event::Answer { request, outcome });
@@ -306,12 +336,16 @@ impl<S: Handler> Cluster<S> {
     /// Delivers an event to a node that is alive, and in the given incarnation if there is one. Then applies
     /// its effects.
     fn deliver(&mut self, name: &str, incarnation: Option<u64>, event: impl FnOnce(&Instance<S>)) {
-        let Some(member) = self.members.get(name) else { return };
+        let Some(member) = self.members.get_mut(name) else { return };
         if incarnation.is_some_and(|incarnation| incarnation != member.incarnation) {
             return;
         }
         if let Some(instance) = &member.instance {
-            event(instance);
+            run_plugin(name, || event(instance));
+            member.events += 1;
+            if state_check::is_due(member.events) {
+                member.check_state();
+            }
             self.apply_effects(name);
         }
     }
@@ -335,6 +369,9 @@ impl<S: Handler> Cluster<S> {
             match effect {
                 // A declaration is for the host, and never reaches the network.
                 Effect::Send { dest, .. } if dest == crate::declarations::OPERATOR => {}
+                Effect::Send { dest, body } if services::exists(&dest) => {
+                    self.post_call(name, Operation::Request { dest, body }, NO_REQUEST);
+                }
                 Effect::Send { dest, body } => self.post(name, &dest, None, body),
                 Effect::Answer { to, outcome } => self.post_answer(name, to, outcome),
                 Effect::Call { id: call, operation, timeout } => {
@@ -357,7 +394,7 @@ impl<S: Handler> Cluster<S> {
 
     fn post_call(&mut self, src: &str, operation: Operation, request: u64) {
         match operation {
-            Operation::Request { dest, body } => {
+            Operation::Request { dest, body } if !services::exists(&dest) => {
                 self.post(src, &dest, Some(request), with_msg_id(&body, request))
             }
             operation => {
@@ -391,6 +428,12 @@ impl<S: Handler> Cluster<S> {
             None => {}
         }
     }
+}
+
+/// Runs the plugin's code so that it can neither hide a panic nor hang the test.
+fn run_plugin<T>(node: &str, event: impl FnOnce() -> T) -> T {
+    let _watch = watchdog::Watch::begin();
+    panics::expose(node, event)
 }
 
 fn nanos(time: Duration) -> u64 {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::Cluster;
+use super::{Cluster, run_plugin};
 use crate::handler::Handler;
 use crate::host::{Level, Store};
 use crate::inspect::Inspect;
@@ -29,7 +29,7 @@ impl<S: Handler> Cluster<S> {
     where
         S: Inspect,
     {
-        let json = self.running(name).inspect();
+        let json = run_plugin(name, || self.running(name).inspect());
         serde_json::from_str(&json)
             .unwrap_or_else(|_| "cannot be shown: its JSON is longer than 1 MiB".into())
     }

@@ -1,5 +1,7 @@
 //! `lin-kv`, `seq-kv`, `lww-kv` and `lin-tso` of a test cluster, all of them linearizable.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use crate::error::{Error, ErrorCode, Result};
@@ -23,8 +25,39 @@ struct Entry {
     parsed: Option<Value>,
 }
 
-/// Returns the name of the service that handles an operation, which must not be an `Operation::Request`.
-pub(super) fn name(operation: &Operation) -> &'static str {
+fn store_named(name: &str) -> Option<Store> {
+    match name {
+        "lin-kv" => Some(Store::Linearizable),
+        "seq-kv" => Some(Store::Sequential),
+        "lww-kv" => Some(Store::LastWriteWins),
+        _ => None,
+    }
+}
+
+/// Whether there is a service of this name.
+pub(super) fn exists(name: &str) -> bool {
+    name == "lin-tso" || store_named(name).is_some()
+}
+
+/// Parses a message to a service, if the service supports its type. A missing field counts as `null`.
+fn parse(service: &str, body: &str) -> Option<Operation> {
+    let fields: BTreeMap<String, Json> = serde_json::from_str(body).ok()?;
+    let field = |name: &str| fields.get(name).map_or_else(|| "null".to_owned(), Json::to_string);
+    let (kind, key) = (serde_json::from_str::<String>(&field("type")).ok()?, field("key"));
+    match (store_named(service), &*kind) {
+        (None, "ts") => Some(Operation::Timestamp),
+        (Some(store), "read") => Some(Operation::Read { store, key }),
+        (Some(store), "write") => Some(Operation::Write { store, key, value: field("value") }),
+        (Some(store), "cas") => {
+            let create = !matches!(&*field("create_if_not_exists"), "null" | "false");
+            Some(Operation::Cas { store, key, from: field("from"), to: field("to"), create })
+        }
+        _ => None,
+    }
+}
+
+/// Returns the name of the service that handles an operation.
+pub(super) fn name(operation: &Operation) -> &str {
     match operation {
         Operation::Read { store, .. } | Operation::Write { store, .. } | Operation::Cas { store, .. } => {
             match store {
@@ -34,7 +67,7 @@ pub(super) fn name(operation: &Operation) -> &'static str {
             }
         }
         Operation::Timestamp => "lin-tso",
-        Operation::Request { .. } => unreachable!("requests go to nodes"),
+        Operation::Request { dest, .. } => dest,
     }
 }
 
@@ -47,8 +80,19 @@ impl Services {
         self.entries.iter().find(|entry| entry.store == store && entry.key == *key)
     }
 
-    /// Applies an operation to its service, and returns the outcome.
-    pub(super) fn apply(&mut self, operation: &Operation) -> Outcome {
+    /// Returns the outcome of an operation. A message of an unknown type has none (spec §8).
+    pub(super) fn serve(&mut self, operation: &Operation) -> Option<Outcome> {
+        let Operation::Request { dest, body } = operation else { return Some(self.apply(operation)) };
+        let operation = parse(dest, body)?;
+        Some(self.apply(&operation).map(|result| match operation {
+            Operation::Read { .. } => format!(r#"{{"type":"read_ok","value":{result}}}"#),
+            Operation::Write { .. } => r#"{"type":"write_ok"}"#.to_owned(),
+            Operation::Cas { .. } => r#"{"type":"cas_ok"}"#.to_owned(),
+            _ => format!(r#"{{"type":"ts_ok","ts":{result}}}"#),
+        }))
+    }
+
+    fn apply(&mut self, operation: &Operation) -> Outcome {
         match operation {
             Operation::Read { store, key } => {
                 self.entry(*store, &json(key)?).map(|entry| entry.value.to_string()).ok_or_else(missing)
@@ -61,7 +105,7 @@ impl Services {
                 self.next_timestamp += 1;
                 Ok((self.next_timestamp - 1).to_string())
             }
-            Operation::Request { .. } => unreachable!("requests go to nodes"),
+            Operation::Request { .. } => unreachable!("`serve` parses messages"),
         }
     }
 
