@@ -1,6 +1,8 @@
 //! The harnesses for unit tests follow the same transcript as the real host, and the type checkers accept a new project.
 
-use glomers_protocol::services::{Choices, LinKv, Service};
+mod probe;
+mod vectors;
+
 use glomers_test_support::root;
 use serde_json::json;
 
@@ -25,39 +27,13 @@ fn assert_agrees_with_host(language: &str, files: [&str; 2], command: &str) {
     });
 }
 
-struct Latest;
-
-impl Choices for Latest {
-    fn version(&mut self, versions: std::ops::RangeInclusive<u64>) -> u64 {
-        *versions.end()
-    }
-
-    fn replica(&mut self, _: usize) -> usize {
-        0
-    }
-}
-
-/// Pairs of a request and the reply of the simulator's service.
+/// Pairs of a request and its reply, up to the first number that a test in JavaScript or Go would alter.
 fn exchanges_with_lin_kv() -> Value {
-    let requests = [
-        json!({"type": "read", "key": "sum"}),
-        json!({"type": "cas", "key": "sum", "from": 1, "to": 2}),
-        json!({"type": "cas", "key": "sum", "from": 1, "to": [2], "create_if_not_exists": true}),
-        json!({"type": "cas", "key": "sum", "from": "2", "to": 3, "create_if_not_exists": true}),
-        json!({"type": "cas", "key": "sum", "from": [2], "to": 3}),
-        json!({"type": "write", "key": 1, "value": null}),
-        json!({"type": "read", "key": 1}),
-        json!({"type": "read", "key": "1"}),
-        json!({"type": "read", "key": "sum"}),
-    ];
-    let mut service = LinKv::default();
-    let exchange = |request: Value| {
-        let mut reply: Value =
-            service.handle("n1", &request.to_string(), &mut Latest).unwrap().parse().unwrap();
-        reply.as_object_mut().unwrap().remove("in_reply_to");
-        json!([request, reply])
-    };
-    requests.into_iter().map(exchange).collect()
+    let vectors = vectors::all().into_iter().take_while(|(_, request, _)| !request.contains("1.0"));
+    vectors
+        .filter(|(service, ..)| *service == "lin-kv")
+        .map(|(_, request, reply)| json!([request.parse::<Value>().unwrap(), reply]))
+        .collect()
 }
 
 #[test]
@@ -71,7 +47,7 @@ fn the_javascript_harness_agrees_with_the_host() {
 #[test]
 #[ignore = "suite: python"]
 fn the_python_harness_agrees_with_the_host() {
-    assert_agrees_with_host("python", ["plugin.py", "test_plugin.py"], "python3 -m unittest");
+    assert_agrees_with_host("python", ["plugin.py", "test_trial.py"], "python3 -m unittest");
 }
 
 #[test]
