@@ -9,7 +9,6 @@ package glomers
 
 import (
 	"encoding/json"
-	"fmt"
 	"log"
 	"log/slog"
 	"maps"
@@ -89,6 +88,7 @@ func (n *Node) startInTest(command testCommand) {
 	for _, key := range slices.Sorted(maps.Keys(command.Settings)) {
 		n.settings = append(n.settings, setting{key, command.Settings[key]})
 	}
+	n.recordDefaults()
 	go func() {
 		if err := n.initialise(); err != nil {
 			log.Fatal(`the handler for "init" failed: `, err)
@@ -100,16 +100,7 @@ func (n *Node) startInTest(command testCommand) {
 // warningsInTest returns nothing if a MarshalJSON method needs a lock that a handler holds. Waiting for it would let time pass.
 func (n *Node) warningsInTest() []string {
 	var found []string
-	go func() {
-		defer func() {
-			if reason := recover(); reason != nil {
-				found = []string{fmt.Sprint("a swap would fail: saving the state panics: ", reason)}
-			}
-		}()
-		if n.state != nil {
-			found = n.stateWarnings()
-		}
-	}()
+	go func() { found = n.stateWarnings() }()
 	awaitIdle()
 	return found
 }

@@ -35,6 +35,12 @@ def _containers(owner: Any, path: _Path, seen: set[int]) -> Iterator[tuple[_Path
             yield (*path, name), value
 
 
+def _is_constant(name: str, value: Any) -> bool:
+    """Whether a reference to this top-level value is saved with its name, so that it keeps its identity."""
+    kind: Any = type(value)
+    return name.isupper() if kinds.is_record(kind) else marker_for(value).role == "code"
+
+
 def _at(value: Any, path: _Path) -> Any:
     for name in path:
         value = getattr(value, name, None)
@@ -63,21 +69,19 @@ class DeclaredState(Migration):
 
     def _context(self) -> Context:
         context = Context(enums=self._enums)
-        own = type(self.root).__module__
-        for module_name, module in (sources.modules or {own: sys.modules.get(own)}).items():
-            for name, value in getattr(module, "__dict__", {}).items():
-                kind: Any = type(value)
-                if value is not self.root and (name.isupper() if kinds.is_record(kind) else not isinstance(value, (type, tuple)) and marker_for(value).role == "code"):
+        for module_name, module in sources.modules.items():
+            for name, value in vars(module).items():
+                if value is not self.root and _is_constant(name, value):
                     context.names.setdefault(id(value), f"{module_name}:{name}")
         for *parents, name in self._excluded:
-            holders = [id(it) for _, it in places_of(self.root, [None if step == "*" else step for step in parents])]
+            holders: list[Any] = [id(it) for _, it in places_of(self.root, [None if step == "*" else step for step in parents])]
             for key in holders or [".".join(parents)]:
                 context.excluded.setdefault(key, set()).add(name)
         return context
 
     def picture(self) -> str:
         """The state for reports."""
-        return kinds.to_text(encode(self.root, dataclasses.replace(self._context(), enums={}) if self._excluded else Context()).form)
+        return kinds.to_text(encode(self.root, Context(is_for_report=True)).form)
 
     def warnings(self) -> list[str]:
         """Describes the values that a swap cannot keep."""

@@ -86,9 +86,9 @@ export class DeclaredState {
   /** @type {(state: object) => import('./encoder.js').Context} */
   #context(state) {
     const declared = new Set([this.root, ...this.#declared.filter(({ field, value }) => valueAt(this.root, field) === value).map((it) => it.value)]);
-    const handles = Object.entries({ node, linKv, seqKv, lwwKv, console });
+    const handles = Object.entries({ ':node': node, ':linKv': linKv, ':seqKv': seqKv, ':lwwKv': lwwKv, ':console': console });
     const names = new Map();
-    for (const [name, value] of [...handles.map(([key, handle]) => [`glomers:${key}`, handle]), ...pluginCode.constants]) {
+    for (const [name, value] of [...handles, ...pluginCode.constants]) {
       const isRefilled = value === this.root || (declared.has(value) && !Object.isFrozen(value) && !/^[A-Z].*\./.test(name));
       if ((Object(value) === value || typeof value === 'symbol') && !isRefilled && !names.has(value)) names.set(value, name);
     }

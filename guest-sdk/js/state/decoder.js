@@ -52,7 +52,9 @@ export class StateDecoder {
    */
   decode(json, type, target) {
     if (type === 0) return json;
-    const { kind, details } = this.#rows[type];
+    const { kind, details, prototype, isOutdated } = this.#rows[type];
+    if (prototype && !isOutdated && details.length === 0) return Object.setPrototypeOf(json, prototype);
+    if (kind === 'Array') return this.#fill(json, json, type, undefined);
     if (kind === 'excluded') return this.placeholder({ role: kind });
     if (kind === 'marker') return this.placeholder({ description: details[0], role: details[1], name: details[2], origin: details[3] });
     if (kind === 'reference') {

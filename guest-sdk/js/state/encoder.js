@@ -2,6 +2,7 @@
  * Converts a declared state to JSON and a table of types, as wit/state.md specifies. It never fails: a value that cannot be saved
  * becomes a marker, and the successor decides whether that is a loss.
  */
+import { picture } from '../console.js';
 import { rawValues } from '../fidelity.js';
 import { pluginCode } from './code.js';
 import { LEAVES, className, classes, hasFields, hasMembers, isAccessor, isTask, kindOf, stepTo } from './kinds.js';
@@ -18,11 +19,16 @@ import { pack } from './packing.js';
  * @property {Map<unknown, Set<string>>} excluded the excluded fields, by their object or its prototype
  */
 
+/** @typedef {{ parent?: object, members?: unknown[], finish: (runs: any[]) => unknown }} Parts `finish` needs the members converted. */
+
 /** Deeper values would exhaust the engine's stack. */
 const MAX_DEPTH = 200;
 
 /** A row with more numbers is packed. */
 const MAX_UNPACKED = 64;
+
+/** A container with more members first tries the faster path. */
+const MANY = 16;
 
 const MAX_WARNINGS = 10;
 
@@ -102,43 +108,45 @@ export class Encoder {
     if (!(hasMembers(kind) || kind in LEAVES) || this.#context.handles.has(value)) return this.#markerFor(value);
     if (typeof value !== 'object') return this.#typed(LEAVES[kind][0](value), [kind]);
     if (this.#parents.length >= MAX_DEPTH && !this.#anchors.has(value)) return this.#marker(`nested more than ${MAX_DEPTH} levels deep`, 'data');
-    if (!this.#seen.has(value)) {
-      this.#seen.add(value);
-      return this.#encodeObject(value, kind);
+    let anchor;
+    if (this.#seen.has(value)) {
+      if (this.#anchors.has(value) || !(this.#shared.has(value) || this.#context.names.has(value))) return this.#reference(value);
+      anchor = { number: this.#anchors.size, copy: null, references: this.references.length };
+      this.#anchors.set(value, anchor);
     }
-    if (this.#shared.has(value) || this.#context.names.has(value)) return this.#encodeShared(value, kind);
-    this.repeated.add(value);
-    return this.#typed(null, ['reference']);
+    this.#seen.add(value);
+    // The engine's stack has room for only two calls at each level.
+    const { parent = value, members, finish } = this.#partsOf(value, kind);
+    const json = finish(members ? this.#encodeMembers(parent, members) : []);
+    if (!anchor) return json;
+    // Copies inside copies could grow exponentially.
+    if (anchor.references === this.references.length) anchor.copy = json;
+    return this.#typed(json, ['anchor', this.type, this.#context.names.get(value) ?? '']);
   }
 
-  /** @type {(value: object, kind: string) => unknown} */
-  #encodeShared(value, kind) {
-    let anchor = this.#anchors.get(value);
+  /** @type {(value: object) => unknown} */
+  #reference(value) {
+    const anchor = this.#anchors.get(value);
     if (anchor) {
       this.references.push(anchor.number - this.#lastReference);
       this.#lastReference = anchor.number;
       if (anchor.copy === null || !Object.isFrozen(value)) this.caveat ??= `${this.#path()} is an object that the state refers to twice`;
-      return this.#typed(anchor.copy, ['reference']);
+    } else {
+      this.repeated.add(value);
     }
-    anchor = { number: this.#anchors.size, copy: null };
-    this.#anchors.set(value, anchor);
-    const count = this.references.length;
-    const json = this.#encodeObject(value, kind);
-    // Copies inside copies could grow exponentially.
-    if (count === this.references.length) anchor.copy = json;
-    return this.#typed(json, ['anchor', this.type, this.#context.names.get(value) ?? '']);
+    return this.#typed(anchor?.copy ?? null, ['reference']);
   }
 
-  /** @type {(value: any, kind: string) => unknown} */
-  #encodeObject(value, kind) {
-    if (hasFields(kind)) return this.#encodeFields(value, kind);
-    if (kind === 'Message') return this.#encodeMessage(value);
+  /** @type {(value: any, kind: string) => Parts} */
+  #partsOf(value, kind) {
+    if (hasFields(kind)) return this.#fieldsOf(value, kind);
+    if (kind === 'Message') return this.#partsOfMessage(value);
     if (kind === 'Array') {
       const members = valuesOf(value);
       const isDense = members.length === value.length && (!value.includes(undefined) || keysOf(value).at(-1) === String(value.length - 1));
-      if (isDense) return this.#typed(members, [kind, ...this.#encodeMembers(value, members)]);
+      if (isDense) return { members, finish: (runs) => this.#typed(members, [kind, ...runs]) };
       this.caveat ??= `${this.#path()} is an array with holes or properties`;
-      return this.#encodeFields({ ...value, length: value.length }, 'Sparse');
+      return this.#fieldsOf({ ...value, length: value.length }, 'Sparse');
     }
     if (ArrayBuffer.isView(value)) {
       if (this.#seen.has(value.buffer)) this.#lose('shares its buffer with another array', 'copy it with `slice`');
@@ -146,22 +154,23 @@ export class Encoder {
     } else if (keysOf(value).length > 0) {
       this.#lose(`is a ${kind} with properties of its own`, 'keep those in an object');
     }
-    if (kind in LEAVES) return this.#typed(LEAVES[kind][0](value), [kind]);
+    if (kind in LEAVES) return { finish: () => this.#typed(LEAVES[kind][0](value), [kind]) };
     const members = [...value];
-    const isPlain = kind === 'Map' && this.#arePlain([...value.keys(), ...value.values()]);
-    return this.#typed(members, isPlain ? [kind] : [kind, ...this.#encodeMembers(value, members)]);
+    const hasPlainKeys = kind === 'Map' && members.length > MANY && this.#arePlain([...value.keys()], 0);
+    const type = hasPlainKeys ? this.#commonType([...value.values()]) : undefined;
+    if (type === undefined) return { members, finish: (runs) => this.#typed(members, [kind, ...runs]) };
+    return { finish: () => this.#typed(members, type === 0 ? [kind] : [kind, this.#numberOf(['Array', 0, 1, type])]) };
   }
 
-  /** @type {(message: any) => unknown} The plugin may have changed the body, or added fields. */
-  #encodeMessage(message) {
+  /** @type {(message: any) => Parts} The plugin may have changed the body, or added fields. */
+  #partsOfMessage(message) {
     const { body, ...fields } = message;
-    const json = this.#encodeFields({ ...message.toJSON(), ...fields, '~body': body }, 'Message');
-    if (JSON.stringify(json['~body']) !== JSON.stringify(message.constructor.from(json).body)) this.needsFormat2 = true;
-    return json;
+    this.needsFormat2 ||= picture(body) !== picture(message.constructor.from(message).body);
+    return this.#fieldsOf({ ...message.toJSON(), ...fields, '~body': body }, 'Message');
   }
 
-  /** @type {(value: any, kind: string) => unknown} */
-  #encodeFields(value, kind) {
+  /** @type {(value: any, kind: string) => Parts} */
+  #fieldsOf(value, kind) {
     const { excluded, declared } = this.#context;
     const left = excluded.size > 0 ? (excluded.get(value) ?? excluded.get(getPrototypeOf(value))) : undefined;
     const isUnusual = pluginCode.mayHaveUnusualProperties && !declared.has(value);
@@ -171,11 +180,15 @@ export class Encoder {
     const members = left || isUnusual
       ? names.map((name) => (left?.has(name) ? EXCLUDED : isUnusual && isAccessor(value, name) ? GETTER : value[name]))
       : valuesOf(value);
-    const runs = this.#encodeMembers(value, members);
-    if (runs.length === 0 && value.toJSON === undefined) return this.#typed(value, [kind]);
-    const json = Object.create(null);
-    for (let index = 0; index < names.length; index++) json[left?.has(names[index]) && !/^\d+$/.test(names[index]) ? `~${names[index]}` : names[index]] = members[index];
-    return this.#typed(json, [kind, ...runs]);
+    const finish = (/** @type {any[]} */ runs) => {
+      if (runs.length === 0 && value.toJSON === undefined) return this.#typed(value, [kind]);
+      const json = Object.create(null);
+      // A prefix would move an integer key to another position.
+      const keys = left ? names.map((name) => (left.has(name) && !/^\d+$/.test(name) ? `~${name}` : name)) : names;
+      for (let index = 0; index < keys.length; index++) json[keys[index]] = members[index];
+      return this.#typed(json, [kind, ...runs]);
+    };
+    return { parent: value, members, finish };
   }
 
   /** @type {(value: object) => void} A declared container keeps the hidden properties of the new version. */
@@ -200,7 +213,8 @@ export class Encoder {
    * @returns {import('./packing.js').Packed}
    */
   #encodeMembers(parent, members) {
-    if (members.length > 16 && this.#arePlain(members)) return [];
+    const common = members.length > MANY ? this.#commonType(members) : undefined;
+    if (common !== undefined) return common === 0 ? [] : [common];
     const depth = this.#parents.push(parent) - 1;
     const runs = [];
     let current = 0;
@@ -225,13 +239,24 @@ export class Encoder {
     return pack(runs);
   }
 
+  /** @type {(values: any[]) => number | undefined} The type of values that are plain, or instances of one class with plain fields. */
+  #commonType(values) {
+    const [kind, levels] = [kindOf(values[0]), Math.max(0, Math.min(8, MAX_DEPTH - 2 - this.#parents.length))];
+    if (!classes.has(kind)) return this.#arePlain(values, levels) ? 0 : undefined;
+    const { prototype, isListed, privateField, privateMethod } = classes.get(kind);
+    const isUsual = isListed && !privateField && !privateMethod && !('toJSON' in prototype) && !this.#context.excluded.has(prototype);
+    return isUsual && values.every((it) => it && getPrototypeOf(it) === prototype) && this.#arePlain(values, levels, prototype) ? this.#numberOf([kind]) : undefined;
+  }
+
   /**
    * Whether JSON keeps all these values as they are, and none is shared. Most of a large state is like that, and this loop is
    * several times faster than a call for each value.
    * @param {any[]} values
+   * @param {number} depth
+   * @param {object} [outer] the prototype of the values themselves
    * @returns {boolean}
    */
-  #arePlain(values) {
+  #arePlain(values, depth, outer = OBJECT) {
     const [seen, { excluded }, { mayHaveUnusualProperties }] = [this.#seen, this.#context, pluginCode];
     const added = [];
     let { size } = seen;
@@ -246,13 +271,13 @@ export class Encoder {
         const prototype = getPrototypeOf(member);
         if (prototype === ARRAY) {
           if (valuesOf(member).length !== member.length || !visit(member, levels - 1)) return false;
-        } else if (prototype !== OBJECT || (mayHaveUnusualProperties && !isOrdinary(member)) || !visit(valuesOf(member), levels - 1)) {
+        } else if (prototype !== (levels === depth ? outer : OBJECT) || (mayHaveUnusualProperties && !isOrdinary(member)) || !visit(valuesOf(member), levels - 1)) {
           return false;
         }
       }
       return true;
     };
-    if (visit(values, Math.max(0, Math.min(8, MAX_DEPTH - 2 - this.#parents.length))) && !(excluded.size > 0 && added.some(excluded.has, excluded))) return true;
+    if (visit(values, depth) && !(excluded.size > 0 && added.some(excluded.has, excluded))) return true;
     added.forEach(seen.delete, seen);
     return false;
   }
@@ -276,14 +301,19 @@ export class Encoder {
 
   /** @type {(json: unknown, row: Type) => unknown} */
   #typed(json, row) {
+    this.type = this.#numberOf(row);
+    return json;
+  }
+
+  /** @type {(row: Type) => number} */
+  #numberOf(row) {
     const key = row.length === 1 ? row[0] : JSON.stringify(row);
-    this.type = key === 'Object' || key === 'Array' || key === '' ? 0 : this.#rows.get(key);
-    if (this.type === undefined) {
-      this.type = this.table.push(row) - 1;
-      this.#rows.set(key, this.type);
+    if (key === 'Object' || key === 'Array' || key === '') return 0;
+    if (!this.#rows.has(key)) {
+      this.#rows.set(key, this.table.push(row) - 1);
       this.needsFormat2 ||= !FIRST_KINDS.has(row[0]) && !classes.has(row[0]);
     }
-    return json;
+    return this.#rows.get(key);
   }
 
   /** @type {(problem: string, advice: string, effect?: string) => void} */

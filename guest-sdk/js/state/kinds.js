@@ -80,24 +80,24 @@ export function findClass(kind) {
 }
 
 /**
- * The name of a value's kind, or `undefined` for an object that cannot be saved.
+ * The name of a value's kind, or `opaque` for an object that cannot be saved.
  * @param {unknown} value
- * @returns {string | undefined}
+ * @returns {string}
  */
 export function kindOf(value) {
   if (typeof value !== 'object' || value === null) return typeof value;
   const prototype = Object.getPrototypeOf(value);
   if (prototype === null && isRawJson(value)) return 'raw';
-  return KINDS.get(prototype) ?? (value instanceof Message ? 'Message' : classOf(prototype) && KINDS.get(prototype));
+  return KINDS.get(prototype) ?? (value instanceof Message ? 'Message' : classOf(prototype) ? KINDS.get(prototype) : 'opaque');
 }
 
-/** @type {(kind: string | undefined) => boolean} Whether values of this kind become JSON objects. */
+/** @type {(kind: string) => boolean} Whether values of this kind become JSON objects. */
 export const hasFields = (kind) => kind === 'Object' || kind === 'Dictionary' || classes.has(kind);
 
-/** @type {(kind: string | undefined) => boolean} */
+/** @type {(kind: string) => boolean} */
 export const hasElements = (kind) => kind === 'Array' || kind === 'Set' || kind === 'Map';
 
-/** @type {(kind: string | undefined) => boolean} */
+/** @type {(kind: string) => boolean} */
 export const hasMembers = (kind) => hasFields(kind) || hasElements(kind) || kind === 'Message';
 
 /**

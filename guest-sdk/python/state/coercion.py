@@ -187,7 +187,7 @@ class Coercion:
 
     def _record(self, value: Any, kind: Any, example: Any, path: str) -> Any:
         """Creates a record or a named tuple without running its constructor."""
-        own = find(value.name) if isinstance(value, Unbuilt) else find(kinds.stand_ins[kind]) if kind in kinds.stand_ins else None
+        own: Any = find(value.name) if isinstance(value, Unbuilt) else find(kinds.stand_ins[kind]) if kind in kinds.stand_ins else None
         if (kinds.is_record(own) and issubclass(own, kind)) or (kind in kinds.stand_ins and kinds.is_named_tuple(own)):
             kind = own
         if value is None or (isinstance(value, kind) and not isinstance(value, tuple)):

@@ -70,7 +70,7 @@ class Decoder:
         return self._fields(Unbuilt(), form, row, type(root), root, "state")
 
     def lose(self, path: str, problem: str) -> None:
-        self.losses.setdefault(problem, path + problem)
+        self.losses.setdefault(problem, path[:200] + problem)
 
     def _decode(self, form: Any, number: int, example: Any, path: str, *, is_anchor: bool = False) -> Any:
         row = self._table[number]

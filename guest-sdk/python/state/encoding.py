@@ -32,6 +32,8 @@ class Context:
     """The excluded fields, by the ID of their object or by the name of its class."""
     enums: dict[str, dict[str, Any]] = field(default_factory=dict)
     """The JSON of each member of each enum. A renumbered member keeps its saved JSON, so that the host sees no change."""
+    is_for_report: bool = False
+    """Whether the JSON describes the values that cannot be saved."""
 
     def excluded_from(self, value: Any) -> set[str]:
         keys = [id(value), *(base.__name__ for base in type(value).__mro__)] if self.excluded else []
@@ -294,7 +296,7 @@ class Encoder:
         effect = "replaces with the new version's own" if marker.role == "code" else "cannot keep"
         self._warn(f"is {marker.description}, which a swap {effect}; {EXCLUDE_ADVICE}")
         self.caveat = self.caveat or f"{self._where()} is {marker.description}"
-        return None, self._number("marker", marker)
+        return f"<{marker.description}>" if self._context.is_for_report else None, self._number("marker", marker)
 
     def _warn(self, problem: str) -> None:
         if len(self.warnings) < _MAX_WARNINGS and (self._where(1), problem) not in self.warnings:

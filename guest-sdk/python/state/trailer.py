@@ -43,7 +43,7 @@ def read(saved: bytes) -> dict[str, Any]:
     types: dict[str, Any] = {"rows": [], "replaced": []}
     for tag, *items in reversed([line for line in fidelity.lines_of(saved) if isinstance(line, list) and line]):
         if tag == "js" and items and isinstance(items[-1], dict):
-            types["hasBigInts"] = ["bigint"] in items[-1].get("rows", items[-1]["table"])
+            types["hasBigInts"] = ["bigint"] in (items[-1].get("rows") or items[-1]["table"])
         elif tag == _TAG:
             types |= items[0] if len(items) == 1 else dict(zip(["root", "rows", "replaced"], items))
     return types

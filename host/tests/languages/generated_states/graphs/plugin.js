@@ -47,9 +47,10 @@ export function generate(seed) {
   };
   // Long lists of records take a faster path, which one unusual value must end.
   const records = Array.from({ length: pick([0, 0, 20, 90]) }, (_, id) => ({ id, tags: [id], note: id % 2 && seed % 3 === 0 ? undefined : null }));
+  if (seed % 2) for (const record of records) Object.setPrototypeOf(record, Entry.prototype);
   objects.push(...records.slice(0, 2), ...records.slice(2, 3).map((it) => it.tags));
   if (records.length > 0) insert(pick, pick([pick(records), pick(records).tags]), () => draw(0));
-  state.graphs.push(draw(4), records, draw(2));
+  state.graphs.push(draw(4), pick([records, new Map(records.entries())]), draw(2));
   open.push(draw(1));
   index.set(seed, draw(1));
 }
