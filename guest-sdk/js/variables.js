@@ -48,7 +48,8 @@ function summarize(value, budget) {
 /** @type {(read: () => unknown) => string} */
 function summaryOf(read) {
   try {
-    return summarize(read(), BUDGET).toWellFormed();
+    // The static fields of a class hold data too.
+    return summarize(typeof read() === 'function' ? { ...Object(read()) } : read(), BUDGET).toWellFormed();
   } catch {
     // A proxy or an unusual container must not prevent a swap.
     return '';
@@ -64,7 +65,9 @@ export function recordVariables(moment) {
 
 /** @returns {string} */
 export function reportVariables() {
-  const all = variables().map(([place, read], index) => ({ ...place, ...summaries[index], now: summaryOf(read) }));
+  // A predecessor with `save` has summarized the variable that holds its state, which would look reset.
+  const isOmitted = (/** @type {() => unknown} */ read) => migration.declared?.hasLoadedPlainJson && read() === migration.declared.root;
+  const all = variables().flatMap(([place, read], index) => (isOmitted(read) ? [] : { ...place, ...summaries[index], now: summaryOf(read) }));
   const warnings = (migration?.declared?.latestWarnings ?? []).map((warning) => ({ name: '', file: '', line: 0, started: '', now: '', warning }));
   return JSON.stringify([...warnings, ...all]);
 }

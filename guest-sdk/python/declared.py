@@ -9,11 +9,11 @@ from typing import Any
 
 from . import fidelity
 from .defaults import compare_fields
-from .fields import fields_of, places_of
+from .fields import fields_of, path_of, places_of, value_at
 from .log import logger
 from .migration import Migration, Refused
 from .state import graph, kinds, literals, sources, trailer
-from .state.coercion import Coercion
+from .state.coercion import NO_DEFAULT, Coercion
 from .state.decoding import Decoder
 from .state.encoding import Context, encode
 from .state.markers import marker_for
@@ -61,14 +61,16 @@ class DeclaredState(Migration):
         self.root = root
         self.latest_warnings: list[str] = []
         """The warnings of the latest save."""
-        self._excluded = [path.split(".") for path in ([exclude] if isinstance(exclude, str) else exclude)]
+        self.has_loaded_plain_json = False
+        self._excluded = [path.removesuffix(".*").split(".") for path in ([exclude] if isinstance(exclude, str) else exclude)]
         self._declared = dict(_containers(root, (), set()))
         self._declared_fields = fields_of(root)
         self._enums: dict[str, dict[str, Any]] = {}
+        self._ranks: dict[int, int] = {}
         self._follows_format_1 = False
 
     def _context(self) -> Context:
-        context = Context(enums=self._enums)
+        context = Context(enums=self._enums, ranks=self._ranks)
         for module_name, module in sources.modules.items():
             for name, value in vars(module).items():
                 if value is not self.root and _is_constant(name, value):
@@ -116,8 +118,9 @@ class DeclaredState(Migration):
         notes, old_fields, old_init_fields = fidelity.attached_to(saved)
         inherited = types.get("fields", old_fields), types.get("initFields", old_init_fields)
         defaults, renames = compare_fields(inherited, (self.fields, self.init_fields), self.root, self._declared_fields if "format" in types else [])
-        self._follows_format_1 = "format" not in types
+        self._follows_format_1, self.has_loaded_plain_json = "format" not in types, not types["rows"]
         reusable = self._reusable(types, context, is_converted=is_converted)
+        holders = [value_at(self.root, field[:-1]) for field, _ in defaults.values]
 
         decoder = Decoder(types, context, self._excluded, builds_classes=not is_converted)
         fields = self._fields(json.loads(saved), types, decoder, version)
@@ -127,6 +130,9 @@ class DeclaredState(Migration):
         added = dict(getattr(self.root, "__dict__", {}))
         getattr(self.root, "__dict__", {}).clear()
         kinds.set_attributes(self.root, fields | added)
+        for (field, _), holder in zip(defaults.values, holders):
+            if not literals.fits(value_at(self.root, field[:-1]), holder, field[-1]):
+                decoder.lose(path_of(field), NO_DEFAULT)
         defaults.fill(self.root)
         literals.apply_edits(self.root, types.get("literals", []), decoder.coercion, decoder.lose, is_converted=is_converted)
         self._enums.update(decoder.coercion.enums)
@@ -158,7 +164,8 @@ class DeclaredState(Migration):
         for path, container in reusable.items():
             value = _at(self.root, path)
             is_placed = id(value) in refilled or replacements.get(id(value), value) is not value
-            if value is container or is_placed or type(value) is not type(container) or id(value) in context.names:
+            fits = type(value) is type(container) or (type(value) is dict and type(container) in kinds.MAPPINGS.values())
+            if value is container or is_placed or not fits or id(value) in context.names:
                 continue
             if id(container) not in refilled:
                 graph.refill(container, value)

@@ -147,7 +147,7 @@ class RenameCheck:
             value = value_at(loaded, field)
             if value is MISSING or repr(value) == default:
                 return (
-                    f"{_name(stray)} is no longer a field, and the new {_name(field)} was not loaded: "
+                    f"{path_of(stray)} is no longer a field, and the new {path_of(field)} was not loaded: "
                     "keep the old field, or increase the version and add on_convert"
                 )
         return None
@@ -158,5 +158,5 @@ def value_at(state: Any, field: Field) -> Any:
     return next((value for _, value in places_of(state, field)), MISSING)
 
 
-def _name(field: Field) -> str:
+def path_of(field: Field) -> str:
     return "state" + "".join("[*]" if name is None or callable(name) else f"[{name!r}]" for name in field)

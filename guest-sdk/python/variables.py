@@ -104,4 +104,6 @@ def report() -> str:
     record("now")
     blank = {"name": "", "file": "", "line": 0, "started": "", "now": ""}
     warnings = [blank | {"warning": printable(text)} for text in getattr(node._migration, "latest_warnings", ())]
-    return json.dumps(warnings + [entry for _, entry in _variables])
+    # A predecessor with `on_save` has summarized the variable that holds its state, which would look reset.
+    omitted = getattr(node._migration, "root", None) if getattr(node._migration, "has_loaded_plain_json", False) else node
+    return json.dumps(warnings + [entry for module, entry in _variables if vars(module).get(entry["name"]) is not omitted])

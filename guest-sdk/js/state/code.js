@@ -39,6 +39,14 @@ export function readCode(source, isWhole, values, isState) {
   }
 }
 
+/** @type {(closure: Function) => boolean} Whether a function assigns to a variable that is neither its own nor at the top level. */
+export function hasHiddenState(closure) {
+  const source = Function.prototype.toString.call(closure);
+  const changed = Array.from(source.matchAll(/(?<![.#\w$])(\w+)(?:\+\+|--| [-+*|^]?= )|(?:\+\+|--)(\w+)(?![.[\w$])/g), (it) => it[1] ?? it[2]);
+  const isOwn = (/** @type {string} */ name) => RegExp(`(?:^[^)]*|\\b(?:let|const|var) (?:[^;\\n]*[,{[] ?)?)\\b${name}\\b`).test(source);
+  return changed.some((name) => !pluginCode.constants.has(name) && !isOwn(name));
+}
+
 /** Only constants and classes, which begin with a capital, mean the same for every object and at every time. */
 const constantScope = new Proxy({}, {
   has: () => true,

@@ -2,13 +2,13 @@
  * The state that `node.state` declares. A swap refills the declared containers, so a variable that refers to one stays valid.
  */
 import { log } from '../console.js';
-import { fill } from '../defaults.js';
+import { fill, isNearRoot } from '../defaults.js';
 import { fieldsOf, nameOf, placesOf, valueAt } from '../fields.js';
 import { linKv, lwwKv, seqKv } from '../kv.js';
 import { node } from '../node.js';
 import { pluginCode, readCode } from './code.js';
 import { StateDecoder, outlineOf } from './decoder.js';
-import { StateEdits } from './edits.js';
+import { StateEdits, hasSameInputs } from './edits.js';
 import { EXCLUDE_ADVICE, encodeState } from './encoder.js';
 import { LEAVES, classOf, classes, findClass, hasElements, hasFields, hasMembers, kindOf, refill, replaceMembers, stepTo, withKind } from './kinds.js';
 import { pack } from './packing.js';
@@ -34,6 +34,7 @@ const MAX_LOSSES = 10;
 export class DeclaredState {
   /** @type {string[]} The warnings of the latest `encode`. */
   latestWarnings = [];
+  hasLoadedPlainJson = false;
   /** @type {{ field: Field, name: string, value: any, kind: string }[]} The declared values that need a type, innermost first. */
   #declared;
   /** @type {Map<unknown, string>} */
@@ -55,7 +56,7 @@ export class DeclaredState {
     this.root = root;
     /** The fields of the declaration, without those that `init` adds. */
     this.fields = fieldsOf(root).filter((field) => !field.includes(null));
-    this.#excluded = excluded.map((path) => path.split('.'));
+    this.#excluded = excluded.map((path) => path.replace(/(\.\*)+$/, '').split('.'));
     this.#declared = this.fields.toReversed()
       .map((field) => ({ field, name: nameOf(field), value: valueAt(root, field), kind: kindOf(valueAt(root, field)) }))
       .filter(({ kind }) => hasFields(kind) || hasElements(kind) || (kind in LEAVES && kind !== 'number' && kind !== 'undefined'));
@@ -141,6 +142,7 @@ export class DeclaredState {
    */
   load(json, types, convert, compareFields) {
     this.recordOrigins();
+    this.hasLoadedPlainJson = !types;
     const reusable = this.#declared.filter(({ field, name, value, kind }) => {
       // Without types, it is unknown whether two fields still share their declared container.
       const isDoubtful = (!types || convert) && this.#declared.some((other) => other.value === value && other.name !== name);
@@ -162,6 +164,10 @@ export class DeclaredState {
       Reflect.deleteProperty(Object(valueAt(saved, field.slice(0, -1))), field.at(-1));
     }
     const added = fill(saved, defaults);
+    for (const { field } of added.filter((it) => it.field.length > 1)) {
+      const parent = field.slice(0, -1);
+      if (!hasSameInputs(valueAt(saved, parent), valueAt(this.root, parent), field.at(-1))) edits.lacksValue(nameOf(parent), field.at(-1), 'its object');
+    }
     if (!convert) this.#checkScalars(saved, types?.kinds ?? {}, edits);
     edits.apply(saved, this.root, added.some(({ value }) => Object(value) === value));
     this.#refillDeclared(saved, reusable, convert ? undefined : types?.kinds, edits, new Set(decoder.anchors));
@@ -211,6 +217,8 @@ export class DeclaredState {
     for (const declared of this.#declared) {
       const { field, name, kind } = declared;
       const loaded = valueAt(saved, field);
+      // The predecessor declared the field as null, and has not set it.
+      if (loaded === null && kinds && !kinds[name] && hasElements(kind) && isNearRoot(field)) valueAt(saved, field.slice(0, -1))[field.at(-1)] = declared.value;
       if (loaded === undefined || loaded === null || loaded === declared.value || refilled.has(loaded)) continue;
       if (shared.has(loaded) && kindOf(edits.replacements.get(loaded)) === kind) continue;
       // Format 1 lists three levels.

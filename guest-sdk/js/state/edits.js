@@ -7,7 +7,7 @@ import { memberAt, stepsOf } from '../fields.js';
 import { constantValue, pluginCode } from './code.js';
 import { StateDecoder } from './decoder.js';
 import { EXCLUDE_ADVICE, encodeState } from './encoder.js';
-import { classes, hasFields, hasMembers, isAccessor, kindOf, refill, replaceMembers, setField, stepTo, withKind } from './kinds.js';
+import { classes, create, hasFields, hasMembers, isAccessor, kindOf, refill, replaceMembers, setField, stepTo, withKind } from './kinds.js';
 import { literalEdits, literalFor } from './literals.js';
 
 /** @typedef {import('./syntax.js').Template} Template */
@@ -24,6 +24,18 @@ function counterpartsOf(saved, initial) {
     }
   }
   return pairs;
+}
+
+/**
+ * Whether a new field of an object would get the value that it has in the counterpart. Its initializer may use arguments, and the
+ * plugin may have replaced the initial object. The fields that hold those arguments show that.
+ * @type {(value: any, counterpart: any, name: string) => boolean}
+ */
+export function hasSameInputs(value, counterpart, name) {
+  const fields = classes.get(kindOf(counterpart))?.fields ?? literalFor(counterpart) ?? new Map();
+  const words = new Set(fields.get(name)?.code?.match(/(?<![.\w$"'])(?:this\.)?[a-z_$][\w$]*/g));
+  const inputs = [...fields].filter(([field, { code }]) => words.has(`this.${field}`) || (words.has(code) && !constantValue({ kind: '', code })));
+  return typeof counterpart[name] === 'function' || inputs.every(([field]) => !Object.hasOwn(value, field) || picture(value[field]) === picture(counterpart[field]));
 }
 
 export class StateEdits {
@@ -120,9 +132,15 @@ export class StateEdits {
     if (!this.losses.has(problem)) this.losses.set(problem, `${path}${problem}`);
   }
 
-  /** @type {(level: string, path: string, text: string) => void} */
-  #logOnce(level, path, text) {
-    if (!this.#logged.has(text)) log(level, `${path}${text}`);
+  /** @type {(path: string, name: string, owner: string) => void} */
+  lacksValue(path, name, owner) {
+    const example = classes.has(owner) ? 'put an example instance into the option `classes`, ' : '';
+    this.lose(path, `.${name} is new in ${owner}, and its initial value is not one known constant: assign one, ${example}or increase the version and set it in \`convert\``);
+  }
+
+  /** @type {(path: string, text: string) => void} */
+  #logOnce(path, text) {
+    if (!this.#logged.has(text)) log('warn', `${path}${text}`);
     this.#logged.add(text);
   }
 
@@ -148,10 +166,11 @@ export class StateEdits {
     if (savedKind) {
       this.#editInstance(value, savedKind, path);
     } else if (edit?.isCertain) {
-      this.#editFields(value, edit.old, edit.fields, path, 'its object literal');
+      if (edit.kind) create(edit.kind, value);
+      this.#editFields(value, edit.old, edit.fields, path, edit.kind ?? 'its object literal');
     } else if (edit) {
       const name = [...edit.fields.keys()].find((field) => !Object.hasOwn(value, field));
-      if (name) this.#logOnce('warn', path, ` lacks the field \`${name}\`, which a similar object literal has gained; if it needs that, ${CONVERT_ADVICE}`);
+      if (name) this.#logOnce(path, ` lacks the field \`${name}\`, which a similar object literal has gained; if it needs that, ${CONVERT_ADVICE}`);
     }
   }
 
@@ -189,7 +208,10 @@ export class StateEdits {
   /** @type {(value: any, old: Record<string, string>, fields: Template, path: string, owner: string) => void} */
   #editFields(value, old, fields, path, owner) {
     const removed = Object.keys(old).filter((name) => !fields.has(name) && Object.hasOwn(value, name));
-    for (const name of removed) if (this.#decoder.markers.has(value[name]) && this.#decoder.markers.get(value[name]).role !== 'data') delete value[name];
+    // A former field must not hide a new getter or method. The host then reports its loss.
+    for (const name of removed) {
+      if ((this.#decoder.markers.get(value[name])?.role ?? 'data') !== 'data' || name in Object.getPrototypeOf(value)) delete value[name];
+    }
     const stray = !this.#isConverted && removed.find((name) => Object.hasOwn(value, name));
     for (const [name, initializer] of fields) {
       if (Object.hasOwn(old, name)) {
@@ -201,12 +223,12 @@ export class StateEdits {
       const initial = this.#initialValue(value, name, initializer);
       if (initial) {
         setField(value, name, initial.value);
-        if (!stray) this.#logOnce('info', path, `.${name} is new, and gets the initial value of ${owner}`);
+        // Other data may have the same keys by chance.
+        if (!stray && !classes.has(owner)) this.#logOnce(path, ` has the keys of an object literal that gained \`${name}\`, so all such objects get that field`);
       } else if (this.#types.format === undefined && initializer.code === undefined) {
-        this.#logOnce('warn', path, ` lacks the field \`${name}\` of ${owner}; if it needs that, ${CONVERT_ADVICE}`);
+        this.#logOnce(path, ` lacks the field \`${name}\` of ${owner}; if it needs that, ${CONVERT_ADVICE}`);
       } else if (!(this.#context.excluded.get(value) ?? this.#context.excluded.get(Object.getPrototypeOf(value)))?.has(name)) {
-        const example = classes.has(owner) ? 'put an example instance into the option `classes`, ' : '';
-        this.lose(path, `.${name} is new in ${owner}, and has no constant initial value: give it one, ${example}or increase the version and set it in \`convert\``);
+        this.lacksValue(path, name, owner);
       }
     }
   }
@@ -221,7 +243,7 @@ export class StateEdits {
   /** @type {(holder: object, name: string, initializer: import('./syntax.js').Initializer | undefined) => { value: unknown } | undefined} */
   #initialValue(holder, name, initializer) {
     const counterpart = this.#counterparts.get(holder);
-    if (counterpart && Object.hasOwn(counterpart, name)) {
+    if (counterpart && Object.hasOwn(counterpart, name) && (Object.hasOwn(holder, name) || hasSameInputs(holder, counterpart, name))) {
       if (typeof counterpart[name] === 'function') this.#moveToCounterpart(holder);
       return { value: counterpart[name] };
     }

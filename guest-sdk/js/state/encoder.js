@@ -4,7 +4,7 @@
  */
 import { picture } from '../console.js';
 import { rawValues } from '../fidelity.js';
-import { pluginCode } from './code.js';
+import { hasHiddenState, pluginCode } from './code.js';
 import { LEAVES, className, classes, hasFields, hasMembers, isAccessor, isTask, kindOf, stepTo } from './kinds.js';
 import { pack } from './packing.js';
 
@@ -287,6 +287,7 @@ export class Encoder {
     const { names, origins, handles } = this.#context;
     if (value === GETTER) return this.#marker('a getter', 'code', '', origins.get(this.#parents.at(-1)));
     if (handles.has(value)) return this.#typed(null, ['marker', 'an object of the SDK', 'code', names.get(value), '']);
+    if (typeof value === 'function' && origins.has(value) && !names.has(value) && hasHiddenState(value)) return this.#marker('a function with its own variables', 'data');
     if (typeof value !== 'object') return this.#marker(`a ${typeof value}`, 'code', names.get(value), origins.get(value));
     if (isTask(value)) return this.#marker('then' in value ? 'a promise' : 'a timer', 'task', '', origins.get(value));
     return this.#marker(`an instance of ${className(value.constructor)}`, 'data');

@@ -4,12 +4,13 @@
  */
 import { pluginCode } from './code.js';
 import { outlineOf } from './decoder.js';
+import { classes } from './kinds.js';
 
 /** @typedef {Record<string, string>} Outline */
 
 /**
- * `isCertain` is false if another literal still creates objects with the old names.
- * @typedef {{ old: Outline, fields: import('./syntax.js').Template, isCertain: boolean }} LiteralEdit
+ * `isCertain` is false if another literal still creates objects with the old names. `kind` is the class that has replaced it.
+ * @typedef {{ old: Outline, fields: import('./syntax.js').Template, isCertain: boolean, kind?: string }} LiteralEdit
  */
 
 /** @type {(outline: Outline) => string} */
@@ -37,13 +38,19 @@ export function literalEdits(inherited = []) {
   /** @type {Map<string, LiteralEdit>} */
   const edits = new Map();
   for (const old of gone) {
+    const covers = (/** @type {Outline} */ outline) => overlapOf(old, outline) === sizeOf(old);
+    const keepsNames = (/** @type {Outline} */ outline) => sizeOf(outline) === sizeOf(old) && covers(outline);
+    const heirs = [...classes].filter(([, it]) => covers(outlineOf(it.fields)) && it.fields.size < 2 * sizeOf(old) && !it.privateField && !it.privateMethod);
+    if (heirs.length === 1 && !own.some(({ outline }) => covers(outline))) {
+      edits.set(signatureOf(old), { old, fields: heirs[0][1].fields, isCertain: true, kind: heirs[0][0] });
+      continue;
+    }
     const likeness = (/** @type {Outline} */ outline) => overlapOf(old, outline) - sizeOf(outline) / 1000;
     const [best, ...others] = added.toSorted((one, other) => likeness(other.outline) - likeness(one.outline));
     if (!best || (2 * overlapOf(old, best.outline) < sizeOf(old) && (gone.length !== added.length || sizeOf(old) !== sizeOf(best.outline)))) continue;
     // If two literals disagree about a field, it has no initial value.
     const rivals = others.filter(({ outline }) => overlapOf(old, outline) === overlapOf(old, best.outline));
     const fields = new Map(Array.from(best.fields, ([name, it]) => [name, rivals.every((rival) => rival.fields.get(name)?.code === it.code) ? it : { kind: it.kind }]));
-    const keepsNames = (/** @type {Outline} */ outline) => sizeOf(outline) === sizeOf(old) && overlapOf(old, outline) === sizeOf(old);
     edits.set(signatureOf(old), { old, fields, isCertain: !own.some((it) => !added.includes(it) && keepsNames(it.outline)) });
   }
   if (edits.size === 0) return undefined;
@@ -64,7 +71,8 @@ export function literalEdits(inherited = []) {
  */
 function creatorsOf(object, outlines) {
   const names = Object.keys(object).filter((name) => !pluginCode.assigned.has(name));
-  const fitting = outlines.filter((outline) => overlapOf(outline, object) === sizeOf(outline) && names.every((name) => Object.hasOwn(outline, name)));
+  const isLargePart = (/** @type {Outline} */ outline) => overlapOf(outline, object) === sizeOf(outline) && 2 * sizeOf(outline) >= sizeOf(object);
+  const fitting = outlines.filter((outline) => isLargePart(outline) && names.every((name) => Object.hasOwn(outline, name)));
   return fitting.filter((outline) => fitting.every((other) => sizeOf(other) <= sizeOf(outline)));
 }
 

@@ -14,6 +14,9 @@ const PATTERN = /(?:[^\\/[\n]|\\.|\[(?:[^\\\]\n]|\\.)*\])+\//y;
 const TEMPLATE_TEXT = /(?:[^`\\$]+|\\[\s\S]|\$(?!\{))*(`|\$\{)?/y;
 const BEFORE_VALUE = new Set([...'([,=:?|&!', 'return', 'yield', '...']);
 
+/** The calls whose arguments leave the node. */
+const OUTPUT = /^(?:console|JSON|disk|\w+Kv)\d? \. |\. (?:send|call|reply)$|\b(?:always|unreachable)\d?$/;
+
 /** @type {(source: string) => Token[]} */
 function tokensOf(source) {
   /** @type {Token[]} */
@@ -63,7 +66,7 @@ function initializerOf(tokens, source) {
 }
 
 /**
- * The object literals with fixed names, except the bodies of outgoing messages.
+ * The object literals with fixed names, except those that are sent or logged.
  * @param {string} source
  * @returns {Template[]}
  */
@@ -74,7 +77,7 @@ export function literalsOf(source) {
     tokens.forEach(({ text, inner }, index) => {
       const [before, after] = [tokens[index - 1], tokens[index + 1]?.text];
       const isPattern = after === '=' || after === '=>' || (text === '(' && after === '{');
-      if (!inner || isPattern || (text === '(' && /^(send|call|reply)$/.test(before?.text) && tokens[index - 2]?.text === '.')) return;
+      if (!inner || isPattern || (text === '(' && OUTPUT.test(tokens.slice(Math.max(0, index - 3), index).map((it) => it.text).join(' ')))) return;
       const isLiteral = text === '{' && (before ? !before.inner && BEFORE_VALUE.has(before.text) : BEFORE_VALUE.has(outer));
       const literal = isLiteral ? literalOf(inner, source) : undefined;
       if (/_ok["']$/.test(literal?.get('type')?.code)) return;

@@ -14,7 +14,9 @@ from typing import Any
 
 from . import kinds
 from .kinds import LEAVES, LISTS, MAPPINGS, Unbuilt, Unsavable, find, name_of
-from .sources import MISSING, template_of
+from .sources import MISSING, has_same_inputs, template_of
+
+NO_DEFAULT = " is new and has no default that is one known constant; give it one, or increase the version and set it in on_convert"
 
 _SCALARS = (str, int, float, bool)
 
@@ -42,7 +44,9 @@ def new_fields(kind: Any, fields: dict[str, Any], example: Any) -> tuple[dict[st
     # An immutable value that differs from the initial one is another object.
     if names and kinds.is_frozen(kind) and any(getattr(example, name, MISSING) != value for name, value in fields.items()):
         example = MISSING
-    values = {name: kinds.initial_value(kind, name, example) for name in names}
+    initial = kinds.attributes_of(example) if names and type(example) is kind else {}
+    fitting = [name for name in names if not initial or has_same_inputs(template_of(kind), name, fields, initial)]
+    values = {name: kinds.initial_value(kind, name, example if name in fitting else MISSING) for name in names}
     optional = {it.name for it in getattr(kind, "__dataclass_fields__", {}).values() if not it.init} - template_of(kind).keys() if names else set()
     missing = [name for name in names if values[name] is MISSING and name not in optional]
     return {name: value for name, value in values.items() if value is not MISSING}, missing
@@ -201,7 +205,7 @@ class Coercion:
         fields = self.fields(value, kind, example, path)
         added, missing = new_fields(kind, fields, example)
         if missing := [name for name in missing if name not in getattr(value, "annotations", ())]:
-            raise Unsavable(f"{path}.{missing[0]} is new and has no default; give it one, or increase the version and add on_convert")
+            raise Unsavable(f"{path}.{missing[0]}{NO_DEFAULT}")
         if kinds.is_named_tuple(kind):
             return tuple.__new__(kind, map((fields | added).get, kind._fields))
         record = kinds.blank_record(kind)

@@ -4,6 +4,7 @@ supplies new fields, locks, and factories that have no name."""
 import json
 from collections import defaultdict, deque, namedtuple
 from collections.abc import Iterator
+from copy import deepcopy
 from enum import Enum
 from functools import cache
 from itertools import accumulate, chain, repeat
@@ -12,7 +13,7 @@ from typing import Any
 
 from ..fields import in_order_of, member_at, steps_of
 from . import kinds
-from .coercion import Coercion, enum_member, new_fields
+from .coercion import NO_DEFAULT, Coercion, enum_member, new_fields
 from .encoding import Context, encode
 from .kinds import LEAVES, LISTS, MAPPINGS, Runs, Type, Unbuilt, Unsavable, find
 from .markers import EXCLUDE_ADVICE, Marker, own_value
@@ -83,7 +84,7 @@ class Decoder:
         if is_anchor:
             self.anchors.append(value)
             self.coercion.shared.add(id(value))
-        if type(example) is type(value):
+        if type(example) is type(value) or (isinstance(example, dict) and type(value) is dict):
             self._pair(example, value, is_plain=number == 0)
         if row.kind in _RECORDS:
             self._fill_record(value, form, row, example, path)
@@ -166,7 +167,9 @@ class Decoder:
         if id(record) in self.coercion.shared and kind.__hash__ not in (None, object.__hash__):
             # A set inside the record may need its hash.
             known, members = dict(kinds.annotations_of(kind)), zip(form.items(), _expanded(row.members))
-            kinds.set_attributes(record, {name: None if number else it for (name, it), number in members if name in known})
+            for (name, member), number in members:
+                if name in known:
+                    object.__setattr__(record, name, self._decode(deepcopy(member), number, MISSING, path) if self._is_simple(number) else None)
         kinds.set_attributes(record, self._completed(self._fields(Unbuilt(), form, row, kind, example, path), kind, example, path))
 
     def _completed(self, fields: Unbuilt, kind: Any, example: Any, path: str) -> dict[str, Any]:
@@ -174,7 +177,7 @@ class Decoder:
         self.has_taken_objects |= example is not MISSING and not kinds.SCALARS.issuperset(map(type, added.values()))
         for name in missing:
             if not self._is_excluded(kind, name, path):
-                self.lose(path, f".{name} is new and has no default; give it one, or increase the version and add on_convert")
+                self.lose(path, f".{name}{NO_DEFAULT}")
         return fields | added | dict.fromkeys(missing)
 
     def _fields(self, fields: Unbuilt, form: dict[str, Any], row: Type, kind: Any, example: Any, path: str) -> Unbuilt:
@@ -253,11 +256,16 @@ class Decoder:
         self._builds_classes |= row.kind.endswith("set")
         values = self._members(forms, row.members, examples and chain(examples, repeat(MISSING)), f"{path}[*]")
         self._builds_classes = builds_classes
+        if self.anchors and row.members and row.kind.endswith("set"):
+            for value in values:
+                self._context.ranks.setdefault(id(value), len(self._context.ranks))
         return values
 
     def _factory(self, row: Type, example: Any, path: str) -> Any:
         factory = row.detail and (find(row.detail) or getattr(example, "default_factory", None))
         self.has_taken_objects |= bool(getattr(factory, "__closure__", None))
+        if getattr(factory, "__name__", "") == "__next__":
+            self.lose(path, " is a defaultdict whose factory is an iterator, which a swap restarts: keep its position in a field")
         # A conversion may move this value to a field that has the factory.
         if row.detail and not factory and self._builds_classes:
             self.lose(path, " is a defaultdict whose factory is unknown; use a top-level function, or make it a field's default")

@@ -32,6 +32,8 @@ class Context:
     """The excluded fields, by the ID of their object or by the name of its class."""
     enums: dict[str, dict[str, Any]] = field(default_factory=dict)
     """The JSON of each member of each enum. A renumbered member keeps its saved JSON, so that the host sees no change."""
+    ranks: dict[int, int] = field(default_factory=dict)
+    """The order in which the objects in sets were loaded, by their IDs. Another order would move their anchors."""
     is_for_report: bool = False
     """Whether the JSON describes the values that cannot be saved."""
 
@@ -47,19 +49,19 @@ def _runs(types: list[int]) -> Runs:
     return (*first, (last, 0))
 
 
-def _ordered(elements: Any) -> list[Any]:
+def _ordered(elements: Any, ranks: dict[int, int] | None = None) -> list[Any]:
     """Sorts a set, so that the hash seed does not matter."""
     try:
         return sorted(elements)
     except TypeError:
-        return sorted(elements, key=_sort_key)
+        return sorted(elements, key=lambda it: (_sort_key(it), ranks.get(id(it), 0) if ranks else 0))
 
 
 def _sort_key(element: Any) -> str:
     """The default text of an object has its address."""
     kind: Any = type(element)
     if kinds.is_record(kind) and not kinds.is_frozen(kind):
-        return repr([it for it in kinds.attributes_of(element).values() if type(it) in SCALARS])
+        return repr([it for it in kinds.attributes_of(element).values() if SCALARS.issuperset(map(type, it if type(it) is tuple else [it]))])
     return repr(element)
 
 
@@ -130,7 +132,7 @@ class Encoder:
         kind: Any = type(value)
         name = kind.__name__
         if LISTS.get(name) is kind:
-            members, runs = self._members(_ordered(value) if name.endswith("set") else list(value), "[{}]".format)
+            members, runs = self._members(_ordered(value, self._context.ranks) if name.endswith("set") else list(value), "[{}]".format)
             return members, 0 if kind is list and not runs else self._number(name, getattr(value, "maxlen", None), runs)
         if MAPPINGS.get(name) is kind:
             return self._mapping(value, name)

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from ..log import logger
 from . import sources
-from .coercion import Coercion
+from .coercion import NO_DEFAULT, Coercion
 from .graph import walk
 from .kinds import LISTS, MAPPINGS
 from .sources import MISSING, Template, constant_value
@@ -27,6 +27,13 @@ class _Edit(NamedTuple):
 
 def outline_of(literal: Template) -> Outline:
     return {key: it.kind for key, it in literal.items()}
+
+
+def fits(loaded: Any, initial: Any, key: str) -> bool:
+    """Whether a loaded dict can take a new key from the initial dict at its place."""
+    if type(loaded) is not dict or type(initial) is not dict or key in loaded:
+        return True
+    return all(sources.has_same_inputs(it, key, loaded, initial) for it in sources.literals if it.keys() == initial.keys())
 
 
 def _edits(inherited: list[Outline]) -> list[_Edit]:
@@ -53,10 +60,10 @@ def apply_edits(root: Any, inherited: list[Outline], coercion: Coercion, lose: C
     @cache
     def edit_of(keys: frozenset[Any]) -> _Edit | None:
         """Looks at the largest literals that can have created a dict, which assignments may have extended since."""
-        fitting = [it for it in inherited if keys - sources.assigned <= it.keys() <= keys]
+        fitting = [it for it in inherited if keys - sources.assigned <= it.keys() <= keys and 2 * len(it) >= len(keys)]
         return next((it for it in edits if it.old in fitting and len(it.old) == max(map(len, fitting))), None)
 
-    remarks: dict[tuple[Any, str], str] = {}
+    warnings: dict[str, str] = {}
     for value, path in walk(root, {}) if edits else ():
         if type(value) is not dict or (edit := edit_of(frozenset(value))) is None:
             continue
@@ -65,14 +72,15 @@ def apply_edits(root: Any, inherited: list[Outline], coercion: Coercion, lose: C
                 if edit.is_certain and initializer.kind and initializer.kind != edit.old.get(key) == type(value[key]).__name__:
                     value[key] = coercion.coerce(value[key], (LISTS | MAPPINGS)[initializer.kind], constant_value(initializer), f"{path}[{key!r}]")
             elif not edit.is_certain:
-                remarks.setdefault((logger.warning, f" lacks {key!r}, which a similar dict literal has gained; if it needs that, {_ADVICE}"), path)
+                warnings.setdefault(f" lacks {key!r}, which a similar dict literal has gained; if it needs that, {_ADVICE}", path)
             elif (initial := constant_value(initializer)) is MISSING:
-                lose(path, f"[{key!r}] is new in its dict literal, and has no constant initial value: give it one, or {_ADVICE}")
+                lose(path, f"[{key!r}]{NO_DEFAULT}")
             else:
                 value[key] = initial
                 if not is_converted and (strays := sorted(edit.old.keys() - edit.fields)):
                     lose(path, f"[{strays[0]!r}] is no longer a key of its dict literal, and {key!r} is new: keep the old key, or {_ADVICE}")
                 else:
-                    remarks.setdefault((logger.info, f"[{key!r}] is new, and gets the initial value of its dict literal"), path)
-    for (log, text), path in remarks.items():
-        log("%s", path + text)
+                    # Other data may have the same keys by chance.
+                    warnings.setdefault(f" has the keys of a dict literal that gained {key!r}, so all such dicts get that key", path)
+    for text, path in warnings.items():
+        logger.warning("%s", path + text)

@@ -4,6 +4,7 @@ a constructor to find them could have effects."""
 import ast
 import builtins
 import linecache
+import re
 import sys
 from collections.abc import Iterator
 from functools import cache
@@ -11,6 +12,9 @@ from types import ModuleType
 from typing import Any, NamedTuple
 
 MISSING: Any = object()
+
+_OUTPUT = re.compile(r"(json|disk|logging|logger|\w+_kv)\.\w+|.*\.(send|call|reply|debug|info|warning|error)|print|always|unreachable")
+"""The calls whose arguments leave the node."""
 
 _DISPLAYS: dict[type, str] = {ast.List: "list", ast.Dict: "dict", ast.Set: "set"}
 
@@ -21,6 +25,10 @@ class Initializer(NamedTuple):
     code: str | None
     """`None` if the value depends on a condition or a local variable."""
     module: str
+    inputs: frozenset[str] = frozenset()
+    """The local variables that it reads, and the attributes of `self`, each with a leading dot."""
+    copies: str = ""
+    """The variable that it consists of."""
 
 
 Template = dict[str, Initializer]
@@ -30,7 +38,7 @@ modules: dict[str, ModuleType] = {}
 """The plugin's own modules."""
 
 literals: list[Template] = []
-"""Their dict literals with fixed keys, except the bodies of outgoing messages."""
+"""Their dict literals with fixed keys, except those that are sent or logged."""
 
 assigned: set[str] = set()
 """The keys that an assignment may add to a dict."""
@@ -58,6 +66,14 @@ def template_of(kind: Any) -> Template:
             _classes[module] = _classes_in(ast.parse("".join(lines)), module) if not module.startswith("glomers.") else {}
         fields |= _classes.get(module, {}).get(base.__name__, {})
     return fields
+
+
+def has_same_inputs(template: Template, name: str, fields: dict[str, Any], initial: dict[str, Any]) -> bool:
+    """Whether a new field would get the value that it has in the initial object. Its initializer may use arguments, and the plugin
+    may have replaced that object. The fields that hold those arguments show that."""
+    inputs = template[name].inputs if name in template and not callable(initial.get(name)) else ()
+    holders = [it for it in fields if f".{it}" in inputs or (it in template and template[it].copies in inputs)]
+    return all(fields[it] == initial.get(it) for it in holders)
 
 
 def constant_value(initializer: Initializer) -> Any:
@@ -91,7 +107,8 @@ def _initializer(value: ast.expr, module: str, local_names: set[str]) -> Initial
     kind = called if called in ("list", "dict", "set", "deque", "defaultdict", "Counter", "OrderedDict") else _DISPLAYS.get(type(value), "")
     used = {it.id for it in ast.walk(value) if isinstance(it, ast.Name)} - _local_names(value)
     is_constant = used.isdisjoint(local_names) and not any(isinstance(it, (ast.Await, ast.Yield)) for it in ast.walk(value))
-    return Initializer(kind, ast.unparse(value) if is_constant else None, module)
+    attributes = {f".{it.attr}" for it in ast.walk(value) if isinstance(it, ast.Attribute) and getattr(it.value, "id", "") == "self"}
+    return Initializer(kind, ast.unparse(value) if is_constant else None, module, frozenset(used & local_names | attributes), getattr(value, "id", ""))
 
 
 def _literals_in(tree: ast.AST, module: str, local_names: set[str]) -> Iterator[Template]:
@@ -101,7 +118,7 @@ def _literals_in(tree: ast.AST, module: str, local_names: set[str]) -> Iterator[
     elif isinstance(tree, ast.Dict):
         members = {key.value if isinstance(key, ast.Constant) else None: value for key, value in zip(tree.keys, tree.values)}
     elif isinstance(tree, ast.Call):
-        if getattr(tree.func, "attr", "") in ("send", "call", "reply"):
+        if _OUTPUT.fullmatch(ast.unparse(tree.func)):
             return
         called = vars(modules[module]).get(name := getattr(tree.func, "id", ""))
         if not tree.args and (name == "dict" or (isinstance(called, type) and hasattr(called, "__required_keys__"))):

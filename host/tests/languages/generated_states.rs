@@ -84,7 +84,7 @@ fn check_edits(language: &Language) {
     let text = run(Path::new(SCRIPTS), "edits.py", &[language.name, &EDITS.to_string()]);
     let edits: Vec<Edit> = serde_json::from_str(&text).unwrap();
     let outcomes = run_natively(language, ("edits.json", &text), &["edits", "edits.json"]);
-    assert_eq!(outcomes.lines().count(), EDITS);
+    assert_eq!(outcomes.lines().count(), edits.len());
     for (edit, line) in edits.iter().zip(outcomes.lines()) {
         let outcome: Value = serde_json::from_str(line).unwrap();
         if let Some(refusal) = outcome["refusal"].as_str() {

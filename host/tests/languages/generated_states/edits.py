@@ -3,7 +3,9 @@ succeed. `fill` changes the records, and `show` changes and reads every field of
 
 import json
 import random
+import re
 import sys
+from pathlib import Path
 
 # For each kind of field: its initial value, the statement that changes `X` by `k`, and the expression that shows it.
 JS_KINDS = {
@@ -27,6 +29,7 @@ PYTHON_KINDS = {
     "text keys": ("{}", "X[str(k)] = 1", "X", "dict[str, int]"),
     "argument": ("key * 10", "X += k", "X", "int"),
 }
+IMPORTS = {"js": "import { node } from 'glomers';\n", "python": "from collections import *\nfrom dataclasses import *\nfrom glomers import node\n"}
 FORMS = {"js": ["literal", "class", "fields"], "python": ["literal", "class", "dataclass", "slots", "tuple"]}
 
 
@@ -136,4 +139,13 @@ def edit(language, seed):
     return {"label": f"seed {seed}: {change} ({added}) in {old}", "sources": [source(**old), source(**new)], "must_swap": must_swap}
 
 
-print(json.dumps([edit(sys.argv[1], seed) for seed in range(int(sys.argv[2]))]))
+def written_edits(language):
+    """The edits in `written.txt`."""
+    for block in Path(__file__).with_name("written.txt").read_text(encoding="utf-8").split("\n## ")[1:]:
+        label, text = block.split("\n", 1)
+        if label.startswith(language):
+            sources = [IMPORTS[language] + re.sub("«(.*?)¦(.*?)»", side, text, flags=re.DOTALL) for side in (r"\1", r"\2")]
+            yield {"label": label, "sources": sources, "must_swap": "swaps:" in label}
+
+
+print(json.dumps([*(edit(sys.argv[1], seed) for seed in range(int(sys.argv[2]))), *written_edits(sys.argv[1])]))

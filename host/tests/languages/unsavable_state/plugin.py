@@ -72,12 +72,12 @@ def on(change):
     @node.handler(name := change.__name__.rstrip("_"))
     async def handle(message):
         async with state.locks[name]:
-            return {"type": f"{name}_ok", "echo": message.body.get("echo"), "text": change()}
+            return {"type": f"{name}_ok", "text": change()}
 
 
-@on
-def echo():
-    pass
+@node.handler("echo")
+async def echo(message):
+    return {"type": "echo_ok", "echo": message.body["echo"]}
 
 
 @on
