@@ -10,8 +10,8 @@ import { addedByInit, fieldsOf, nameOf, valueAt } from './fields.js';
 import { LARGE_STATE, parse, parseState, stringify } from './json.js';
 import { afterInit, hasInit, hasStartHook, identify, isHandling, migration, runInit, runStartHooks } from './node.js';
 import { START, runAs } from './owner.js';
+import { decode, encode } from './state/text.js';
 import { isWaiting as isSleeping } from './timers.js';
-import { decode, encode } from './utf8.js';
 
 /** The fields that this version starts with. */
 let fields = [];
@@ -202,7 +202,7 @@ function loadDeclared(text, version) {
   const topLevel = (state) => Object.keys(state).map((name) => [name]);
   const isTopLevel = (field) => field.length === 1;
   let firstRename;
-  const losses = migration.declared.load(parseState(text, hasOnlyDoubles), types, convert, (state) => {
+  const losses = migration.declared.load(text, parseState(text, hasOnlyDoubles), types, convert, (state) => {
     const inherited = convert
       ? { fields: [...fieldsOf(state), ...inheritedFields.filter((field) => !isTopLevel(field))], initFields: inheritedInitFields?.filter((field) => !isTopLevel(field)) }
       : { fields: [...inheritedFields, ...(types ? [] : topLevel(state))], initFields: inheritedInitFields };

@@ -136,7 +136,8 @@ class DeclaredState(Migration):
         defaults.fill(self.root)
         literals.apply_edits(self.root, types.get("literals", []), decoder.coercion, decoder.lose, is_converted=is_converted)
         self._enums.update(decoder.coercion.enums)
-        self._link(decoder, reusable, context, has_new_objects=any(type(it) not in kinds.SCALARS for it in [*added.values(), *(it for _, it in defaults.values)]))
+        has_new_objects = not kinds.SCALARS.issuperset(map(type, [*added.values(), *(it for _, it in defaults.values)]))
+        self._link(decoder, reusable, context, has_new_objects=has_new_objects, is_converted=is_converted)
 
         for name, path in encode(self.root, self._context()).unbuilt.items() if decoder.unbuilt else ():
             decoder.lose(path, f" was an instance of {name}, which this version lacks: annotate its field with the new class, or increase the version and add on_convert")
@@ -155,7 +156,7 @@ class DeclaredState(Migration):
         candidates = {path: it for path, it in self._declared.items() if path not in replaced and (knows_sharing or uses[id(it)] == 1)}
         return {path: it for path, it in candidates.items() if id(it) not in context.names and it is not self.root}
 
-    def _link(self, decoder: Decoder, reusable: dict[_Path, Any], context: Context, *, has_new_objects: bool) -> None:
+    def _link(self, decoder: Decoder, reusable: dict[_Path, Any], context: Context, *, has_new_objects: bool, is_converted: bool) -> None:
         """Moves the loaded contents into the declared containers, and makes every reference lead to the object that is in the state."""
         # `emptied` keeps the replaced objects alive, so that no other gets their IDs.
         replacements, refilled, emptied = decoder.coercion.replacements, set(), []
@@ -163,7 +164,8 @@ class DeclaredState(Migration):
             deque(graph.walk(self.root, replacements), 0)
         for path, container in reusable.items():
             value = _at(self.root, path)
-            is_placed = id(value) in refilled or replacements.get(id(value), value) is not value
+            # Two fields that shared their declared container get copies if this version declares one for each.
+            is_placed = id(value) in refilled or replacements.get(id(value)) is container
             fits = type(value) is type(container) or (type(value) is dict and type(container) in kinds.MAPPINGS.values())
             if value is container or is_placed or not fits or id(value) in context.names:
                 continue
@@ -176,11 +178,13 @@ class DeclaredState(Migration):
             emptied.append(value)
             replacements[id(value)] = container
             object.__setattr__(_at(self.root, path[:-1]), path[-1], container)
+        # Walking a large state takes longer than loading it.
+        needs_walk = any(id(it) in decoder.coercion.shared or (is_converted and not isinstance(it, Iterable)) for it in emptied)
         if has_new_objects or decoder.has_taken_objects:
-            replacements |= self._counterparts(decoder.counterparts, {*map(id, self._declared.values()), *context.names})
-        elif not decoder.anchors:
-            return
-        deque(graph.walk(self.root, replacements), 0)
+            counterparts = self._counterparts(decoder.counterparts, {*map(id, self._declared.values()), *context.names})
+            replacements, needs_walk = replacements | counterparts, needs_walk or bool(counterparts)
+        if needs_walk:
+            deque(graph.walk(self.root, replacements), 0)
 
     @staticmethod
     def _counterparts(pairs: list[tuple[Any, Any]], independent: set[int]) -> dict[int, Any]:

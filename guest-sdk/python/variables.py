@@ -43,7 +43,7 @@ def find(module: ModuleType, file: str, lines: list[str]) -> None:
     if node._migration.save is None or module.__name__.partition(".")[0] == __package__:
         return
     tree = ast.parse("".join(lines))
-    sources.read(module, tree)
+    sources.read(module, tree, "".join(lines))
     of_functions = [(name, it.lineno) for it in ast.walk(tree) if isinstance(it, ast.Global) for name in it.names]
     first: dict[str, int] = {}
     for name, line in [*_assigned(tree), *of_functions]:

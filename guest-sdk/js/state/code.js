@@ -7,6 +7,9 @@ const MAX_CONSTANTS = 64;
 /** Matches all code that can give an object a getter, a hidden property or a symbol as a key. */
 const UNUSUAL_PROPERTY = /\b[gs]et [^\n(]+\(|definePropert|__define[GS]etter|\bSymbol\b|Object\.create\((?!null\))/;
 
+/** Captures the variable that an assignment or a container's method changes. */
+const CHANGE = /(?<![.#\w$])(\w+)(?:\.\w+|\[[^\]]*\])*(?:\+\+|--| [-+*|^?]{0,2}= |\.(?:add|set|delete|clear|push|pop|shift|unshift|splice|next)\()|(?:\+\+|--)(\w+)/g;
+
 export const pluginCode = {
   isKnown: false,
   /** If this is false, saving skips a check that would double its time. */
@@ -39,12 +42,12 @@ export function readCode(source, isWhole, values, isState) {
   }
 }
 
-/** @type {(closure: Function) => boolean} Whether a function assigns to a variable that is neither its own nor at the top level. */
+/** @type {(closure: Function) => boolean} Whether a function changes a variable that is neither its own nor at the top level. */
 export function hasHiddenState(closure) {
   const source = Function.prototype.toString.call(closure);
-  const changed = Array.from(source.matchAll(/(?<![.#\w$])(\w+)(?:\+\+|--| [-+*|^]?= )|(?:\+\+|--)(\w+)(?![.[\w$])/g), (it) => it[1] ?? it[2]);
+  const changed = Array.from(source.matchAll(CHANGE), (it) => it[1] ?? it[2]);
   const isOwn = (/** @type {string} */ name) => RegExp(`(?:^[^)]*|\\b(?:let|const|var) (?:[^;\\n]*[,{[] ?)?)\\b${name}\\b`).test(source);
-  return changed.some((name) => !pluginCode.constants.has(name) && !isOwn(name));
+  return changed.some((name) => name !== 'this' && !pluginCode.constants.has(name) && !isOwn(name));
 }
 
 /** Only constants and classes, which begin with a capital, mean the same for every object and at every time. */

@@ -134,13 +134,14 @@ export class DeclaredState {
 
   /**
    * Replaces the state with a saved one.
-   * @param {unknown} json
+   * @param {string} text
+   * @param {unknown} json its parsed form
    * @param {Types | undefined} types without them, each field gets the kind of its initial value
    * @param {((saved: any) => any) | undefined} convert
    * @param {(saved: any) => { removed: Field[], defaults: import('../defaults.js').Default[] }} compareFields
    * @returns {string[]} the losses
    */
-  load(json, types, convert, compareFields) {
+  load(text, json, types, convert, compareFields) {
     this.recordOrigins();
     this.hasLoadedPlainJson = !types;
     const reusable = this.#declared.filter(({ field, name, value, kind }) => {
@@ -156,7 +157,7 @@ export class DeclaredState {
     const decoder = new StateDecoder(types ?? {});
     const decoded = decoder.decode(json, types?.root ?? types?.type ?? 0, Object.fromEntries(direct.map((it) => [it.field[0], it.value])));
     const saved = convert ? this.#converted(decoded, convert) : this.#withFields(decoded);
-    const edits = new StateEdits(decoder, types ?? {}, this.#context(saved), convert !== undefined);
+    const edits = new StateEdits(decoder, types ?? {}, this.#context(saved), convert !== undefined, text);
     const { removed, defaults } = compareFields(saved);
     for (const field of removed) {
       const marker = decoder.markers.get(valueAt(saved, field));
@@ -169,7 +170,7 @@ export class DeclaredState {
       if (!hasSameInputs(valueAt(saved, parent), valueAt(this.root, parent), field.at(-1))) edits.lacksValue(nameOf(parent), field.at(-1), 'its object');
     }
     if (!convert) this.#checkScalars(saved, types?.kinds ?? {}, edits);
-    edits.apply(saved, this.root, added.some(({ value }) => Object(value) === value));
+    edits.apply(saved, this.root, added.filter(({ value }) => Object(value) === value).map(({ field }) => valueAt(saved, field.slice(0, -1))));
     this.#refillDeclared(saved, reusable, convert ? undefined : types?.kinds, edits, new Set(decoder.anchors));
     if (saved !== this.root) refill(this.root, saved);
     edits.replacements.set(saved, this.root);
@@ -220,7 +221,9 @@ export class DeclaredState {
       // The predecessor declared the field as null, and has not set it.
       if (loaded === null && kinds && !kinds[name] && hasElements(kind) && isNearRoot(field)) valueAt(saved, field.slice(0, -1))[field.at(-1)] = declared.value;
       if (loaded === undefined || loaded === null || loaded === declared.value || refilled.has(loaded)) continue;
-      if (shared.has(loaded) && kindOf(edits.replacements.get(loaded)) === kind) continue;
+      // Two fields that shared their declared container get copies if this version declares one for each.
+      const isSeparated = kinds?.[name] && reusable.includes(declared) && refilled.has(edits.replacements.get(loaded)) && !refilled.has(declared.value);
+      if (!isSeparated && shared.has(loaded) && kindOf(edits.replacements.get(loaded)) === kind) continue;
       // Format 1 lists three levels.
       const isRetyped = kinds?.[name] !== kind && !(kinds && field.length > 3 && !kinds[name]);
       let value = isRetyped ? withKind(loaded, kind, name) : loaded;
@@ -230,7 +233,7 @@ export class DeclaredState {
         else edits.lose(name, ' now shares its container with another field, whose contents differ: increase the version, and add `convert`');
         refilled.add(declared.value);
       }
-      if (value !== loaded && typeof loaded === 'object') edits.replace(loaded, value, shared.has(loaded));
+      if (value !== loaded && typeof loaded === 'object') edits.replace(loaded, value);
       Reflect.set(Object(valueAt(saved, field.slice(0, -1))), field.at(-1), value);
     }
   }

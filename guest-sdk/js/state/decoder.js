@@ -19,6 +19,8 @@ export class StateDecoder {
   markers = new Map();
   /** @type {Map<object, string>} The saved kinds of the instances whose classes have changed or need their constructors. */
   outdated = new Map();
+  /** @type {Set<object>} The containers above those markers and instances. */
+  unfinished = new Set();
   /** @type {{ kind: string, details: any[], prototype?: object, isOutdated?: boolean }[]} */
   #rows;
   #references;
@@ -86,6 +88,7 @@ export class StateDecoder {
   /** @type {(value: any, json: any, type: number, target: any) => any} */
   #fill(value, json, type, target) {
     const { kind, details: runs } = this.#rows[type];
+    const open = this.markers.size + this.outdated.size;
     const names = runs.length === 0 || Array.isArray(json) ? undefined : Object.keys(json);
     for (let run = 0, start = 0; run < runs.length; start += runs[run + 1], run += 2) {
       const end = run + 1 < runs.length ? start + runs[run + 1] : (names ?? json).length;
@@ -97,6 +100,7 @@ export class StateDecoder {
         else json[name] = member;
       }
     }
+    if (this.markers.size + this.outdated.size > open) this.unfinished.add(value);
     if (kind === 'Set' || kind === 'Map') return refill(value, json);
     if (kind === 'Sparse') return Object.assign(value, json);
     if (kind !== 'Message') return value;

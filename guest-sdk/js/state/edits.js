@@ -12,6 +12,9 @@ import { literalEdits, literalFor } from './literals.js';
 
 /** @typedef {import('./syntax.js').Template} Template */
 
+/** The elements of a longer array share one path. */
+const MAX_NUMBERED = 100;
+
 const CONVERT_ADVICE = 'increase the version and add `convert`';
 
 /** @type {(saved: any, initial: any) => Map<any, any>} */
@@ -49,6 +52,8 @@ export class StateEdits {
   #counterparts = new Map();
   /** @type {Set<string>} */
   #logged = new Set();
+  /** @type {Set<any>} The objects that have taken values from the initial state, which may refer to its other parts. */
+  #holders = new Set();
   #decoder;
   #types;
   #context;
@@ -60,33 +65,38 @@ export class StateEdits {
    * @param {Partial<import('./declared.js').Types>} types
    * @param {import('./encoder.js').Context} context
    * @param {boolean} isConverted
+   * @param {string} text the saved JSON
    */
-  constructor(decoder, types, context, isConverted) {
+  constructor(decoder, types, context, isConverted, text) {
     [this.#decoder, this.#types, this.#context, this.#isConverted] = [decoder, types, context, isConverted];
-    this.#editOf = literalEdits(types.literals);
+    this.#editOf = literalEdits(types.literals ?? [], text);
   }
 
   /**
    * @param {object} saved
    * @param {object} root
-   * @param {boolean} hasNewObjects whether a new field holds an object, which may refer to other parts of the initial state
+   * @param {object[]} holders the objects that have new fields
    * @returns {void}
    */
-  apply(saved, root, hasNewObjects) {
-    const { markers, outdated, names } = this.#decoder;
+  apply(saved, root, holders) {
+    const { markers, outdated, unfinished, names, anchors } = this.#decoder;
     const { excluded, handles } = this.#context;
     for (const [value, name] of names) this.#restoreConstant(value, name);
-    if (markers.size + outdated.size + excluded.size === 0 && !this.#editOf && !hasNewObjects) return;
+    this.#holders = new Set(holders);
+    const open = markers.size + outdated.size;
+    if (open + excluded.size + holders.length === 0 && !this.#editOf) return;
     this.#counterparts = counterpartsOf(saved, root);
+    // Walking a large state takes longer than loading it.
+    const walksAll = this.#editOf || [...excluded.keys()].some((it) => it !== saved) || (open > 0 && (this.#isConverted || anchors.length > 0));
     const paths = new Map([[saved, 'state']]);
     for (const [value, path] of paths) {
       if (hasFields(kindOf(value))) this.#editRecord(value, path);
-      for (const name of excluded.get(value) ?? excluded.get(Object.getPrototypeOf(value)) ?? []) {
-        if (Object.hasOwn(value, name)) setField(value, name, this.#decoder.placeholder({ role: 'excluded' }));
-      }
+      if (excluded.size > 0) this.#exclude(value);
+      const anyElement = Array.isArray(value) && value.length > MAX_NUMBERED && `${path}[*]`;
       replaceMembers(value, (member, key) => {
         if (markers.has(member)) return this.#resolve(member, value, key, path + stepTo(value, key));
-        if (hasMembers(kindOf(member)) && !paths.has(member) && !handles.has(member)) paths.set(member, path.slice(0, 200) + stepTo(value, key));
+        if (!walksAll && !unfinished.has(member) && !outdated.has(member)) return member;
+        if (hasMembers(kindOf(member)) && !paths.has(member) && !handles.has(member)) paths.set(member, anyElement || path.slice(0, 200) + stepTo(value, key));
         return member;
       });
     }
@@ -101,30 +111,40 @@ export class StateEdits {
   relink(root, independent) {
     const { replacements } = this;
     for (const [value, target] of this.#moves) if (!replacements.has(value)) replacements.set(value, refill(target, value));
-    if (this.#decoder.anchors.length + this.#counterparts.size === 0) return;
+    const walksAll = this.#isConverted || this.#moves.size > 0 || this.#decoder.anchors.some(replacements.has, replacements);
     const kept = new Set(replacements.values());
     for (const [value, initial] of this.#counterparts) {
       if (value === initial || kept.has(initial) || independent.has(initial) || this.#context.names.has(initial)) continue;
       replacements.set(initial, value);
     }
-    const containers = new Set([root]);
+    const containers = new Set(walksAll ? [root] : Array.from(this.#holders, (it) => replacements.get(it) ?? it));
     for (const container of containers) {
       replaceMembers(container, (member) => {
         const replaced = replacements.get(member) ?? member;
         const result = replacements.get(replaced) ?? replaced;
-        if (hasMembers(kindOf(result)) && !this.#context.handles.has(result)) containers.add(result);
+        const isInitial = this.#context.origins.has(result) && !kept.has(result) && result === member;
+        if ((walksAll || isInitial) && hasMembers(kindOf(result)) && !this.#context.handles.has(result)) containers.add(result);
         return result;
       });
     }
   }
 
-  /**
-   * Records that a declared container has taken a value's contents. If `convert` has put one value into two fields, each gets a copy.
-   * @type {(value: object, container: object, isShared: boolean) => void}
-   */
-  replace(value, container, isShared) {
+  /** @type {(value: object, container: object) => void} Records that a declared container has taken a value's contents. */
+  replace(value, container) {
     this.#moves.delete(value);
-    if (isShared || !this.#isConverted) this.replacements.set(value, container);
+    this.replacements.set(value, container);
+  }
+
+  /** @type {(value: object) => void} */
+  #exclude(value) {
+    for (const name of this.#excludedFrom(value) ?? []) {
+      if (Object.hasOwn(value, name)) setField(value, name, this.#decoder.placeholder({ role: 'excluded' }));
+    }
+  }
+
+  /** @type {(value: object) => Set<string> | undefined} */
+  #excludedFrom(value) {
+    return this.#context.excluded.get(value) ?? this.#context.excluded.get(Object.getPrototypeOf(value));
   }
 
   /** @type {(path: string, problem: string) => void} */
@@ -215,19 +235,20 @@ export class StateEdits {
     const stray = !this.#isConverted && removed.find((name) => Object.hasOwn(value, name));
     for (const [name, initializer] of fields) {
       if (Object.hasOwn(old, name)) {
-        if (initializer.kind && initializer.kind !== old[name] && kindOf(value[name]) === old[name]) this.#retype(value, name, initializer.kind, path);
+        const isOldKind = [old[name], 'number', 'string', 'boolean'].includes(kindOf(value[name]));
+        if (initializer.kind && initializer.kind !== old[name] && isOldKind && this.#types.format) this.#retype(value, name, initializer.kind, path);
         continue;
       }
       if (Object.hasOwn(value, name)) continue;
-      if (stray) this.lose(path, `.${stray} is no longer a field of ${owner}, and \`${name}\` is new: keep the old field, or ${CONVERT_ADVICE}`);
       const initial = this.#initialValue(value, name, initializer);
+      if (stray && picture(value[stray]) !== picture(initial?.value)) this.lose(path, `.${stray} is no longer a field of ${owner}, and \`${name}\` is new: keep the old field, or ${CONVERT_ADVICE}`);
       if (initial) {
         setField(value, name, initial.value);
         // Other data may have the same keys by chance.
         if (!stray && !classes.has(owner)) this.#logOnce(path, ` has the keys of an object literal that gained \`${name}\`, so all such objects get that field`);
       } else if (this.#types.format === undefined && initializer.code === undefined) {
         this.#logOnce(path, ` lacks the field \`${name}\` of ${owner}; if it needs that, ${CONVERT_ADVICE}`);
-      } else if (!(this.#context.excluded.get(value) ?? this.#context.excluded.get(Object.getPrototypeOf(value)))?.has(name)) {
+      } else if (!this.#excludedFrom(value)?.has(name)) {
         this.lacksValue(path, name, owner);
       }
     }
@@ -245,6 +266,7 @@ export class StateEdits {
     const counterpart = this.#counterparts.get(holder);
     if (counterpart && Object.hasOwn(counterpart, name) && (Object.hasOwn(holder, name) || hasSameInputs(holder, counterpart, name))) {
       if (typeof counterpart[name] === 'function') this.#moveToCounterpart(holder);
+      this.#holders.add(holder);
       return { value: counterpart[name] };
     }
     const example = classes.get(kindOf(holder))?.example;

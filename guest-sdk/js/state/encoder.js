@@ -30,6 +30,9 @@ const MAX_UNPACKED = 64;
 /** A container with more members first tries the faster path. */
 const MANY = 16;
 
+/** A shared container with more members is written only once. */
+const MAX_COPIED = 256;
+
 const MAX_WARNINGS = 10;
 
 /** The kinds of format 1, apart from classes. */
@@ -114,13 +117,13 @@ export class Encoder {
       anchor = { number: this.#anchors.size, copy: null, references: this.references.length };
       this.#anchors.set(value, anchor);
     }
-    this.#seen.add(value);
+    if (!anchor) this.#seen.add(value);
     // The engine's stack has room for only two calls at each level.
     const { parent = value, members, finish } = this.#partsOf(value, kind);
     const json = finish(members ? this.#encodeMembers(parent, members) : []);
     if (!anchor) return json;
     // Copies inside copies could grow exponentially.
-    if (anchor.references === this.references.length) anchor.copy = json;
+    if (anchor.references === this.references.length && (members?.length ?? value.size ?? 0) <= MAX_COPIED) anchor.copy = json;
     return this.#typed(json, ['anchor', this.type, this.#context.names.get(value) ?? '']);
   }
 
@@ -295,7 +298,7 @@ export class Encoder {
 
   /** @type {(description: string, role: string, name?: string, origin?: string) => unknown} */
   #marker(description, role, name = '', origin = '') {
-    this.#warn(`is ${description}`, EXCLUDE_ADVICE, name || origin ? "replaces with the new version's own" : undefined);
+    this.#warn(`is ${description}`, EXCLUDE_ADVICE, name || origin || (role === 'code' && !pluginCode.isKnown) ? "replaces with the new version's own, if it has one" : undefined);
     this.caveat ??= `${this.#path()} is ${description}`;
     return this.#typed(null, ['marker', description, role, name, origin]);
   }
@@ -308,7 +311,7 @@ export class Encoder {
 
   /** @type {(row: Type) => number} */
   #numberOf(row) {
-    const key = row.length === 1 ? row[0] : JSON.stringify(row);
+    const key = row.length === 1 ? row[0] : row.join('\n');
     if (key === 'Object' || key === 'Array' || key === '') return 0;
     if (!this.#rows.has(key)) {
       this.#rows.set(key, this.table.push(row) - 1);

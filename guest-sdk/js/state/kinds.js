@@ -1,6 +1,7 @@
 /* The kinds of values that a declared state can hold, and the operations that all containers share. */
 import { isRawJson } from '../fidelity.js';
 import { Message } from '../node.js';
+import { pluginCode } from './code.js';
 import { membersOfClass } from './syntax.js';
 
 /**
@@ -151,7 +152,9 @@ export function refill(target, contents) {
     else for (let index = 0; index < contents.length; index++) target.set(contents[index][0], contents[index][1]);
   } else if (Array.isArray(target)) {
     target.length = 0;
-    Object.assign(target, contents).length = contents.length;
+    // `Object.assign` keeps holes and properties, but is slow.
+    if (contents.includes(undefined) || Object.values(contents).length !== contents.length) Object.assign(target, contents).length = contents.length;
+    else for (let index = 0; index < contents.length; index++) target[index] = contents[index];
   } else if (Object.getPrototypeOf(target) === Object.prototype && Object.keys(target).length === 0 && !Object.hasOwn(contents, '__proto__')) {
     Object.assign(target, contents);
   } else {
@@ -176,6 +179,15 @@ export function stepTo(container, key) {
  * @returns {void}
  */
 export function replaceMembers(container, change) {
+  if (!(container instanceof Map || container instanceof Set)) {
+    for (const name of Object.keys(container)) {
+      const member = pluginCode.mayHaveUnusualProperties ? Object.getOwnPropertyDescriptor(container, name).value : container[name];
+      if (typeof member === 'object' ? member === null : typeof member !== 'symbol' && typeof member !== 'function') continue;
+      const result = change(member, name);
+      if (result !== member) Reflect.set(container, name, result);
+    }
+    return;
+  }
   let isChanged = false;
   const removed = {};
   const changed = (/** @type {unknown} */ member, /** @type {unknown} */ key) => {
@@ -187,14 +199,8 @@ export function replaceMembers(container, change) {
   if (container instanceof Map) {
     const pairs = Array.from(container, ([key, member]) => [changed(key, removed), changed(member, key)]);
     if (isChanged) refill(container, pairs.filter((pair) => !pair.includes(removed)));
-  } else if (container instanceof Set) {
+  } else {
     const elements = Array.from(container, changed);
     if (isChanged) refill(container, elements.filter((element) => element !== removed));
-  } else {
-    for (const name of Object.keys(container)) {
-      isChanged = false;
-      const result = changed(Object.getOwnPropertyDescriptor(container, name).value, name);
-      if (isChanged) Reflect.set(container, name, result === removed ? undefined : result);
-    }
   }
 }

@@ -24,10 +24,11 @@ const sizeOf = (outline) => Object.keys(outline).length;
 
 /**
  * Returns a function that finds the edit of an object's literal, or `undefined` if no literal has changed.
- * @param {Outline[] | undefined} inherited
+ * @param {Outline[]} inherited
+ * @param {string} text the saved JSON, which shows quickly that no object belongs to a literal
  * @returns {((object: object) => LiteralEdit | undefined) | undefined}
  */
-export function literalEdits(inherited = []) {
+export function literalEdits(inherited, text) {
   const own = pluginCode.literals.map((fields) => ({ fields, outline: outlineOf(fields), signature: signatureOf(outlineOf(fields)) }));
   const added = [...own];
   const gone = inherited.filter((old) => {
@@ -38,6 +39,7 @@ export function literalEdits(inherited = []) {
   /** @type {Map<string, LiteralEdit>} */
   const edits = new Map();
   for (const old of gone) {
+    if (!Object.keys(old).every((name) => text.includes(`${name}":`))) continue;
     const covers = (/** @type {Outline} */ outline) => overlapOf(old, outline) === sizeOf(old);
     const keepsNames = (/** @type {Outline} */ outline) => sizeOf(outline) === sizeOf(old) && covers(outline);
     const heirs = [...classes].filter(([, it]) => covers(outlineOf(it.fields)) && it.fields.size < 2 * sizeOf(old) && !it.privateField && !it.privateMethod);

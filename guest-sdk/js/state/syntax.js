@@ -55,6 +55,9 @@ function splitTokens(tokens, separator) {
   return parts.filter((part) => part.length > 0);
 }
 
+/** @type {(tokens: Token[], index: number, count: number) => string} The text of the tokens before one. */
+const lead = (tokens, index, count) => tokens.slice(Math.max(0, index - count), index).map((it) => it.text).join(' ');
+
 /** @type {(token: Token) => string} */
 const propertyName = ({ text }) => text.replace(/^["']|["']$/g, '');
 
@@ -66,7 +69,7 @@ function initializerOf(tokens, source) {
 }
 
 /**
- * The object literals with fixed names, except those that are sent or logged.
+ * The object literals with fixed names, except those that are sent or logged, and top-level tables that are never copied.
  * @param {string} source
  * @returns {Template[]}
  */
@@ -77,12 +80,14 @@ export function literalsOf(source) {
     tokens.forEach(({ text, inner }, index) => {
       const [before, after] = [tokens[index - 1], tokens[index + 1]?.text];
       const isPattern = after === '=' || after === '=>' || (text === '(' && after === '{');
-      if (!inner || isPattern || (text === '(' && OUTPUT.test(tokens.slice(Math.max(0, index - 3), index).map((it) => it.text).join(' ')))) return;
+      if (!inner || isPattern || (text === '(' && OUTPUT.test(lead(tokens, index, 3)))) return;
       const isLiteral = text === '{' && (before ? !before.inner && BEFORE_VALUE.has(before.text) : BEFORE_VALUE.has(outer));
       const literal = isLiteral ? literalOf(inner, source) : undefined;
       if (/_ok["']$/.test(literal?.get('type')?.code)) return;
-      if (literal?.size > 0) literals.push(literal);
-      brackets.push({ text, inner });
+      const variable = outer === '' && /(\S+) =(?: Object \. freeze)?$/.exec(lead(tokens, index, 5))?.[1];
+      const isTable = variable && !['...', 'Clone(', 'assign({}, ', 'state('].some((use) => source.includes(use + variable));
+      if (literal?.size > 0 && !isTable) literals.push(literal);
+      brackets.push({ text: isTable ? '{' : text, inner });
     });
   }
   return literals;

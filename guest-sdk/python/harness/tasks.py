@@ -56,6 +56,9 @@ class DeadTasks:
     def _is_dead(self, failure: _Failure, error: BaseException) -> bool:
         creator = failure.creator() if failure.creator else None
         is_orphan, is_defect = creator is None or creator.done(), self._defect_in(error) is not None
-        if failure.is_from_start or self._now_ms() - failure.at_ms >= _GRACE_MS:
+        # A supervisor keeps its task in a local variable, and looks at it later.
+        frame = getattr(creator and creator.get_coro(), "cr_frame", None)
+        is_supervised = frame is not None and any(it is failure.task() for it in frame.f_locals.values())
+        if (failure.is_from_start and not is_supervised) or self._now_ms() - failure.at_ms >= _GRACE_MS:
             return is_orphan or is_defect
         return is_orphan and is_defect

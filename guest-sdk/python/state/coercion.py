@@ -68,6 +68,12 @@ def _is_container(kind: Any) -> bool:
     return kind in LISTS.values() or kind in MAPPINGS.values() or dataclasses.is_dataclass(kind) or kinds.is_named_tuple(kind)
 
 
+def _is_renamed(names: tuple[str, ...], kind: Any) -> bool:
+    """Whether a named tuple has new names for some of these fields, and has moved none."""
+    own = getattr(kind, "_fields", ())
+    return own != names and len(own) == len(names) and all(old == new or (old not in own and new not in names) for old, new in zip(names, own))
+
+
 def _mismatch(value: Any, kind: Any, path: str) -> Unsavable:
     return Unsavable(f"{path} was saved as {value!r:.40}, and is now declared as {kind.__name__}; increase the version, and add on_convert")
 
@@ -109,6 +115,11 @@ class Coercion:
         hint = getattr(hint, "__value__", getattr(hint, "__supertype__", hint))
         if typing.get_origin(hint) in (typing.Union, UnionType):
             return None if value is None else self._first_fit(value, typing.get_args(hint), example, path)
+        if id(value) not in self.shared and isinstance(value, Unbuilt):
+            # `on_convert` may have put one record in two places.
+            if value.built is None or value.built is value:
+                value.built = self._convert(value, hint, example, path)
+            return value.built
         if id(value) not in self.shared:
             return self._convert(value, hint, example, path)
         if id(value) not in self.replacements:
@@ -196,7 +207,7 @@ class Coercion:
             kind = own
         if value is None or (isinstance(value, kind) and not isinstance(value, tuple)):
             return value
-        if kinds.is_named_tuple(type(value)) and value._fields[:1] != ("_0",):
+        if kinds.is_named_tuple(type(value)) and value._fields[:1] != ("_0",) and not _is_renamed(value._fields, kind):
             kind, value = type(value) if isinstance(value, kind) else kind, value._asdict()
         elif isinstance(value, (list, tuple)) and kinds.is_named_tuple(kind) and len(value) <= len(kind._fields):
             value = dict(zip(kind._fields, value))

@@ -104,7 +104,11 @@ class Decoder:
 
     def _anchor(self, form: Any, row: Type, example: Any, path: str) -> Any:
         """A constant is restored by its name, which keeps a comparison such as `role is LEADER` true."""
-        position, number = len(self.anchors), next(_expanded(row.members))
+        position, number = len(self.anchors), row.members[0][0] if row.members else 0
+        if example is MISSING and not row.detail and self._builds_classes and self._is_simple(number):
+            self.anchors += self._uniform([form], number, path)
+            self.coercion.shared.add(id(self.anchors[-1]))
+            return self.anchors[-1]
         value = self._decode(form, number, example, path, is_anchor=True)
         if row.detail and self._table[number].kind != "marker" and (constant := find(row.detail)) is not None:
             own, saved = (json.loads(kinds.to_text(encode(it, self._context).form)) for it in (constant, value))

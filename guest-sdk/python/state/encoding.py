@@ -5,6 +5,7 @@ import math
 from collections.abc import Callable
 from dataclasses import dataclass, field, is_dataclass
 from enum import Enum
+from functools import cache
 from itertools import chain, groupby, repeat
 from types import MethodType
 from typing import Any
@@ -16,6 +17,9 @@ from .markers import EXCLUDE_ADVICE, Marker, marker_for
 
 _MAX_WARNINGS = 10
 _UNIFORM_LEVELS = 8
+_MAX_COPIED = 256
+"""A shared container with more members is written only once."""
+
 _EXCLUDED = object()
 
 _Encoded = tuple[Any, int]
@@ -90,13 +94,14 @@ class Encoder:
         self._context, self._shared = context, shared | context.names.keys()
         self._seen = set(self._shared)
         self._anchors: dict[int, tuple[int, Any]] = {}
+        self._record_numbers: dict[tuple[type, Runs], int] = {}
         self._enum_members: dict[int, _Encoded] = {}
         self._path: list[list[Any]] = []
         """For each container around the current value: the value's position, and a function that formats that."""
         self.form, self.number = self._encode(root)
 
     def _encode(self, value: Any) -> _Encoded:
-        kind = type(value)
+        kind: Any = type(value)
         if kind in SCALARS or (kind is float and math.isfinite(value)):
             return value, 0
         if value is _EXCLUDED:
@@ -108,7 +113,7 @@ class Encoder:
             self._seen.add(key)
         elif key in self._shared:
             return self._encode_shared(value)
-        elif _has_identity(value):
+        elif _has_identity(kind):
             self.repeated.add(key)
             return None, self._number("reference")
         return self._encode_object(value)
@@ -124,9 +129,9 @@ class Encoder:
         self._anchors[id(value)] = anchor, None
         form, number = self._encode_object(value)
         # Copies inside copies could grow exponentially.
-        if count == len(self.references):
+        if count == len(self.references) and (not isinstance(form, (list, tuple, dict)) or len(form) <= _MAX_COPIED):
             self._anchors[id(value)] = anchor, form
-        return form, self._number("anchor", self._context.names.get(id(value)), _runs([number]))
+        return form, self._number("anchor", self._context.names.get(id(value)), ((number, 0),) if number else ())
 
     def _encode_object(self, value: Any) -> _Encoded:
         kind: Any = type(value)
@@ -166,10 +171,12 @@ class Encoder:
         return self.table.setdefault(Type(*row), len(self.table))
 
     def _record_number(self, kind: Any, runs: Runs) -> int:
+        if (known := self._record_numbers.get((kind, runs))) is not None:
+            return known
         family = "namedtuple" if issubclass(kind, tuple) else "dataclass" if is_dataclass(kind) else "instance"
         if len(self._path) > 1 and kinds.find(name_of(kind)) is None:
             self._warn(f"is an instance of {kind.__qualname__}, which a swap may not find; define that class at the top level")
-        return self._number(family, name_of(kind), runs, (), annotations_of(kind))
+        return self._record_numbers.setdefault((kind, runs), self._number(family, name_of(kind), runs, (), annotations_of(kind)))
 
     def _members(self, members: list[Any], step: Callable[[int], str]) -> tuple[list[Any], Runs]:
         """Converts `members`, perhaps in place."""
@@ -201,7 +208,7 @@ class Encoder:
             return values, 0
         kind: Any = next(iter(others))
         objects = values if others == all_kinds else [it for it in values if type(it) in others]
-        if levels <= 0 or kind in kinds.stand_ins or (_has_identity(objects[0]) and not self._claim(objects, ids)):
+        if levels <= 0 or kind in kinds.stand_ins or (_has_identity(kind) and not self._claim(objects, ids)):
             return None
         if others <= {list, dict}:
             lists, dicts = (objects if others == {it} else [one for one in objects if type(one) is it] if it in others else [] for it in (list, dict))
@@ -295,7 +302,7 @@ class Encoder:
         return self._enum_members[id(member)]
 
     def _marker(self, marker: Marker) -> _Encoded:
-        effect = "replaces with the new version's own" if marker.role == "code" else "cannot keep"
+        effect = "replaces with the new version's own, if it has one" if marker.role == "code" else "cannot keep"
         self._warn(f"is {marker.description}, which a swap {effect}; {EXCLUDE_ADVICE}")
         self.caveat = self.caveat or f"{self._where()} is {marker.description}"
         return f"<{marker.description}>" if self._context.is_for_report else None, self._number("marker", marker)
@@ -308,8 +315,9 @@ class Encoder:
         return "state" + "".join(step(index) for index, step in self._path[:depth])
 
 
-def _has_identity(value: Any) -> bool:
-    """Whether it matters that two references lead to this one object. Copies of an immutable value behave alike."""
-    name = name_of(type(value))
-    is_immutable = isinstance(value, (tuple, frozenset, Enum, MethodType)) or name in LEAVES
+@cache
+def _has_identity(kind: Any) -> bool:
+    """Whether it matters that two references lead to one object of this class. Copies of an immutable value behave alike."""
+    name = name_of(kind)
+    is_immutable = issubclass(kind, (tuple, frozenset, Enum, MethodType)) or name in LEAVES
     return not is_immutable or name in ("builtins:bytearray", "itertools:count")

@@ -35,6 +35,7 @@ class Unbuilt(dict[str, Any]):
 
     __hash__ = object.__hash__  # type: ignore[assignment]
     name = ""
+    built: Any = None
     annotations: dict[str, str]
 
 
@@ -153,7 +154,8 @@ def initial_value(kind: Any, name: str, example: Any) -> Any:
         return getattr(example, name)
     if is_named_tuple(kind):
         return kind._field_defaults.get(name, MISSING)
-    if name in template_of(kind):
+    # `__post_init__` may only normalize the default.
+    if name in template_of(kind) and template_of(kind)[name].inputs != {"self", f".{name}"}:
         return constant_value(template_of(kind)[name])
     field = getattr(kind, "__dataclass_fields__", {}).get(name)
     if field and callable(field.default_factory):

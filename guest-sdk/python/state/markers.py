@@ -2,6 +2,9 @@
 
 import asyncio
 import logging
+from binascii import crc32
+from collections import deque
+from collections.abc import Iterator
 from functools import partial
 from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import Any, NamedTuple
@@ -35,6 +38,8 @@ def marker_for(value: Any, name: str = "") -> Marker:
         return Marker("a function", "code", name, repr(value) if kind.__module__ == "operator" else f"{name_of(inner)}{getattr(value, 'args', '')}")
     if isinstance(value, (asyncio.Future, asyncio.Handle)):
         return Marker(description, "task", "", "")
+    if kind is asyncio.Semaphore:
+        return Marker(description, "code", "", f"{origin} {value._value}")
     is_lock = origin in _LOCKS or isinstance(value, asyncio.Semaphore) or kind.__module__ == "_thread"
     is_empty = kind is object or (isinstance(value, asyncio.Queue) and value.empty())
     if is_lock or is_empty or isinstance(value, logging.Logger) or kind.__module__.startswith("glomers."):
@@ -43,12 +48,13 @@ def marker_for(value: Any, name: str = "") -> Marker:
 
 
 def _captured(function: Any) -> list[Any]:
-    """The scalars in a closure, which tell two closures of one function apart."""
+    """Summarizes the data in a closure, which tells it from a new closure of the same function."""
     try:
         values = [cell.cell_contents for cell in getattr(function, "__closure__", None) or ()]
     except ValueError:
         return []
-    return [value for value in values if type(value) in SCALARS or type(value) is float]
+    data = [repr(it) for it in values if type(it) in SCALARS or isinstance(it, (float, list, dict, set, deque, Iterator))]
+    return [crc32(text.encode(errors="replace")) for text in data]
 
 
 def own_value(marker: Marker, example: Any) -> Any:

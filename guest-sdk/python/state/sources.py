@@ -46,11 +46,11 @@ assigned: set[str] = set()
 _classes: dict[str, dict[str, Template]] = {}
 
 
-def read(module: ModuleType, tree: ast.AST) -> None:
+def read(module: ModuleType, tree: ast.AST, text: str) -> None:
     """Records one of the plugin's modules, during the build."""
     modules[module.__name__] = module
     _classes[module.__name__] = _classes_in(tree, module.__name__)
-    literals.extend(_literals_in(tree, module.__name__, set()))
+    literals.extend(it for part in _without_tables(tree, text) for it in _literals_in(part, module.__name__, set()))
     stores = [it.slice for it in ast.walk(tree) if isinstance(it, ast.Subscript) and isinstance(it.ctx, ast.Store)]
     assigned.update(it.value for it in stores if isinstance(it, ast.Constant) and isinstance(it.value, str))
 
@@ -109,6 +109,15 @@ def _initializer(value: ast.expr, module: str, local_names: set[str]) -> Initial
     is_constant = used.isdisjoint(local_names) and not any(isinstance(it, (ast.Await, ast.Yield)) for it in ast.walk(value))
     attributes = {f".{it.attr}" for it in ast.walk(value) if isinstance(it, ast.Attribute) and getattr(it.value, "id", "") == "self"}
     return Initializer(kind, ast.unparse(value) if is_constant else None, module, frozenset(used & local_names | attributes), getattr(value, "id", ""))
+
+
+def _without_tables(module: ast.AST, text: str) -> Iterator[ast.AST]:
+    """The top-level statements, except those that define a dict that is never copied."""
+    copied = re.findall(r"(?:\*\*|copy\(|dict\()(\w+)|\b(\w+)(?:\.copy\b| \|)", text)
+    names = {name for pair in copied for name in pair if name}
+    for statement in ast.iter_child_nodes(module):
+        if not isinstance(getattr(statement, "value", None), ast.Dict) or names & _local_names(statement):
+            yield statement
 
 
 def _literals_in(tree: ast.AST, module: str, local_names: set[str]) -> Iterator[Template]:
