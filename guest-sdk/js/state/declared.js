@@ -20,7 +20,7 @@ import { pack } from './packing.js';
  * What travels behind the JSON. wit/state.md describes each member.
  * @typedef {{ type: number, table: Type[], kinds: Record<string, string>, replaced: string[], format?: number, rows?: Type[],
  *   root?: number, references?: import('./packing.js').Packed, classes?: Record<string, Record<string, string>>,
- *   literals?: Record<string, string>[], losses?: string[], caveat?: string }} Types
+ *   literals?: Record<string, string>[], checksums?: Record<string, number>, losses?: string[], caveat?: string }} Types
  */
 
 /** A reader of format 1 refuses this table, and quotes its kind. */
@@ -121,6 +121,7 @@ export class DeclaredState {
       replaced: this.#declared.filter(({ field, value }) => valueAt(this.root, field) !== value).map(({ name }) => name),
       format: 2,
       classes: Object.fromEntries(used.map((kind) => [kind, outlineOf(classes.get(kind).fields)])),
+      checksums: Object.fromEntries(used.map((kind) => [kind, classes.get(kind).checksum])),
       literals: pluginCode.literals.map(outlineOf),
     };
     return { json, types };
@@ -186,6 +187,8 @@ export class DeclaredState {
 
   /** @type {(decoded: any, convert: (saved: any) => any) => any} */
   #converted(decoded, convert) {
+    // An excluded field gets its initial value afterwards.
+    for (const [name, ...rest] of this.#excluded) if (rest.length === 0) Reflect.deleteProperty(Object(decoded), name);
     const kept = Object.keys(this.root).filter((name) => valueAt(decoded, [name]) !== undefined && typeof decoded[name] !== 'symbol');
     const saved = this.#withFields(convert(decoded));
     const reset = kept.filter((name) => !Object.hasOwn(saved, name)).map((name) => nameOf([name]));

@@ -27,12 +27,12 @@ export class StateDecoder {
   #lastReference = 0;
 
   /** @param {Partial<Types>} types */
-  constructor({ table = [], rows = table, references = [], classes = {} }) {
+  constructor({ table = [], rows = table, references = [], classes = {}, checksums = {} }) {
     this.#references = unpack(references).values();
     this.#rows = rows.map(([kind, ...rest]) => {
       const details = rest.some(Array.isArray) ? unpack(rest) : rest;
       if (!kind.startsWith('class ')) return { kind, details };
-      const own = findClass(kind);
+      const own = findClass(kind, checksums[kind]);
       const isSame = own && !own.privateField && !own.privateMethod && JSON.stringify(outlineOf(own.fields)) === JSON.stringify(classes[kind]);
       return { kind, details, prototype: own?.prototype ?? Object.prototype, isOutdated: !isSame };
     });

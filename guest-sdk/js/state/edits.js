@@ -292,6 +292,9 @@ export class StateEdits {
     for (const handle of this.#context.handles) if (this.#context.names.get(handle) === name) return handle;
     if (role !== 'excluded') this.lose(path, ` is ${description}, which a swap cannot keep: ${EXCLUDE_ADVICE}`);
     if (!hasFields(kindOf(holder))) return initial;
-    return this.#initialValue(holder, key, (classes.get(kindOf(holder))?.fields ?? literalFor(holder))?.get(key))?.value;
+    const initializer = (classes.get(kindOf(holder))?.fields ?? literalFor(holder))?.get(key);
+    const own = this.#initialValue(holder, key, initializer);
+    if (initializer && !own) this.#logOnce(path, ` is now undefined, because the initial value of \`${key}\` is not a constant; set it in the start hook`);
+    return own?.value;
   }
 }

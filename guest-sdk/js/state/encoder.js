@@ -79,7 +79,7 @@ export class Encoder {
   #shared;
   #seen;
   #lastReference = 0;
-  /** @type {Map<object, { number: number, copy: unknown }>} */
+  /** @type {Map<object, { number: number, copy: unknown, references: number }>} */
   #anchors = new Map();
   /** @type {Map<string, number>} */
   #rows = new Map();

@@ -7,7 +7,7 @@ import { membersOfClass } from './syntax.js';
 /**
  * A class of the plugin. `isListed` says whether a successor can find it without an instance.
  * @typedef {{ prototype: any, fields: import('./syntax.js').Template, privateField?: string, privateMethod?: string,
- *   isListed: boolean, example?: any }} Class
+ *   checksum: number, isListed: boolean, example?: any }} Class
  */
 
 const TYPED_ARRAYS = [
@@ -65,6 +65,7 @@ export function classOf(prototype) {
     fields: new Map(fields.filter(([name]) => name[0] !== '#')),
     privateField: fields.find(([name]) => name[0] === '#')?.[0],
     privateMethod: members.flatMap((it) => it.methods).find((name) => name[0] === '#'),
+    checksum: [...Function.prototype.toString.call(prototype.constructor)].reduce((sum, letter) => (31 * sum + letter.charCodeAt(0)) | 0, 0),
     isListed: false,
   });
   return classes.get(kind);
@@ -73,11 +74,13 @@ export function classOf(prototype) {
 /**
  * This version's class for a saved kind. esbuild numbers a name that two modules have, and that number can change.
  * @param {string} kind
+ * @param {number} [checksum] that of the class's source
  * @returns {Class | undefined}
  */
-export function findClass(kind) {
+export function findClass(kind, checksum) {
   const alike = [...classes].filter(([own]) => own.replace(/\d$/, '') === kind.replace(/\d$/, ''));
-  return classes.get(kind) ?? (alike.length === 1 ? alike[0][1] : undefined);
+  const unchanged = alike.filter(([, it]) => it.checksum === checksum);
+  return (unchanged.length === 1 ? unchanged[0][1] : classes.get(kind)) ?? (alike.length === 1 ? alike[0][1] : undefined);
 }
 
 /**

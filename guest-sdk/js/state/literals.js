@@ -80,5 +80,6 @@ function creatorsOf(object, outlines) {
 
 /** @type {(object: object) => import('./syntax.js').Template | undefined} This version's literal for an object. */
 export function literalFor(object) {
-  return pluginCode.literals.find((fields) => fields.size === sizeOf(object) && Object.keys(object).every(fields.has, fields));
+  const outlines = pluginCode.literals.map(outlineOf);
+  return pluginCode.literals[outlines.indexOf(creatorsOf(object, outlines)[0])];
 }

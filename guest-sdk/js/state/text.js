@@ -7,7 +7,7 @@ const { atob, btoa } = globalThis;
 /** @type {(text: string) => Uint8Array} */
 export function encode(text) {
   try {
-    const bytes = Uint8Array.fromBase64(btoa(text));
+    const bytes = /** @type {any} */ (Uint8Array).fromBase64(btoa(text));
     if (isAscii(bytes)) return bytes;
   } catch {
     // The text has a letter beyond Latin-1.
@@ -16,7 +16,7 @@ export function encode(text) {
 }
 
 /** @type {(bytes: Uint8Array) => string} */
-export const decode = (bytes) => (isAscii(bytes) ? atob(bytes.toBase64()) : utf8.decode(bytes));
+export const decode = (bytes) => (isAscii(bytes) ? atob(/** @type {any} */ (bytes).toBase64()) : utf8.decode(bytes));
 
 /** @type {(bytes: Uint8Array) => boolean} Tests 16 bytes in each step, because a pattern is several times slower. */
 function isAscii(bytes) {

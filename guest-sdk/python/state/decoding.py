@@ -6,19 +6,20 @@ from collections import defaultdict, deque, namedtuple
 from collections.abc import Iterator
 from copy import deepcopy
 from enum import Enum
-from functools import cache
+from functools import cache, cached_property
 from itertools import accumulate, chain, repeat
 from operator import itemgetter, setitem
 from typing import Any
 
 from ..fields import in_order_of, member_at, steps_of
+from ..log import logger
 from . import kinds
 from .coercion import NO_DEFAULT, Coercion, enum_member, new_fields
 from .encoding import Context, encode
 from .kinds import LEAVES, LISTS, MAPPINGS, Runs, Type, Unbuilt, Unsavable, find
 from .markers import EXCLUDE_ADVICE, Marker, own_value
 from .packing import unpack
-from .sources import MISSING
+from .sources import MISSING, constant_value, literals
 
 _RECORDS = ("dataclass", "instance")
 
@@ -59,6 +60,7 @@ class Decoder:
         self._references = accumulate(unpack(types.get("references", [])))
         self._enums = {kind: {kinds.to_text(form): name for name, form in it.items()} for kind, it in types.get("enums", {}).items()}
         self._context, self._excluded, self._builds_classes = context, excluded, builds_classes
+        self._unset: set[str] = set()
         self._is_current = "format" in types
         self._is_simple = cache(self._check_simple)
         self._member = cache(self._find_member)
@@ -198,8 +200,8 @@ class Decoder:
                 continue
             if is_excluded or (is_changed and name not in own):
                 self._skip(member, number, f"{path}.{name}", is_excluded=is_excluded)
-                if is_excluded and not (is_changed and name not in own):
-                    fields[name] = self._unsaved(None, Type("excluded"), kinds.initial_value(kind, name, example), path)
+                if is_excluded and not (is_changed and name not in own) and not isinstance(getattr(kind, name, None), cached_property):
+                    fields[name] = self._reset(kinds.initial_value(kind, name, example), f"{path}.{name}", is_declared=name in own)
                 continue
             needs_example = kind and (is_changed or type(example) is kind or not self._is_simple(number))
             inner, unbuilt = kinds.initial_value(kind, name, example) if needs_example else MISSING, self.unbuilt
@@ -218,6 +220,14 @@ class Decoder:
             if last == name and (is_at_path or any(parents == [base.__name__] for base in kind.__mro__)):
                 return True
         return False
+
+    def _reset(self, initial: Any, path: str, *, is_declared: bool) -> Any:
+        """The value of an excluded field."""
+        self.has_taken_objects = True
+        if initial is MISSING and is_declared and path not in self._unset:
+            self._unset.add(path)
+            logger.warning("%s is now None, because its initial value is not a constant; set it in the start hook", path)
+        return None if initial is MISSING else initial
 
     def _skip(self, form: Any, number: int, path: str, *, is_excluded: bool) -> None:
         """Other fields may refer to the objects in a field that is not loaded. The host cannot see the loss of a marker's data."""
@@ -294,7 +304,9 @@ class Decoder:
                 inner = initial[key] if key in initial else factory() if factory and not self._is_simple(number) else MISSING
                 if self._is_excluded(dict, key, path):
                     self._skip(member, number, path, is_excluded=True)
-                    values.append(None if inner is MISSING else inner)
+                    literal = max((it for it in literals if key in it and it.keys() <= {*keys}), key=len, default=None)
+                    inner = constant_value(literal[key]) if literal and inner is MISSING else inner
+                    values.append(self._reset(inner, f"{path}[{key!r}]", is_declared=literal is not None))
                 else:
                     values.append(self._decode(member, number, inner, f"{path}[{key!r}]" if key in initial and type(key) is str else f"{path}[*]"))
         deque(map(setitem, repeat(mapping), keys, values), 0)
