@@ -2,6 +2,7 @@
 supplies new fields, locks, and factories that have no name."""
 
 import json
+import re
 from collections import defaultdict, deque, namedtuple
 from collections.abc import Iterator
 from copy import deepcopy
@@ -26,6 +27,19 @@ _RECORDS = ("dataclass", "instance")
 
 def _expanded(runs: Runs) -> Iterator[int]:
     return chain.from_iterable(repeat(number, count) if count else repeat(number) for number, count in runs or [(0, 0)])
+
+
+def _without_indices(path: str) -> str:
+    return re.sub(r"\[\d+\]", "[*]", path)
+
+
+def _types_with_markers(table: list[Type]) -> set[int]:
+    """The types whose values are markers or hold one. A row comes after those of its members."""
+    found: set[int] = set()
+    for number, row in enumerate(table):
+        if row.kind == "marker" or any(inner in found for inner, _ in row.members):
+            found.add(number)
+    return found
 
 
 def _unpacked(cell: Any) -> Any:
@@ -57,6 +71,7 @@ class Decoder:
         self.has_taken_objects = False
         """Whether a new field or a function may refer to further parts of the initial state."""
         self._table = [Type(*map(_unpacked, row)) for row in types["rows"]]
+        self._with_markers = _types_with_markers(self._table)
         self._references = accumulate(unpack(types.get("references", [])))
         self._enums = {kind: {kinds.to_text(form): name for name, form in it.items()} for kind, it in types.get("enums", {}).items()}
         self._context, self._excluded, self._builds_classes = context, excluded, builds_classes
@@ -215,7 +230,7 @@ class Decoder:
 
     def _is_excluded(self, kind: Any, name: Any, path: str) -> bool:
         for *parents, last in self._excluded if kind else ():
-            steps = path.replace("['", ".").replace("']", "").replace("[*]", ".*").split(".")[1:] if last == name else []
+            steps = _without_indices(path).replace("['", ".").replace("']", "").replace("[*]", ".*").split(".")[1:] if last == name else []
             is_at_path = len(steps) == len(parents) and all(wanted in ("*", step) for wanted, step in zip(parents, steps))
             if last == name and (is_at_path or any(parents == [base.__name__] for base in kind.__mro__)):
                 return True
@@ -224,7 +239,7 @@ class Decoder:
     def _reset(self, initial: Any, path: str, *, is_declared: bool) -> Any:
         """The value of an excluded field."""
         self.has_taken_objects = True
-        if initial is MISSING and is_declared and path not in self._unset:
+        if initial is MISSING and is_declared and (path := _without_indices(path)) not in self._unset:
             self._unset.add(path)
             logger.warning("%s is now None, because its initial value is not a constant; set it in the start hook", path)
         return None if initial is MISSING else initial
@@ -268,7 +283,7 @@ class Decoder:
         examples = in_order_of(forms, list(example)) if row.members and isinstance(example, (list, tuple, deque)) and example else None
         builds_classes = self._builds_classes
         self._builds_classes |= row.kind.endswith("set")
-        values = self._members(forms, row.members, examples and chain(examples, repeat(MISSING)), f"{path}[*]")
+        values = self._members(forms, row.members, examples and chain(examples, repeat(MISSING)), f"{path}[*]", is_list=True)
         self._builds_classes = builds_classes
         if self.anchors and row.members and row.kind.endswith("set"):
             for value in values:
@@ -311,12 +326,14 @@ class Decoder:
                     values.append(self._decode(member, number, inner, f"{path}[{key!r}]" if key in initial and type(key) is str else f"{path}[*]"))
         deque(map(setitem, repeat(mapping), keys, values), 0)
 
-    def _members(self, forms: Any, runs: Runs, examples: Any, path: str) -> Any:
+    def _members(self, forms: Any, runs: Runs, examples: Any, path: str, *, is_list: bool = False) -> Any:
         if not runs:
             return forms
         if len(runs) == 1 and not examples and self._builds_classes and self._is_simple(runs[0][0]):
             return self._uniform(forms, runs[0][0], path)
-        return list(map(self._decode, forms, _expanded(runs), examples or repeat(MISSING), repeat(path)))
+        # A refusal names the position of a marker. Other elements share one path.
+        paths = (f"{path.removesuffix('[*]')}[{index}]" if is_list and it in self._with_markers else path for index, it in enumerate(_expanded(runs)))
+        return list(map(self._decode, forms, _expanded(runs), examples or repeat(MISSING), paths))
 
     def _check_simple(self, number: int) -> bool:
         """Whether values of this type need no example, and can be restored in any order."""

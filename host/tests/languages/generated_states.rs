@@ -120,5 +120,10 @@ mod graphs {
 mod edits {
     use super::*;
 
-    crate::each_language!(@suites check_edits js "suite: js" python "suite: python");
+    /// The generator of the edits is a Python script.
+    fn check(language: &Language) {
+        glomers_test_support::tools::with_python(|| check_edits(language));
+    }
+
+    crate::each_language!(@suites check js "suite: js" python "suite: python");
 }

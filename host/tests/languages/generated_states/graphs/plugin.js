@@ -82,9 +82,8 @@ export function clear() {
 
 export const show = () => describe([state, open, index], true);
 
-let seed = 0;
 node.on('generate', () => {
-  for (const end = seed + 10; seed < end; seed++) generate(seed);
+  for (let seed = 0; seed < 10; seed++) generate(seed);
   return { type: 'generate_ok' };
 });
 node.on('mutate', () => {
