@@ -3,6 +3,7 @@
  * `host build` lists them. A summary ignores the order of members, and handles such as timers and promises.
  */
 import { migration, node } from './node.js';
+import { isTask } from './state/kinds.js';
 
 /** About this many values of a variable are read. A container with more members is summarized by their number. */
 const BUDGET = 400;
@@ -17,7 +18,7 @@ function variables() {
 
 /** @type {(value: any) => boolean} */
 const isHandle = (value) => typeof value === 'function' || value === node || value === globalThis
-  || (typeof value === 'object' && value !== null && ('then' in value || 'unref' in value || value === migration.declared?.root));
+  || (typeof value === 'object' && value !== null && (isTask(value) || value === migration.declared?.root));
 
 /**
  * @param {any} value

@@ -125,10 +125,9 @@ class DeclaredState(Migration):
         decoder = Decoder(types, context, self._excluded, builds_classes=not is_converted)
         fields = self._fields(json.loads(saved), types, decoder, version)
         # The saved order decides which reference to a shared object comes first.
-        for name in fields:
-            getattr(self.root, "__dict__", {}).pop(name, None)
-        added = dict(getattr(self.root, "__dict__", {}))
-        getattr(self.root, "__dict__", {}).clear()
+        attributes = getattr(self.root, "__dict__", {})
+        added = {name: value for name, value in attributes.items() if name not in fields}
+        attributes.clear()
         kinds.set_attributes(self.root, fields | added)
         for (field, _), holder in zip(defaults.values, holders):
             if not literals.fits(value_at(self.root, field[:-1]), holder, field[-1]):

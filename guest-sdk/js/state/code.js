@@ -1,5 +1,5 @@
 /* What the build tells the SDK about the plugin's code: its top-level names and its object literals. A unit test has no build. */
-import { literalsOf } from './syntax.js';
+import { literalsOf, outlineOf } from './syntax.js';
 
 /** A top-level object with more members is data, and not a group of constants. */
 const MAX_CONSTANTS = 64;
@@ -18,6 +18,8 @@ export const pluginCode = {
   constants: new Map(),
   /** @type {import('./syntax.js').Template[]} */
   literals: [],
+  /** @type {Record<string, string>[]} The saved form of each literal. */
+  outlines: [],
   /** @type {Set<string>} The properties that an assignment may add to an object. */
   assigned: new Set(),
 };
@@ -33,6 +35,7 @@ export function readCode(source, isWhole, values, isState) {
   pluginCode.isKnown = true;
   pluginCode.mayHaveUnusualProperties = !isWhole || UNUSUAL_PROPERTY.test(source);
   pluginCode.literals = literalsOf(source);
+  pluginCode.outlines = pluginCode.literals.map(outlineOf);
   pluginCode.assigned = new Set(Array.from(source.matchAll(/\.([\w$]+) [?|]{0,2}= /g), (match) => match[1]));
   pluginCode.constants = new Map(Object.entries(values));
   for (const [name, value] of Object.entries(values)) {

@@ -7,11 +7,12 @@ import { fieldsOf, nameOf, placesOf, valueAt } from '../fields.js';
 import { linKv, lwwKv, seqKv } from '../kv.js';
 import { node } from '../node.js';
 import { pluginCode, readCode } from './code.js';
-import { StateDecoder, outlineOf } from './decoder.js';
+import { StateDecoder } from './decoder.js';
 import { StateEdits, hasSameInputs } from './edits.js';
-import { EXCLUDE_ADVICE, encodeState } from './encoder.js';
+import { EXCLUDE_ADVICE, encodeState, haveSameJson } from './encoder.js';
 import { LEAVES, classOf, classes, findClass, hasElements, hasFields, hasMembers, kindOf, refill, replaceMembers, stepTo, withKind } from './kinds.js';
 import { pack } from './packing.js';
+import { outlineOf } from './syntax.js';
 
 /** @typedef {import('../fields.js').Field} Field */
 /** @typedef {import('./encoder.js').Type} Type */
@@ -122,7 +123,7 @@ export class DeclaredState {
       format: 2,
       classes: Object.fromEntries(used.map((kind) => [kind, outlineOf(classes.get(kind).fields)])),
       checksums: Object.fromEntries(used.map((kind) => [kind, classes.get(kind).checksum])),
-      literals: pluginCode.literals.map(outlineOf),
+      literals: pluginCode.outlines,
     };
     return { json, types };
   }
@@ -217,7 +218,6 @@ export class DeclaredState {
    */
   #refillDeclared(saved, reusable, kinds, edits, shared) {
     const refilled = new Set();
-    const textOf = (/** @type {object} */ value) => JSON.stringify(encodeState(value, this.#context(saved)).json);
     for (const declared of this.#declared) {
       const { field, name, kind } = declared;
       const loaded = valueAt(saved, field);
@@ -228,11 +228,11 @@ export class DeclaredState {
       const isSeparated = kinds?.[name] && reusable.includes(declared) && refilled.has(edits.replacements.get(loaded)) && !refilled.has(declared.value);
       if (!isSeparated && shared.has(loaded) && kindOf(edits.replacements.get(loaded)) === kind) continue;
       // Format 1 lists three levels.
-      const isRetyped = kinds?.[name] !== kind && !(kinds && field.length > 3 && !kinds[name]);
+      const isRetyped = kinds?.[name] !== kind && !(kinds && !isNearRoot(field) && !kinds[name]);
       let value = isRetyped ? withKind(loaded, kind, name) : loaded;
       if (kindOf(value) === kind && reusable.includes(declared)) {
         if (!refilled.has(declared.value)) value = refill(declared.value, value);
-        else if (textOf(value) === textOf(declared.value)) value = declared.value;
+        else if (haveSameJson(value, declared.value, this.#context(saved))) value = declared.value;
         else edits.lose(name, ' now shares its container with another field, whose contents differ: increase the version, and add `convert`');
         refilled.add(declared.value);
       }

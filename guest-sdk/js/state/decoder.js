@@ -2,13 +2,11 @@
 import { Message } from '../node.js';
 import { LEAVES, create, findClass, kindOf, refill, setField } from './kinds.js';
 import { unpack } from './packing.js';
+import { outlineOf } from './syntax.js';
 
 /** @typedef {import('./declared.js').Types} Types */
 
 /** @typedef {{ description?: string, role: string, name?: string, origin?: string }} Marker */
-
-/** @type {(template: import('./syntax.js').Template) => Record<string, string>} The saved form of a class's or a literal's fields. */
-export const outlineOf = (template) => Object.fromEntries(Array.from(template, ([name, { kind }]) => [name, kind]));
 
 export class StateDecoder {
   /** @type {any[]} The shared objects, by their numbers. */

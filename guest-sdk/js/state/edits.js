@@ -6,7 +6,7 @@ import { log, picture } from '../console.js';
 import { memberAt, stepsOf } from '../fields.js';
 import { constantValue, pluginCode } from './code.js';
 import { StateDecoder } from './decoder.js';
-import { EXCLUDE_ADVICE, encodeState } from './encoder.js';
+import { EXCLUDE_ADVICE, encodeState, excludedFrom, haveSameJson } from './encoder.js';
 import { classes, create, hasFields, hasMembers, isAccessor, kindOf, refill, replaceMembers, setField, stepTo, withKind } from './kinds.js';
 import { literalEdits, literalFor } from './literals.js';
 
@@ -137,14 +137,9 @@ export class StateEdits {
 
   /** @type {(value: object) => void} */
   #exclude(value) {
-    for (const name of this.#excludedFrom(value) ?? []) {
+    for (const name of excludedFrom(value, this.#context) ?? []) {
       if (Object.hasOwn(value, name)) setField(value, name, this.#decoder.placeholder({ role: 'excluded' }));
     }
-  }
-
-  /** @type {(value: object) => Set<string> | undefined} */
-  #excludedFrom(value) {
-    return this.#context.excluded.get(value) ?? this.#context.excluded.get(Object.getPrototypeOf(value));
   }
 
   /** @type {(path: string, problem: string) => void} */
@@ -167,16 +162,11 @@ export class StateEdits {
   /** @type {(value: object, name: string) => void} This keeps a comparison such as `role === Role.LEADER` true. */
   #restoreConstant(value, name) {
     const constant = pluginCode.constants.get(name);
-    if (kindOf(constant) === kindOf(value) && this.#textOf(constant) === this.#textOf(value)) {
+    if (kindOf(constant) === kindOf(value) && haveSameJson(constant, value, this.#context)) {
       for (const [part, own] of counterpartsOf(value, constant)) this.replacements.set(part, own);
     } else if (/^[A-Z]/.test(name)) {
       log('warn', `the state refers to ${name}, which has changed; it keeps a copy of the old value, ${picture(value).slice(0, 80)}`);
     }
-  }
-
-  /** @type {(value: object) => string} */
-  #textOf(value) {
-    return JSON.stringify(encodeState(value, this.#context).json);
   }
 
   /** @type {(value: any, path: string) => void} */
@@ -248,7 +238,7 @@ export class StateEdits {
         if (!stray && !classes.has(owner)) this.#logOnce(path, ` has the keys of an object literal that gained \`${name}\`, so all such objects get that field`);
       } else if (this.#types.format === undefined && initializer.code === undefined) {
         this.#logOnce(path, ` lacks the field \`${name}\` of ${owner}; if it needs that, ${CONVERT_ADVICE}`);
-      } else if (!this.#excludedFrom(value)?.has(name)) {
+      } else if (!excludedFrom(value, this.#context)?.has(name)) {
         this.lacksValue(path, name, owner);
       }
     }

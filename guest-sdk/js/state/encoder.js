@@ -57,8 +57,14 @@ export function encodeState(root, context) {
   return first.repeated.size > 0 ? new Encoder(root, context, first.repeated) : first;
 }
 
+/** @type {(one: object, other: object, context: Context) => boolean} */
+export const haveSameJson = (one, other, context) => JSON.stringify(encodeState(one, context).json) === JSON.stringify(encodeState(other, context).json);
+
+/** @type {(value: object, context: Context) => Set<string> | undefined} */
+export const excludedFrom = (value, { excluded }) => excluded.get(value) ?? excluded.get(getPrototypeOf(value));
+
 /** Converts one state. */
-export class Encoder {
+class Encoder {
   /** @type {Type[]} */
   table = [['']];
   /** The type of the value that was last converted. */
@@ -175,7 +181,7 @@ export class Encoder {
   /** @type {(value: any, kind: string) => Parts} */
   #fieldsOf(value, kind) {
     const { excluded, declared } = this.#context;
-    const left = excluded.size > 0 ? (excluded.get(value) ?? excluded.get(getPrototypeOf(value))) : undefined;
+    const left = excluded.size > 0 ? excludedFrom(value, this.#context) : undefined;
     const isUnusual = pluginCode.mayHaveUnusualProperties && !declared.has(value);
     const names = keysOf(value);
     if (pluginCode.mayHaveUnusualProperties && Reflect.ownKeys(value).length > names.length) this.#checkHidden(value);

@@ -3,8 +3,8 @@
  * its literal is its only declaration. A saved object belongs to the literal that has its names.
  */
 import { pluginCode } from './code.js';
-import { outlineOf } from './decoder.js';
 import { classes } from './kinds.js';
+import { outlineOf } from './syntax.js';
 
 /** @typedef {Record<string, string>} Outline */
 
@@ -29,7 +29,7 @@ const sizeOf = (outline) => Object.keys(outline).length;
  * @returns {((object: object) => LiteralEdit | undefined) | undefined}
  */
 export function literalEdits(inherited, text) {
-  const own = pluginCode.literals.map((fields) => ({ fields, outline: outlineOf(fields), signature: signatureOf(outlineOf(fields)) }));
+  const own = pluginCode.outlines.map((outline, index) => ({ fields: pluginCode.literals[index], outline, signature: signatureOf(outline) }));
   const added = [...own];
   const gone = inherited.filter((old) => {
     const signature = signatureOf(old);
@@ -80,6 +80,6 @@ function creatorsOf(object, outlines) {
 
 /** @type {(object: object) => import('./syntax.js').Template | undefined} This version's literal for an object. */
 export function literalFor(object) {
-  const outlines = pluginCode.literals.map(outlineOf);
-  return pluginCode.literals[outlines.indexOf(creatorsOf(object, outlines)[0])];
+  const { literals, outlines } = pluginCode;
+  return literals[outlines.indexOf(creatorsOf(object, outlines)[0])];
 }

@@ -9,6 +9,9 @@
 
 /** @typedef {Map<string, Initializer>} Template The fields that a class or a literal gives each new object. */
 
+/** @type {(template: Template) => Record<string, string>} The saved form of a class's or a literal's fields. */
+export const outlineOf = (template) => Object.fromEntries(Array.from(template, ([name, { kind }]) => [name, kind]));
+
 const TOKEN = /\s*(\/\/.*|\/\*[\s\S]*?\*\/|"(?:[^"\\\n]+|\\[\s\S])*"?|'(?:[^'\\\n]+|\\[\s\S])*'?|[\w$#\u0080-\uffff]+|=>|\.\.\.|[=!<>]=+|\S)/y;
 const PATTERN = /(?:[^\\/[\n]|\\.|\[(?:[^\\\]\n]|\\.)*\])+\//y;
 const TEMPLATE_TEXT = /(?:[^`\\$]+|\\[\s\S]|\$(?!\{))*(`|\$\{)?/y;

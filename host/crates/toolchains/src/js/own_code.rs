@@ -3,6 +3,7 @@
 
 use serde_json::json;
 
+use super::bindings::is_name_char;
 use super::split_exports;
 
 /// The SDK's module that asks for the code. Older SDKs lack it.
@@ -37,7 +38,7 @@ fn declared_name(line: &str) -> Option<&str> {
         ("function" | "function*", rest) => rest.split_once('(')?,
         _ => return None,
     };
-    let is_word = name.chars().all(|letter| letter.is_alphanumeric() || "_$".contains(letter));
+    let is_word = name.chars().all(is_name_char);
     (is_word && name.starts_with(|letter: char| !letter.is_numeric())).then_some(name)
 }
 
