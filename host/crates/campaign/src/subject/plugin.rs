@@ -71,6 +71,7 @@ impl Source for PluginSource {
             Some(3) => SwapModel::Draining,
             Some(4) => SwapModel::Forecasting,
             Some(5) => SwapModel::Quiescing,
+            Some(6) => SwapModel::Staging,
             _ => SwapModel::CURRENT,
         };
         let subject = PluginSubject { name, plugin, successor, setup, swap_model, optimizer: None };

@@ -17,9 +17,16 @@ const MIN_WAIT: Duration = Duration::from_secs(20);
 
 const RETRY: &str = "To keep the state, try again when the machine is less busy";
 
+type Task<'a> = &'a mut dyn FnMut(fn(Duration)) -> Vec<u8>;
+
+/// A CPU timer and its signal.
+type Timer = (libc::c_int, libc::c_int);
+const TASK_TIMER: Timer = (libc::ITIMER_PROF, libc::SIGPROF);
+const EVENT_TIMER: Timer = (libc::ITIMER_VIRTUAL, libc::SIGVTALRM);
+
 /// Runs a guest's `save` in a forked child. This implements
 /// [`Subprocess`](glomers_runtime::node::Subprocess).
-pub(super) fn run(task: &mut dyn FnMut() -> Vec<u8>, cpu_limit: Duration) -> Result<Vec<u8>, String> {
+pub(super) fn run(task: Task<'_>, cpu_limit: Duration) -> Result<Vec<u8>, String> {
     let cannot_start = |error: io::Error| format!("the host cannot fork a process for `save`: {error}");
     let (reader, writer) = io::pipe().map_err(cannot_start)?;
     // SAFETY: the child runs only `task` and exits without returning or running destructors. It uses no data
@@ -59,19 +66,20 @@ fn complete(mut output: Vec<u8>) -> Option<Vec<u8>> {
     Some(output)
 }
 
-fn run_child(task: &mut dyn FnMut() -> Vec<u8>, cpu_limit: Duration, mut writer: PipeWriter) -> ! {
+fn run_child(task: Task<'_>, cpu_limit: Duration, mut writer: PipeWriter) -> ! {
     // Use a CPU timer, because the thread that interrupts slow guests does not survive the fork.
-    limit_cpu_time(cpu_limit.max(Duration::from_millis(1)));
+    limit_cpu_time(TASK_TIMER, cpu_limit.max(Duration::from_millis(1)));
+    let task = || task(|limit| limit_cpu_time(EVENT_TIMER, limit));
     let is_done = catch_unwind(AssertUnwindSafe(task)).is_ok_and(|output| {
-        limit_cpu_time(Duration::ZERO);
+        limit_cpu_time(TASK_TIMER, Duration::ZERO);
         writer.write_all(&output).and_then(|()| writer.write_all(&output.len().to_le_bytes())).is_ok()
     });
     // SAFETY: `_exit` has no preconditions.
     unsafe { libc::_exit(i32::from(!is_done)) }
 }
 
-/// Makes SIGPROF end the process after this much CPU time. Zero removes the limit.
-fn limit_cpu_time(limit: Duration) {
+/// Makes a timer end the process after this much CPU time. Zero removes the limit.
+fn limit_cpu_time((which, signal): Timer, limit: Duration) {
     // macOS rejects longer times.
     let seconds = limit.as_secs().min(100_000_000);
     let it_value = libc::timeval { tv_sec: seconds as _, tv_usec: limit.subsec_micros() as _ };
@@ -79,8 +87,8 @@ fn limit_cpu_time(limit: Duration) {
     // SAFETY: the default action is valid for any signal, `timer` outlives the call, and the old value is not
     // requested.
     unsafe {
-        libc::signal(libc::SIGPROF, libc::SIG_DFL);
-        libc::setitimer(libc::ITIMER_PROF, &timer, ptr::null_mut());
+        libc::signal(signal, libc::SIG_DFL);
+        libc::setitimer(which, &timer, ptr::null_mut());
     }
 }
 

@@ -4,6 +4,7 @@
 mod handover;
 
 use std::any::Any;
+use std::time::Duration;
 
 use wasmtime::component::{ComponentNamedList, Instance, Lift, TypedFunc};
 use wasmtime::{Result, Store};
@@ -28,6 +29,8 @@ pub struct Guest<H> {
     code: Code,
     /// Whether the memory that `save` allocates is exempt from the limit afterwards. Successors inherit this.
     pub(crate) exempts_saves: bool,
+    /// In a forked process, where no thread interrupts a guest, this sets a limit on the CPU time. Zero removes it.
+    pub(crate) cpu_timer: Option<fn(Duration)>,
 }
 
 /// The guest's exports. `'static` stands for any lifetime, because `TypedFunc` is covariant in its
@@ -74,7 +77,14 @@ impl<H: Host> Guest<H> {
         let (mut running, functions) = started.map_err(|(trap, host)| (trap, downcast_host(host)))?;
         running.state().set_toolchain(plugin.toolchain);
         let host = Some(downcast_host(running.state().take_host()));
-        Ok(Guest { host, running, functions, code: plugin.code.clone(), exempts_saves: false })
+        Ok(Guest {
+            host,
+            running,
+            functions,
+            code: plugin.code.clone(),
+            exempts_saves: false,
+            cpu_timer: None,
+        })
     }
 
     /// Runs one event. The host moves into the instance's store for the duration of the call.
@@ -173,6 +183,17 @@ impl<H: Host> Guest<H> {
             store.set_hostcall_fuel(result_limit);
             result.map(|(result,)| result)
         })
+    }
+
+    /// Calls the guest with a shorter event timeout than usual.
+    pub(crate) fn within<T>(&mut self, timeout: Duration, call: impl FnOnce(&mut Self) -> T) -> T {
+        let (usual, set_timer) = (self.limits().event_timeout, self.cpu_timer.unwrap_or(drop));
+        self.running.set_event_timeout(timeout.min(usual));
+        set_timer(timeout);
+        let result = call(self);
+        set_timer(Duration::ZERO);
+        self.running.set_event_timeout(usual);
+        result
     }
 
     /// The limits of this instance.

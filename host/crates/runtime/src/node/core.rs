@@ -69,6 +69,10 @@ pub(super) struct Core<E> {
     pub(super) hashes_service: bool,
     /// Whether the swap model stages writes instead of undoing them.
     pub(super) stages_writes: bool,
+    /// Whether the swap model gives the events of a copy a short timeout.
+    pub(super) limits_copies: bool,
+    /// The time of the last call with a timeout of 0, and the number of such calls at that time.
+    instant_calls: (u64, u32),
     /// The guest's memory limit in bytes, which also limits the result of a scan.
     pub(super) memory_limit: usize,
     /// If set, the guest's disk writes wait here.
@@ -116,6 +120,8 @@ impl<E: Environment> Core<E> {
             gate: Gate::default(),
             hashes_service: true,
             stages_writes: true,
+            limits_copies: true,
+            instant_calls: (0, 0),
             memory_limit: usize::MAX,
             staged: None,
             scratch_disk: None,

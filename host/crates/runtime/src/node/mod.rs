@@ -37,8 +37,8 @@ pub use self::outbox::{Outbox, drop_late_replies};
 use self::recorder::Recorder;
 pub use self::swap::{
     Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped,
-    check_swap_invariants, final_state_warnings, is_changed_by_inspection, isolate_inspection,
-    require_restartable, try_restart,
+    check_swap_invariants, final_state_warnings, has_pending_upgrade, is_changed_by_inspection,
+    isolate_inspection, require_restartable, try_restart, withdraw_upgrade,
 };
 use self::swap::{Runner, Swapper};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};

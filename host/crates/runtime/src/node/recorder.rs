@@ -4,6 +4,7 @@
 //! A guest is a function of its events and of these results, so a replay rebuilds an instance that has
 //! trapped. A replay has no effects: it sends, stores and logs nothing.
 
+use std::collections::BTreeSet;
 use std::hash::{BuildHasher, Hash};
 use std::ops::Range;
 
@@ -54,6 +55,8 @@ pub(super) struct Tape {
     pub ahead_ns: u64,
     /// Whether a temporary instance sees an empty disk.
     pub hides_disk: bool,
+    /// If set, it collects the existing keys that the instance reads.
+    pub keys_read: Option<BTreeSet<Vec<u8>>>,
 }
 
 /// A call of an import.
@@ -302,6 +305,12 @@ impl<E: Environment> Recorder<E> {
         self.tape.as_ref().is_some_and(|tape| tape.hides_disk)
     }
 
+    fn note_keys<'a>(&mut self, keys: impl Iterator<Item = &'a [u8]>) {
+        if let Some(read) = self.tape.as_mut().and_then(|tape| tape.keys_read.as_mut()) {
+            read.extend(keys.map(<[u8]>::to_vec));
+        }
+    }
+
     #[inline]
     fn import<T: ImportResult>(
         &mut self,
@@ -443,7 +452,9 @@ impl<E: Environment> Host for Recorder<E> {
         if self.hides_disk() {
             return Ok(Ok(None));
         }
-        self.import(Kind::Read, ("disk-read", key), |core| core.disk_read(key))
+        let found = self.import(Kind::Read, ("disk-read", key), |core| core.disk_read(key))?;
+        self.note_keys(found.iter().flatten().map(|_| key));
+        Ok(found)
     }
 
     fn disk_scan(
@@ -455,7 +466,10 @@ impl<E: Environment> Host for Recorder<E> {
         if self.hides_disk() {
             return Ok(Ok(Entries::default()));
         }
-        self.import(Kind::Read, ("disk-scan", start, end, limit), |core| core.disk_scan(start, end, limit))
+        let found = self
+            .import(Kind::Read, ("disk-scan", start, end, limit), |core| core.disk_scan(start, end, limit))?;
+        self.note_keys(found.iter().flatten().map(|(key, _)| &key[..]));
+        Ok(found)
     }
 
     fn disk_write(&mut self, changes: Vec<Change>, is_whole: bool) -> Result<Result<(), DiskError>> {

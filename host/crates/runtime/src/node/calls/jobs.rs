@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use glomers_protocol::Names;
 
-use super::{Alarm, Calls, MAX_OUTSTANDING, UNSENT_NS};
+use super::{Alarm, Calls, MAX_OUTSTANDING, UNSENT_NS, Wakeup};
+use crate::node::recorder::Import;
 
 /// The limits on the names of jobs: their number, and the length of each. Further jobs have no name.
 const MAX_NAMES: usize = 1024;
@@ -22,22 +23,39 @@ pub(in crate::node) type JobName = Option<u32>;
 #[derive(Clone, Debug, Default)]
 pub(in crate::node) struct Jobs {
     pub open: BTreeMap<u64, JobName>,
+    /// The open jobs that the pending swap does not wait for, because their tasks have crashed.
+    pub abandoned: Vec<u64>,
+    /// When a job last ended, or was admitted alone.
+    pub progress_ns: u64,
+    /// Whether the last refusal found an open job that was waiting for a new one.
+    pub are_dependent: bool,
     names: Names,
 }
 
 impl Jobs {
+    /// The jobs that a swap waits for, oldest first.
+    pub fn awaited(&self) -> impl Iterator<Item = u64> {
+        self.open.keys().copied().filter(|job| !self.abandoned.contains(job))
+    }
+
     pub fn oldest(&self) -> Option<u64> {
-        self.open.keys().next().copied()
+        self.awaited().next()
     }
 
     pub fn open_names(&self) -> impl Iterator<Item = &str> {
-        self.open.values().map(|name| name.map_or("a job", |index| &self.names.all()[index as usize]))
+        self.awaited().map(|job| self.open[&job].map_or("a job", |index| &self.names.all()[index as usize]))
+    }
+
+    /// The open jobs that these imports have begun.
+    pub fn begun_by(&self, imports: &[Import]) -> Vec<u64> {
+        let id = |import: &Import| if let Wakeup::Timer(id) = import.wakeup()? { Some(id) } else { None };
+        imports.iter().filter_map(id).filter(|id| self.open.contains_key(id)).collect()
     }
 }
 
 impl Calls {
     pub fn begin_job(&mut self, name: &str) -> wasmtime::Result<u64> {
-        let Jobs { open, names } = &mut self.jobs;
+        let Jobs { open, names, .. } = &mut self.jobs;
         if open.len() >= MAX_OUTSTANDING {
             wasmtime::bail!("the plugin reached the limit of {MAX_OUTSTANDING} open jobs");
         }
@@ -62,6 +80,18 @@ impl Calls {
         while let Some(timer) = self.first_waiting() {
             self.cancel_timer(timer);
             self.put_timer(timer, now_ns);
+        }
+    }
+
+    /// Wakes the task that has waited longest, if only another job can let the open ones continue: the guest has
+    /// no call or timer, and no job has ended for `quiet_ns`. Waking all tasks would recreate the dependency.
+    pub fn admit_job_if_stuck(&mut self, now_ns: u64, quiet_ns: u64) {
+        let is_idle = !self.has_calls() && self.first_timer_ns() >= Some(WAITING_NS);
+        let is_stuck = is_idle && self.jobs.oldest().is_some() && now_ns >= self.jobs.progress_ns + quiet_ns;
+        if let Some(timer) = self.first_waiting().filter(|_| is_stuck) {
+            self.cancel_timer(timer);
+            self.put_timer(timer, now_ns);
+            self.jobs.progress_ns = now_ns;
         }
     }
 

@@ -32,6 +32,9 @@ const MAX_EVENT_ASSERTIONS: usize = 1 << 20;
 /// The longest part of a declared problem that is kept.
 const MAX_PROBLEM_CHARS: usize = 1000;
 
+/// After this many calls with a timeout of 0 at one instant, 0 counts as 1 ms. A loop of them would stop time.
+const MAX_INSTANT_CALLS: u32 = 1000;
+
 impl<E: Environment> Host for Core<E> {
     fn send(&mut self, dest: &str, body: &str) -> Result<()> {
         if is_declaration(dest, body) {
@@ -85,6 +88,7 @@ impl<E: Environment> Host for Core<E> {
     fn end_job(&mut self, job: u64) -> Result<()> {
         self.check_effect_allowed("ended a job")?;
         self.calls.jobs.open.remove(&job);
+        self.calls.jobs.progress_ns = self.now_ns;
         Ok(())
     }
 
@@ -320,9 +324,29 @@ impl<E: Environment> Core<E> {
     }
 
     fn request(&mut self, dest: &str, body: &str, timeout_ms: u32, kind: CallKind) -> Result<u64> {
+        let timeout_ms = if timeout_ms == 0 { self.shortest_timeout_ms(dest) } else { timeout_ms };
         let call = self.calls.open(dest, self.now_ns, timeout_ms, kind)?;
         self.post_guest(dest, body, Stamp::Request(call))?;
         Ok(call)
+    }
+
+    /// Counts a call with a timeout of 0, and returns the timeout that it gets.
+    fn shortest_timeout_ms(&mut self, dest: &str) -> u32 {
+        let (at_ns, count) = self.instant_calls;
+        // A copy has its own limit on events, and must not change the node.
+        if count == MAX_INSTANT_CALLS || self.world.is_some() {
+            return u32::from(count == MAX_INSTANT_CALLS);
+        }
+        self.instant_calls = (self.now_ns, if at_ns == self.now_ns { count + 1 } else { 1 });
+        if self.instant_calls.1 == MAX_INSTANT_CALLS {
+            let text = format!(
+                "the plugin keeps calling {} with a timeout of 0, which counts as 1 ms from now on; look for a \
+                 retry loop that continues after its deadline",
+                quote(dest)
+            );
+            self.log_line(Level::Warn, Origin::Host, &text);
+        }
+        0
     }
 
     /// Sends a request to a service. `write` builds its body.

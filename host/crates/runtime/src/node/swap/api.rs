@@ -35,7 +35,9 @@ impl<E: Environment> Node<E> {
         let accepts_loss = self.swapper.named_loss.take() == Some(plugin.digest) && options.is_forced;
         let otherwise = if options.is_check { Otherwise::Refuse } else { otherwise };
         let on_loss = if accepts_loss { OnLoss::Warn } else { OnLoss::Refuse };
-        let request = Request { plugin: plugin.clone(), otherwise, options, on_loss, was_replayed: false };
+        let plugin = plugin.clone();
+        let request =
+            Request { plugin, otherwise, options, on_loss, was_replayed: false, awaits_jobs: false };
         own_timers::warn_of_stopped_clock(self);
         dispatch::begin_swap(self, now_ns, request);
         self.end_input(now_ns)
@@ -97,6 +99,19 @@ impl<E: Environment> Node<E> {
     pub fn first_crash(&self) -> Option<(&Trap, Option<TrapCause>)> {
         self.swapper.recovery().map(|recovery| (&recovery.trap, recovery.cause))
     }
+}
+
+/// Whether the node keeps trying an upgrade or its check.
+pub fn has_pending_upgrade<E: Environment>(node: &Node<E>) -> bool {
+    node.swapper.request().is_some_and(|request| request.options.is_upgrade)
+}
+
+/// Stops those attempts, because their command no longer waits.
+pub fn withdraw_upgrade<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
+    if has_pending_upgrade(node) {
+        node.swapper.end_request();
+    }
+    node.fire(now_ns)
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //! obstacle to `hold`.
 
 use super::recovery::{degraded, rollback};
-use super::state::{Goal, RequestState};
+use super::state::{Goal, Request, RequestState};
 use super::wait::hold;
 use super::wait::obstacle::Obstacle;
 use super::{recovery, request};
@@ -44,15 +44,24 @@ fn active_goal<E: Environment>(node: &Node<E>) -> Option<Goal> {
 
 fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Next, Trap> {
     recovery::abandon_blocked_handlers(node, now_ns)?;
+    let is_other = |request: &Request| !node.runner.runs(&request.plugin);
+    let is_cure = node.swapper.degradation().is_some() && node.swapper.request().is_some_and(is_other);
+    let crashed = node.swapper.crashed_tasks().iter().filter(|_| is_cure);
+    node.runner.core().calls.jobs.abandoned = crashed.flat_map(|task| task.jobs.clone()).collect();
+    let awaits_jobs = node.swapper.request().is_some_and(|request| request.awaits_jobs);
+    if awaits_jobs && node.core().calls.jobs.oldest().is_none() {
+        node.swapper.request_mut().awaits_jobs = false;
+        node.swapper.restart_wait(now_ns);
+    }
     let Some(goal) = active_goal(node) else {
         node.core().remove_barrier();
         hold::end(node, now_ns)?;
         return Ok(Next::Later);
     };
-    // A degraded node that has silenced its peers still sends to them until a swap's deadline, so that its
+    // A degraded node that has silenced its peers still sends to them while a swap waits, so that its
     // work can finish.
     node.core().gate.is_draining =
-        matches!((goal, node.swapper.request_state()), (Goal::Swap, RequestState::Waiting(_)));
+        awaits_jobs || matches!((goal, node.swapper.request_state()), (Goal::Swap, RequestState::Waiting(_)));
     let Some(occasion) = node.swapper.begin_attempt(&node.runner.core().outbox, now_ns) else {
         return Ok(Next::Later);
     };

@@ -125,5 +125,6 @@ pub(super) fn hand_over<E: Environment>(
         return compat::hand_over(node, plugin, initial, direction);
     }
     let (fallbacks, due_changes) = (node.swapper.fallbacks(), &node.swapper.wait().comparison.changes);
-    node.runner.replace_guest(plugin, initial, Criteria { direction, on_loss, fallbacks, due_changes })
+    let criteria = Criteria { direction, on_loss, change: node.swapper.change(), fallbacks, due_changes };
+    node.runner.replace_guest(plugin, initial, criteria)
 }

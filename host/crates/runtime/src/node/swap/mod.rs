@@ -2,7 +2,7 @@
 //! its name, requests, calls and timers. `host/docs/swapping.md` describes what a user sees.
 //!
 //! Only the saved state passes from one instance to the next, and every task of the old instance ends. The
-//! guarantee is that **a swap never ends a handler that has not replied, or a protected job**. Any other task
+//! guarantee is that **a swap never ends a protected job, or a handler within 5 s of its request**. Any other task
 //! ends where it sleeps, waits for work, polls, or waits for a peer that does not answer. The node therefore
 //! waits until no handler, job or call is open, except for polls and overdue calls. As a safety net, it then
 //! looks for work that the state lacks, and verifies that the new instance has kept the state.
@@ -61,7 +61,7 @@
 //! - The **recording** has the guest's events, and the **tape** has the results of its imports. A **replica**
 //!   is an instance that has replayed them. The **standby** is a replica that is kept nearly up to date.
 //! - A **crashed task** waits in the rebuilt instance for the event on which it crashed, and never gets it.
-//! - A **cure** is a swap of a degraded node to another file. It may abandon some work without force.
+//! - A **cure** is a swap of a degraded node to another file. It may abandon some work, but no healthy job.
 //!
 //! # Code
 //!
@@ -101,6 +101,7 @@ mod runner;
 mod state;
 mod wait;
 
+pub use self::api::{has_pending_upgrade, withdraw_upgrade};
 pub(super) use self::dispatch::{advance, defers_timers, next_alarm_ns, run_outcome};
 pub use self::handover::restart::{require_restartable, try_restart};
 pub use self::handover::state_warnings::final_state_warnings;

@@ -22,6 +22,8 @@ pub enum SwapModel {
     Quiescing,
     /// Model 6: only a version that runs changes the disk, and clocks never stop.
     Staging,
+    /// Model 7: a waiting swap does bounded harm, and a cure ends only the job that crashed.
+    Bounded,
 }
 
 #[derive(Clone, Copy)]
@@ -55,6 +57,10 @@ pub(super) struct Rules {
     /// Whether the memory that `save` allocates is exempt from the limit afterwards. If not, verifying a large
     /// state can leave the new instance unable to grow.
     pub exempts_saves: bool,
+    /// Whether the barrier gives way to jobs that depend on each other, and a copy's events get a short timeout.
+    pub bounds_waiting: bool,
+    /// Whether a cure waits for the jobs that have not crashed, and a swap warns of each handler that it ends.
+    pub spares_healthy_work: bool,
 }
 
 /// The calls that a node withholds while it defers timers.
@@ -72,7 +78,7 @@ pub(super) enum Procedure {
     Current,
 }
 
-const MODEL_6: Rules = Rules {
+const MODEL_7: Rules = Rules {
     procedure: Procedure::Current,
     is_verified: true,
     withholding: Withholding::Polls,
@@ -86,7 +92,10 @@ const MODEL_6: Rules = Rules {
     warns_of_repeats: true,
     asks_to_defer: true,
     exempts_saves: true,
+    bounds_waiting: true,
+    spares_healthy_work: true,
 };
+const MODEL_6: Rules = Rules { bounds_waiting: false, spares_healthy_work: false, ..MODEL_7 };
 const MODEL_5: Rules = Rules {
     stages_writes: false,
     rollback_ends_long_polls: false,
@@ -110,7 +119,7 @@ const MODEL_1: Rules = Rules { is_verified: false, ..MODEL_2 };
 
 impl SwapModel {
     /// The model of real nodes and of new simulations.
-    pub const CURRENT: SwapModel = SwapModel::Staging;
+    pub const CURRENT: SwapModel = SwapModel::Bounded;
 
     pub(super) fn rules(self) -> Rules {
         match self {
@@ -120,6 +129,7 @@ impl SwapModel {
             SwapModel::Forecasting => MODEL_4,
             SwapModel::Quiescing => MODEL_5,
             SwapModel::Staging => MODEL_6,
+            SwapModel::Bounded => MODEL_7,
         }
     }
 

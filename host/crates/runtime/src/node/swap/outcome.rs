@@ -28,6 +28,8 @@ pub struct SwapOptions {
     pub is_check: bool,
     /// Do not retry after a refusal for being busy.
     pub is_single_attempt: bool,
+    /// The swap is a step of a rolling upgrade. It stays pending only if waiting is likely to help.
+    pub is_upgrade: bool,
 }
 
 impl SwapOptions {

@@ -59,7 +59,7 @@ fn with_pause(mut swapped: Swapped, pause_ns: u64) -> String {
     describe_pause(pause_ns).map_or_else(|| swapped.to_string(), |pause| format!("{swapped}; {pause}"))
 }
 
-fn describe_pause(pause_ns: u64) -> Option<String> {
+pub(super) fn describe_pause(pause_ns: u64) -> Option<String> {
     let pause_ms = pause_ns / 1_000_000;
     (pause_ms > 0).then(|| format!("the node paused for {pause_ms} ms"))
 }
@@ -81,8 +81,7 @@ pub(super) fn refusal<E: Environment>(node: &mut Node<E>, request: &Request, ref
         node.swapper.named_loss = is_named.then_some(request.plugin.digest);
         // Suggest force only on a real node. A simulated or embedded one has no flag or signal for it.
         if matches!(node.runner.protection, Protection::Subprocess(_)) {
-            let how =
-                if request.options.is_single_attempt { "pass --force" } else { "send SIGUSR2 to the node" };
+            let how = if request.options.is_upgrade { "pass --force" } else { "send SIGUSR2 to the node" };
             reason += &format!(". To swap anyway, {how}");
         }
     }

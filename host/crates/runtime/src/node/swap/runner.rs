@@ -51,6 +51,7 @@ impl<E: Environment> Runner<E> {
     ) -> Result<Runner<E>, Trap> {
         core.hashes_service = model.rules().distinguishes_services;
         core.stages_writes = model.rules().stages_writes;
+        core.limits_copies = model.rules().bounds_waiting;
         core.memory_limit = limits.memory_bytes;
         let is_recorded = matches!(protection, Protection::Replay) && plugin.can_migrate();
         let mut guest = Guest::new(plugin, Recorder { core, tape: is_recorded.then(Box::default) }, limits)?;
@@ -104,6 +105,13 @@ impl<E: Environment> Runner<E> {
     /// The time that the current attempt has taken. It is zero in a simulation.
     pub(super) fn pause_ns(&mut self) -> u64 {
         self.paused_ns.map_or(0, |since_ns| self.core().environment.now_ns().saturating_sub(since_ns))
+    }
+
+    /// Logs a pause that is not a part of a swap or a rollback.
+    pub(super) fn log_pause(&mut self, purpose: &str) {
+        if let Some(pause) = super::reports::describe_pause(self.pause_ns()) {
+            self.log(Level::Info, &format!("{pause} {purpose}"));
+        }
     }
 
     pub(super) fn runs(&self, plugin: &Plugin) -> bool {

@@ -11,6 +11,7 @@ use std::mem::take;
 pub(super) use self::progress::{Recheck, Wait};
 use super::compat::OldState;
 use super::handover::OnLoss;
+use super::handover::restart::Change;
 use super::lost_work::finding::Finding;
 use super::model::{Procedure, SwapModel};
 use super::outcome::{Otherwise, SwapOptions};
@@ -85,6 +86,8 @@ pub(super) struct Request {
     pub on_loss: OnLoss,
     /// Whether a degraded node has already tried to replay its recording in this version.
     pub was_replayed: bool,
+    /// Whether this is a cure that healthy jobs have blocked. It gets another deadline when they have ended.
+    pub awaits_jobs: bool,
 }
 
 pub(super) struct Probation {
@@ -384,6 +387,14 @@ impl Swapper {
             (Health::Degraded(_, Degradation { retry: Retry::WhenIdle, .. }), None) => Some(Goal::Rollback),
             (Health::Degraded(_, Degradation { retry: Retry::Never, .. }), None) => Some(Goal::Reload),
             (Health::Stable | Health::Probation(_), None) => None,
+        }
+    }
+
+    pub(super) fn change(&self) -> Change {
+        match (self.goal(), self.request().map(|request| request.options)) {
+            (Some(Goal::Rollback), _) => Change::Rollback,
+            (_, Some(SwapOptions { is_upgrade: true, is_forced: false, .. })) => Change::Upgrade,
+            _ => Change::Swap,
         }
     }
 

@@ -5,7 +5,8 @@ use serde_json::json;
 use super::super::{SwapEvent, SwapModel, SwapOptions};
 use super::cluster::{Cluster, version};
 
-const FORCED: SwapOptions = SwapOptions { is_forced: true, is_check: false, is_single_attempt: false };
+const FORCED: SwapOptions =
+    SwapOptions { is_forced: true, is_check: false, is_single_attempt: false, is_upgrade: false };
 
 /// Returns a cluster of one node, which has handled one `add` and deposited it in the bank.
 fn counting(settings: &[(&str, &str)]) -> Cluster {

@@ -158,7 +158,8 @@ pub(super) fn hand_over<E: Environment>(
     direction: Direction,
 ) -> Result<Installation, Refusal> {
     let fallbacks = node.swapper.fallbacks();
-    let criteria = Criteria { direction, on_loss: OnLoss::Refuse, fallbacks, due_changes: &Changes::new() };
+    let (change, due_changes) = (node.swapper.change(), &Changes::new());
+    let criteria = Criteria { direction, on_loss: OnLoss::Refuse, change, fallbacks, due_changes };
     let installation = node.runner.old_hand_over(plugin, initial, criteria)?;
     // A version that starts without the state repeats none of the earlier calls.
     if matches!(installation.state, Handover::Lost { .. }) {

@@ -2,6 +2,7 @@
 //! and disk writes leave the node.
 
 pub(super) mod comparison;
+mod disk_loss;
 mod first_tick;
 pub(super) mod recorded_outcomes;
 pub(super) mod restart;
@@ -14,6 +15,7 @@ pub(super) mod verification;
 
 use std::sync::Arc;
 
+use self::restart::Change;
 use self::startup::{Startup, Step};
 use super::instances::recording::Recording;
 use super::instances::saving::{Query, SaveResult};
@@ -66,6 +68,7 @@ pub(super) enum OnLoss {
 pub(super) struct Criteria<'a> {
     pub direction: Direction,
     pub on_loss: OnLoss,
+    pub change: Change,
     /// The versions that the node can roll back to. A swap to one of them may drop newer fields that still
     /// have their default values.
     pub fallbacks: &'a [Plugin],
@@ -79,6 +82,7 @@ pub(super) struct Criteria<'a> {
 pub(super) enum Harm {
     AbandonedWork,
     LostState,
+    UnreadDisk,
 }
 
 /// Why a new instance did not take over.
@@ -161,10 +165,20 @@ impl<E: Environment> Runner<E> {
                 continue;
             }
             let checked = resaved.map_err(Refusal::failure).and_then(|resaved| {
-                if matches!(criteria.direction, Direction::Forward | Direction::Check) {
-                    self.check_restart(plugin)?;
+                // A version that resumes gets the disk as it left it.
+                let disk = (criteria.direction != Direction::Resume)
+                    .then(|| self.check_restart(plugin, criteria.change));
+                match (
+                    disk.unwrap_or(Ok(None)),
+                    self.check_start(plugin, saved, resaved.as_ref(), &startup, criteria),
+                ) {
+                    (Ok(disk), Ok(state)) => Ok((join(state, disk), resaved)),
+                    // Name both losses, so that one forced swap can accept them.
+                    (Err(disk @ Refusal { harm: Some(_), .. }), Err(Refusal { reason, harm, .. })) => {
+                        Err(Refusal { reason: format!("{reason}. Also, {}", disk.reason), harm, ..disk })
+                    }
+                    (Err(refusal), _) | (_, Err(refusal)) => Err(refusal),
                 }
-                Ok((self.check_start(plugin, saved, resaved.as_ref(), &startup, criteria)?, resaved))
             });
             let (warning, resaved) = match checked {
                 Ok(checked) => checked,
@@ -183,11 +197,10 @@ impl<E: Environment> Runner<E> {
             let reset = variables
                 .filter(|_| criteria.direction == Direction::Forward)
                 .and_then(|it| self.reset_variables(&it));
-            let warning = warning.into_iter().chain(reset).reduce(|one, other| format!("{one}; {other}"));
             startup.steps.push(Step::Event(Event::Snapshot));
             let state =
                 self.install(plugin, successor, &checkpoint, initial, startup.steps, resaved.as_ref());
-            return Ok(Installation { state, warning, remark });
+            return Ok(Installation { state, warning: join(warning, reset), remark });
         }
     }
 
@@ -239,7 +252,7 @@ impl<E: Environment> Runner<E> {
         if let Some(tape) = &mut host.tape {
             tape.commit();
         }
-        self.standby = Standby::default();
+        self.standby = Standby::after_pause(pause_ns);
         self.recording = self.rules.is_verified.then(|| Box::new(Recording::new(start, steps)));
         state
     }
@@ -300,6 +313,10 @@ impl<E: Environment> Runner<E> {
             }
         }
     }
+}
+
+pub(super) fn join(warning: Option<String>, other: Option<String>) -> Option<String> {
+    warning.into_iter().chain(other).reduce(|one, other| format!("{one}; {other}"))
 }
 
 pub(super) fn migrated(saved: &Saved) -> Handover {

@@ -222,7 +222,7 @@ pub(in crate::node::swap) fn loss_message(lost: &[&Loss], direction: Direction) 
     }
 }
 
-pub(in crate::node::swap) fn list(losses: &[&Loss]) -> String {
+pub(in crate::node::swap) fn list(losses: &[impl ToString]) -> String {
     let mut named: Vec<String> = losses.iter().take(MAX_NAMED).map(ToString::to_string).collect();
     if losses.len() > MAX_NAMED {
         named.push("and more".to_owned());

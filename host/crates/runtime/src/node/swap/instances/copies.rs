@@ -188,8 +188,10 @@ impl<E: Environment> Runner<E> {
         };
         // Allow one event timeout for the copy's events, and one for `save`.
         let timeout = self.guest.limits().event_timeout.saturating_mul(2);
-        let mut task =
-            || serde_json::to_vec(&self.isolated(world, |runner| run(&mut runner.guest))).unwrap_or_default();
+        let mut task = |cpu_timer| {
+            self.guest.cpu_timer = Some(cpu_timer);
+            serde_json::to_vec(&self.isolated(world, |runner| run(&mut runner.guest))).unwrap_or_default()
+        };
         serde_json::from_slice(&subprocess(&mut task, timeout).ok()?).ok()
     }
 }

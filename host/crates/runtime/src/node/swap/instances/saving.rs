@@ -13,8 +13,8 @@ use crate::node::recorder::Recorder;
 use crate::node::swap::recovery::probation;
 
 /// Runs a task in a copy of the process, for at most the given CPU time. Returns the task's output, or why
-/// there is none.
-pub type Subprocess = fn(&mut dyn FnMut() -> Vec<u8>, Duration) -> Result<Vec<u8>, String>;
+/// there is none. The task gets a function that sets a second limit, or removes it for zero.
+pub type Subprocess = fn(&mut dyn FnMut(fn(Duration)) -> Vec<u8>, Duration) -> Result<Vec<u8>, String>;
 
 /// How a node survives a failure of `save`.
 #[derive(Clone, Copy, Debug)]
@@ -70,7 +70,7 @@ pub(in crate::node::swap) fn save_with<E: Environment>(
         return Ok(query(node, event, save)?.unwrap_or_else(|trap| Err(crashed(&trap))).into());
     };
     let timeout = node.runner.guest.limits().event_timeout;
-    let mut task = || {
+    let mut task = |_| {
         node.core().begin_event();
         encode(save(&mut node.runner.guest).unwrap_or_else(|trap| Err(crashed(&trap))))
     };

@@ -15,6 +15,9 @@ use crate::node::swap::runner::Runner;
 /// The time in the guest after which a standby is worth its memory and its `load`.
 const FIRST_STEP_NS: u64 = 100_000_000;
 
+/// That `load` stops the node, so the standby also waits until a replay would take this many times the swap's pause.
+const PAUSE_FACTOR: u64 = 5;
+
 /// The time in the guest between two steps. A request can wait this long for the replay of earlier requests.
 const STEP_NS: u64 = 50_000;
 
@@ -49,13 +52,14 @@ pub(in crate::node::swap) struct Standby<E> {
 
 impl<E> Default for Standby<E> {
     fn default() -> Self {
-        Standby {
-            replica: None,
-            backlog: Backlog::default(),
-            limit: 0,
-            next_search_ns: FIRST_STEP_NS,
-            has_failed: false,
-        }
+        Standby::after_pause(0)
+    }
+}
+
+impl<E> Standby<E> {
+    pub fn after_pause(pause_ns: u64) -> Self {
+        let next_search_ns = FIRST_STEP_NS.max(PAUSE_FACTOR * pause_ns);
+        Standby { replica: None, backlog: Backlog::default(), limit: 0, next_search_ns, has_failed: false }
     }
 }
 
@@ -120,12 +124,17 @@ impl<E: Environment> Runner<E> {
         // An omission shortens the recording.
         let end = self.standby.backlog.step(now, self.standby.limit.min(now.events));
         let Some(end) = end.filter(|end| *end > reached) else { return };
+        let is_new = self.standby.replica.is_none();
+        self.begin_pause();
         match self.replay_until(end) {
             Ok(mut replica) => {
                 replica.guest = replica.guest.lend_host(&mut self.guest);
                 self.standby.replica = Some(Box::new(replica));
             }
             Err(_) => self.standby.has_failed = true,
+        }
+        if is_new {
+            self.log_pause("to start a standby instance, which keeps a rollback short");
         }
     }
 }

@@ -2,6 +2,7 @@
 //! calls time out unless their replies are known.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -28,6 +29,10 @@ const SHORT_STEPS: u32 = 2;
 /// four times as much.
 const MAX_EVENTS: usize = 2048;
 const MAX_BYTES: usize = 2 << 20;
+
+/// The CPU time of one event, because a loop may spin when its call times out. It grows with the copy's memory.
+const EVENT_NS: u64 = 250_000_000;
+const EVENT_NS_PER_BYTE: u64 = 20;
 
 /// A timer ID that is never assigned. It is small enough for JavaScript's numbers.
 const UNKNOWN_TIMER: u64 = 1 << 52;
@@ -104,7 +109,8 @@ impl Forecast {
     pub fn unchecked(&self) -> Option<String> {
         let replies = summarize(self.unanswered.iter().map(String::as_str));
         let replies = replies.map(|names| format!("the work that follows a reply from {names}"));
-        let cause = if self.has_trapped { "crashed" } else { "reached its limit of events or output" };
+        let cause =
+            if self.has_trapped { "crashed or hung" } else { "reached its limit of events or output" };
         let rest =
             (!self.is_complete()).then(|| format!("later work, because its copy of the plugin {cause}"));
         replies.into_iter().chain(rest).reduce(|one, other| format!("{one}, or {other}"))
@@ -132,7 +138,9 @@ impl Forecast {
     pub fn advance<E: Environment>(&mut self, instance: &mut Instance<E>) -> Result<(), Trap> {
         let step_ns = FIRST_STEP_NS.saturating_mul(4u64.saturating_pow(self.step)).min(MAX_STEP_NS);
         self.step += 1;
+        let timeout_ns = EVENT_NS + EVENT_NS_PER_BYTE * instance.memory_bytes() as u64;
         let core = &mut instance.host().core;
+        let timeout = if core.limits_copies { Duration::from_nanos(timeout_ns) } else { Duration::MAX };
         (core.now_ns, core.world) =
             (core.now_ns.saturating_add(step_ns), core.world.map(|it| it.after(step_ns)));
         let mut poll = self.polls_timers.then_some(Event::Timer(UNKNOWN_TIMER));
@@ -152,7 +160,7 @@ impl Forecast {
             });
             let Some(event) = due.or(poll.take()) else { break };
             self.events += 1;
-            event.deliver(instance)?;
+            instance.within(timeout, |copy| event.deliver(copy))?;
         }
         Ok(())
     }

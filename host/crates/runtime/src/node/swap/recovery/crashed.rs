@@ -93,7 +93,9 @@ pub(in crate::node::swap) struct CrashedTask {
     /// Whether a client's message started the task.
     pub is_of_client: bool,
     pub risk: Risk,
-    has_changed_state: bool,
+    /// The protected jobs that are known to be the task's own.
+    pub jobs: Vec<u64>,
+    has_changed: bool,
 }
 
 impl CrashedTask {
@@ -225,6 +227,13 @@ impl<E: Environment> Runner<E> {
             .flat_map(|index| &imports[recording.imports[*index].clone()])
             .chain(causes.of_start.iter().filter(|_| is_first_job));
         let has_output = self.rules.counts_all_effects && own_imports.any(|it| it.kind == Kind::Output);
+        // The task's job is the last one that began in its chain of events.
+        let start = causes.import(root.unwrap_or(&event)).map(|_| causes.of_start);
+        let steps = ancestors.iter().map(|index| &imports[recording.imports[*index].clone()]).chain(start);
+        let jobs = steps.map(|imports| core.calls.jobs.begun_by(imports)).find(|jobs| !jobs.is_empty());
+        // One event can run several tasks. Another task's job ends in a copy, unless it retries a failing call.
+        let jobs =
+            jobs.filter(|_| self.rules.spares_healthy_work && !core.calls.has_unreachable(core.now_ns));
         core.gate.crashed_calls.extend(&effects);
         core.gate.drops_writes |= has_written && request.is_none();
 
@@ -233,10 +242,10 @@ impl<E: Environment> Runner<E> {
         let may_be_loop = request.is_none() || work.iter().any(|work| work.is_from_start && work.is_calling);
         let has_failed = chain().take(2).any(is_failure);
         let may_have_failed = ancestors.is_empty() && core.calls.has_unreachable(core.now_ns);
-        let has_changed_state = self.may_change_state(if request.is_some() { &related } else { &own })
+        let has_changed = self.may_change_state(if request.is_some() { &related } else { &own })
             || self.rules.counts_all_effects && is_first_job && self.has_start_changed_state();
         let evidence = [
-            has_changed_state.then_some(Evidence::ChangedState),
+            has_changed.then_some(Evidence::ChangedState),
             has_written.then_some(Evidence::WroteToService),
             (has_output || !effects.is_empty()).then_some(Evidence::HadEffect),
             (has_failed || may_have_failed).then_some(Evidence::MayRetry),
@@ -246,8 +255,9 @@ impl<E: Environment> Runner<E> {
         if let Some(request) = request {
             self.core().abandon_request(request);
         }
-        let outcomes = Vec::new();
-        Some(CrashedTask { event, timers, calls, outcomes, request, is_of_client, risk, has_changed_state })
+        let ([_, jobs], outcomes) =
+            (jobs.and_then(|it| self.lasting_jobs(&it)).unwrap_or_default(), Vec::new());
+        Some(CrashedTask { event, timers, calls, outcomes, request, is_of_client, risk, jobs, has_changed })
     }
 
     /// Whether dropping these tasks, and the handlers of these requests, could leave a half-finished update
@@ -272,7 +282,7 @@ impl<E: Environment> Runner<E> {
         let events = causes.with_descendants(events.collect());
         // A handler that waited for a lock resumes in another task's event, so a change by a crashed task may
         // be that handler's.
-        tasks.iter().any(|task| task.has_changed_state) || self.may_change_state(&events)
+        tasks.iter().any(|task| task.has_changed) || self.may_change_state(&events)
     }
 
     fn has_start_changed_state(&mut self) -> bool {

@@ -8,6 +8,7 @@ use crate::guest::{Level, Plugin, Saved, Trap};
 use crate::node::Node;
 use crate::node::environment::Environment;
 use crate::node::swap::attempt::Attempt;
+use crate::node::swap::handover::restart::Change;
 use crate::node::swap::handover::{Direction, InitialState, OnLoss};
 use crate::node::swap::instances::saving;
 use crate::node::swap::instances::saving::Transfer;
@@ -17,6 +18,9 @@ use crate::node::swap::wait::obstacle::Obstacle;
 use crate::node::swap::wait::readiness::Assessment;
 use crate::node::swap::wait::{hold, readiness};
 use crate::node::swap::{dispatch, recovery, reports};
+
+const KEEP_THE_FILE: &str =
+    ". Do not restore the old file, because it would not recover the data on the disk";
 
 /// What the crashes have done to the guest's background loops.
 #[derive(Clone, Copy, Debug)]
@@ -44,7 +48,9 @@ pub(in crate::node::swap) fn begin<E: Environment>(
     reason: &str,
     retry: Retry,
 ) -> Result<(), Trap> {
-    declare(node, reason, retry);
+    let previous = node.swapper.previous_version();
+    let is_stranded = previous.is_some_and(|it| node.runner.check_restart(&it, Change::Rollback).is_err());
+    declare(node, &format!("{reason}{}", if is_stranded { KEEP_THE_FILE } else { "" }), retry);
     limit_damage(node)?;
     hold::end(node, now_ns)?;
     if node.swapper.request().is_some() {
@@ -155,6 +161,7 @@ fn reload<E: Environment>(node: &mut Node<E>, running: &Plugin, saved: Saved) ->
     // The new recording starts from a state that this version saved, so a rollback cannot treat it as the
     // previous version's own.
     node.runner.baseline = None;
+    node.runner.log_pause("to reload the plugin that crashed");
     probation::update_guest_flag(node);
     node.swapper.recovery_mut().tasks.clear();
     Ok(())

@@ -209,8 +209,9 @@ pub(in crate::node::swap) fn install_by_replay<E: Environment>(
 ) -> Result<Option<Restored>, Trap> {
     let Some(previous) = node.swapper.previous_version() else { return Ok(None) };
     let Some(replayed) = recovery::replay_in(node, &previous)? else { return Ok(None) };
+    let Ok(warning) = node.runner.check_restart(&previous, node.swapper.change()) else { return Ok(None) };
     let failed = node.runner.continue_with(&previous, replayed.replica).digest;
-    Ok(Some(Restored { failed, warning: None }))
+    Ok(Some(Restored { failed, warning }))
 }
 
 /// Completes a rollback: the previous version gets the events that crashed, and then the held requests.

@@ -5,7 +5,7 @@ pub(super) mod upgrade;
 
 use self::overdue::{Abandoned, Resolution};
 use super::attempt::Attempt;
-use super::handover::{Installation, Refusal, variables};
+use super::handover::{Installation, Refusal, join, variables};
 use super::instances::saving;
 use super::instances::saving::Transfer;
 use super::outcome::Otherwise;
@@ -49,7 +49,7 @@ pub(super) fn attempt<E: Environment>(
     let has_crashed =
         node.runner.runs(&request.plugin) && Risk::of(node.swapper.crashed_tasks()) > Risk::None;
     if has_crashed && !request.options.is_forced {
-        let refusal = Refusal::failure("this file has crashed; fix the plugin, or restore the previous file");
+        let refusal = Refusal::failure("this file has crashed; correct the plugin, and build it again");
         return end(node, now_ns, request, Err(refusal));
     }
     if let Some(installation) = upgrade::install_by_replay(node, request)? {
@@ -124,8 +124,8 @@ fn complete<E: Environment>(
     }
     let mut installed = upgrade::install(node, request, transfer);
     if let (Ok(installation), Some(cause)) = (&mut installed, cause) {
-        let more = installation.warning.take().map(|warning| format!("; {warning}")).unwrap_or_default();
-        installation.warning = Some(reports::abandoned_work(request.options, &work, &cause) + &more);
+        let abandoned = reports::abandoned_work(request.options, &work, &cause);
+        installation.warning = join(Some(abandoned), installation.warning.take());
         if !request.options.is_check {
             for open in requests.into_iter().chain(work.iter().filter_map(|work| work.request)) {
                 node.core().interrupt_request(open, "a swap abandoned this request");

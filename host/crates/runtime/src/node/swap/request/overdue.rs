@@ -52,7 +52,7 @@ fn outlook(obstacle: &Obstacle, options: SwapOptions, crashed_tasks: usize) -> O
     if options.is_single_attempt || matches!(obstacle, Obstacle::HalfUpdate) {
         Outlook::Final
     } else if crashed_tasks > 0 || obstacle.is_endless() {
-        Outlook::Doubtful
+        if options.is_upgrade { Outlook::Final } else { Outlook::Doubtful }
     } else {
         Outlook::SwapsLater
     }
@@ -116,16 +116,23 @@ pub(in crate::node::swap) fn resolve<E: Environment>(
         _ => obstacle,
     };
     let cause = obstacle.explain(&saving::list_work(node)?);
-    let is_cure = cure_overrules(node, request, obstacle)?;
+    let is_job = matches!(obstacle, Obstacle::Jobs(_)) && node.runner.rules.spares_healthy_work;
+    let advice = (is_job && !request.options.is_forced).then(|| node.runner.advice_on_jobs()).flatten();
+    node.swapper.request_mut().awaits_jobs = is_job && node.swapper.degradation().is_some();
+    let is_cure = !is_job && cure_overrules(node, request, obstacle)?;
     let transfer = readiness::ignoring_work(node, &request.plugin)?;
     let may_abandon = may_abandon(&transfer, request.options, is_cure);
     let (transfer, requests) = state_for_force(node, request, transfer);
     if !is_compared {
         forecast_changes(node, &transfer);
     }
-    let outlook = outlook(obstacle, request.options, node.swapper.crashed_tasks().len());
-    let suffix = if outlook == Outlook::SwapsLater { ". The node swaps when that has ended" } else { "" };
-    let mut reason = format!("the running plugin {cause}{}{suffix}", obstacle.remedy());
+    // A job that ends in a copy does not depend on a crashed task.
+    let crashed_tasks = if advice.is_some() { 0 } else { node.swapper.crashed_tasks().len() };
+    let outlook = outlook(obstacle, request.options, crashed_tasks);
+    let is_promised = outlook == Outlook::SwapsLater && !request.options.is_upgrade;
+    let suffix = if is_promised { ". The node swaps when that has ended" } else { "" };
+    let advice = advice.or((is_job && crashed_tasks > 0).then_some("; a crash may have stopped that job"));
+    let mut reason = format!("the running plugin {cause}{}{suffix}", advice.unwrap_or(&obstacle.remedy()));
     // A loop that sends a forgotten variable looks like lost work.
     if matches!(obstacle, Obstacle::Lost(..)) && !may_abandon {
         reason.extend(
@@ -140,6 +147,7 @@ pub(in crate::node::swap) fn resolve<E: Environment>(
     // Do a dry run, so that one refusal lists everything that force would accept, and suggests force only if
     // it would work.
     let failure = dispatch::hand_over(node, &request.plugin, initial, Direction::Check, OnLoss::Refuse).err();
+    let outlook = if request.options.is_upgrade && failure.is_some() { Outlook::Final } else { outlook };
     Ok(choose_resolution(failure, request.otherwise, outlook, reason, requests))
 }
 

@@ -71,9 +71,10 @@ pub(in crate::node::swap) fn start_cold<E: Environment>(
     reason: &str,
 ) -> Result<Installation, Refusal> {
     debug_assert!(!matches!(node.phase, Phase::Waiting(_)), "only an initialised node has a state");
-    node.runner.check_restart(plugin)?;
+    let warning = node.runner.check_restart(plugin, node.swapper.change())?;
     node.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
     dispatch::hand_over(node, plugin, InitialState::Fresh, Direction::Forward, OnLoss::Refuse)
+        .map(|it| Installation { warning, ..it })
 }
 
 /// Tries to install the requested version by replaying the recording in it, so that it can finish the crashed
@@ -87,12 +88,12 @@ pub(in crate::node::swap) fn install_by_replay<E: Environment>(
     }
     node.swapper.request_mut().was_replayed = true;
     let Some(replayed) = recovery::replay_in(node, &request.plugin)? else { return Ok(None) };
-    if node.runner.check_restart(&request.plugin).is_err() {
+    let Ok(warning) = node.runner.check_restart(&request.plugin, node.swapper.change()) else {
         return Ok(None);
-    }
+    };
     if !request.options.is_check {
         let failed = node.runner.continue_with(&request.plugin, replayed.replica);
         probation::begin(node, failed);
     }
-    Ok(Some(Installation { state: migrated(&replayed.saved), warning: None, remark: None }))
+    Ok(Some(Installation { state: migrated(&replayed.saved), warning, remark: None }))
 }

@@ -24,7 +24,14 @@ fn request(swapper: &mut Swapper, plugin: Plugin) {
     swapper.set_request(
         0,
         0,
-        Request { plugin, otherwise, options, on_loss: OnLoss::Refuse, was_replayed: false },
+        Request {
+            plugin,
+            otherwise,
+            options,
+            on_loss: OnLoss::Refuse,
+            was_replayed: false,
+            awaits_jobs: false,
+        },
     );
 }
 

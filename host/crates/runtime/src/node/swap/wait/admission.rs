@@ -1,8 +1,8 @@
 //! Decides when protected jobs may begin while a swap waits.
 //!
 //! A barrier stops new jobs, like a lock that prefers its writer. A swap can stay pending for ever, so the
-//! barrier gives way in three cases: a job takes too long, other work that the swap awaits needs a job, or the
-//! swap was refused for another reason.
+//! barrier gives way in three cases: a job takes too long, a job or other work that the swap awaits needs a new
+//! job, or the swap was refused for another reason.
 
 #[cfg(test)]
 mod tests;
@@ -20,6 +20,9 @@ use crate::node::swap::lost_work::finding::Prospect;
 /// How long a handler may stay open without a job or a call before the node admits the jobs that it may be
 /// waiting for.
 const HANDLER_WAIT_NS: u64 = 500_000_000;
+
+/// Jobs that end this soon after the barrier has given way were waiting for it, or need only a little more time.
+const QUICK_END_NS: u64 = 1_000_000_000;
 
 pub(in crate::node::swap) struct Admission {
     stage: Stage,
@@ -46,15 +49,16 @@ struct Closed {
 }
 
 /// The awaited work that may depend on a job that has not begun.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::node::swap) enum Dependent {
+    #[default]
     None,
     Handler,
     LostWork,
 }
 
 /// What the node sees after an attempt has met an obstacle.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(in crate::node::swap) struct Facts {
     now_ns: u64,
     oldest_job: Option<u64>,
@@ -63,6 +67,8 @@ pub(in crate::node::swap) struct Facts {
     dependent: Dependent,
     is_holding: bool,
     has_deadline: bool,
+    is_bounded: bool,
+    are_dependent: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,6 +123,14 @@ impl Admission {
             return Decision::AdmitWaiting(closed.barrier);
         }
         if closed.is_suspended() {
+            let needed_ns = now_ns.saturating_sub(closed.since_ns);
+            if facts.are_dependent || facts.is_bounded && needed_ns < self.patience_ns + QUICK_END_NS {
+                // Jobs that depend on each other would use up any patience.
+                self.patience_ns =
+                    if facts.are_dependent { MAX_WAIT_NS } else { needed_ns + QUICK_END_NS / 10 };
+                self.stage = Stage::Open { until_ns: now_ns + 3 * needed_ns };
+                return Decision::Open;
+            }
             (*closed, self.patience_ns) = (Closed::new(facts), self.patience_ns.saturating_mul(2));
         }
         let closed_for_ns = now_ns.saturating_sub(closed.since_ns);
@@ -160,6 +174,7 @@ pub(super) fn update<E: Environment>(
         }
         Obstacle::Calls(_) | Obstacle::Jobs(_) | Obstacle::HalfUpdate => Dependent::None,
     };
+    let is_bounded = node.runner.rules.bounds_waiting;
     let (core, drain) = (node.runner.core(), &node.swapper.wait().drain);
     let facts = Facts {
         now_ns,
@@ -168,6 +183,8 @@ pub(super) fn update<E: Environment>(
         dependent,
         is_holding: drain.is_holding(),
         has_deadline: drain.has_deadline(),
+        is_bounded,
+        are_dependent: core.calls.jobs.are_dependent,
     };
     match node.swapper.decide_admission(now_ns, facts) {
         Decision::Open => core.remove_barrier(),
@@ -176,6 +193,9 @@ pub(super) fn update<E: Environment>(
             core.gate.barrier = Some(barrier);
             core.calls.admit_jobs(core.now_ns);
         }
+    }
+    if is_bounded {
+        core.calls.admit_job_if_stuck(core.now_ns, HANDLER_WAIT_NS);
     }
     Ok(())
 }

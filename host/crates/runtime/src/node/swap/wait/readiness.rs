@@ -22,6 +22,7 @@ const MAX_REQUEST_AGE_NS: u64 = 5_000_000_000;
 /// An obstacle describes only the oldest jobs, because the node looks for it after each event.
 const MAX_COUNTED_JOBS: usize = 100;
 
+const HALF_DONE: &str = "which had not replied within 5 s; run longer work inside `uninterrupted`";
 const MAY_REPEAT: &str = "so that job may be repeated; to prevent this, run the job inside `uninterrupted`";
 
 pub(in crate::node::swap) enum Assessment {
@@ -129,12 +130,11 @@ fn listed_obstacle<E: Environment>(
 
 /// Names the handlers whose replies are awaited.
 pub(in crate::node::swap) fn open_handlers<E>(core: &Core<E>, work: &[Work]) -> Option<String> {
-    let is_open = |request| {
-        core.requests
-            .get(request)
-            .is_some_and(|it| core.now_ns.saturating_sub(it.arrived_ns) < MAX_REQUEST_AGE_NS)
-    };
-    summarize(work.iter().filter(|work| work.request.is_some_and(is_open)).map(|work| &*work.name))
+    summarize(work.iter().filter(|it| it.request.is_some_and(|it| is_awaited(core, it))).map(|it| &*it.name))
+}
+
+fn is_awaited<E>(core: &Core<E>, request: u64) -> bool {
+    core.requests.get(request).is_some_and(|it| core.now_ns < it.arrived_ns + MAX_REQUEST_AGE_NS)
 }
 
 /// Whether the saved state includes the open requests, so that a new instance would reply to them. A negative
@@ -174,6 +174,13 @@ fn compare_copies<E: Environment>(
 ) -> Assessment {
     let Node { swapper, runner, .. } = node;
     let callers = summarize(work.iter().filter(|work| work.is_calling).map(|work| &*work.name));
+    let core = runner.core();
+    let is_late = |it| core.is_unanswered(it) && !is_awaited(core, it) && !core.abandoned.contains(&it);
+    let late =
+        summarize(work.iter().filter(|work| work.request.is_some_and(is_late)).map(|work| &*work.name));
+    if let Some(names) = late.filter(|_| runner.rules.spares_healthy_work) {
+        swapper.add_caveat(Level::Warn, format!("the host ended {names}, {HALF_DONE}"));
+    }
     let comparison = runner.compare_copies(plugin, &saved, work, swapper.crashed_tasks(), swapper.finding());
     swapper.note_comparison(comparison);
     if let Some(finding) = swapper.finding() {

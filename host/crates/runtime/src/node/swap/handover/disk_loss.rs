@@ -1,0 +1,75 @@
+//! Finds the stored data that a restart recovers with one version, and would not recover with the next.
+
+use glomers_protocol::quote;
+use rustc_hash::FxHashMap;
+
+use super::comparison::Loss;
+use super::restart::Recovered;
+use super::start_checks::lost;
+use super::verification::{Difference, difference, list};
+use crate::guest::{Host, Plugin, Saved};
+use crate::node::environment::Environment;
+use crate::node::swap::instances::copies::snapshot;
+use crate::node::swap::runner::Runner;
+
+pub(super) struct DiskLoss {
+    pub text: String,
+    /// Whether keys go unread and values are missing too. Either sign alone is often harmless.
+    pub is_likely: bool,
+}
+
+impl<E: Environment> Runner<E> {
+    /// Compares a trial start of the running version with one of `incoming`.
+    pub(super) fn disk_loss(
+        &mut self,
+        incoming: &Plugin,
+        old: &Recovered,
+        new: &Recovered,
+    ) -> Option<DiskLoss> {
+        if new.is_loading {
+            let text =
+                "may lack data: the trial start was still reading the disk at its time limit".to_owned();
+            return Some(DiskLoss { text, is_likely: false });
+        }
+        // A key that the start hook has removed counts as converted.
+        let is_stored = |key: &&Vec<u8>| matches!(self.core().disk_read(key), Ok(Ok(Some(_))));
+        let unread = old.keys.difference(&new.keys).filter(is_stored);
+        let unread: Vec<_> =
+            unread.map(|key| format!("{:?}", quote(&String::from_utf8_lossy(key)))).collect();
+        let states = old.state.as_ref().zip(new.state.as_ref()).filter(|(before, after)| before != after);
+        let values = states.and_then(|states| self.missing_values(incoming, states, !unread.is_empty()));
+        let keys = format!("would not read {} of the stored keys ({})", unread.len(), list(&unread));
+        let (text, is_likely) = match (unread.is_empty(), values) {
+            (true, values) => (format!("would lose data from the disk: {}", values?), false),
+            (false, None) => (keys, false),
+            (false, Some(values)) => (format!("{keys}, and would lose their data: {values}"), true),
+        };
+        Some(DiskLoss { text, is_likely })
+    }
+
+    fn missing_values(
+        &mut self,
+        incoming: &Plugin,
+        states: (&Saved, &Saved),
+        has_unread: bool,
+    ) -> Option<String> {
+        // The incoming version loads the other's state, so that both states have one format.
+        let converted = self.restored_state(incoming, states.0, false);
+        let (expected, after) = (converted.as_ref().unwrap_or(states.0), states.1);
+        let Difference::Losses(mut losses) = difference(expected, after, true) else {
+            let is_shorter = after.bytes.len() < expected.bytes.len() && has_unread;
+            return is_shorter.then(|| "the state is shorter".to_owned());
+        };
+        // The values that a start on an empty disk lacks, and whether each belongs to a collection.
+        let stored = self.with_fresh(incoming, snapshot).map(|it| lost(expected, &it)).unwrap_or_default();
+        let stored = stored.iter().filter(|it| it.is_erasure);
+        let stored: FxHashMap<_, _> = stored.map(|it| (&*it.path, it.is_dropped || it.was_list)).collect();
+        // A single value may differ because it counts the starts, so that needs the second sign.
+        let is_stale = |Loss { path, .. }: &Loss| {
+            let enclosing = path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([&**path]);
+            enclosing.filter_map(|it| stored.get(it)).any(|is_member| *is_member || has_unread)
+        };
+        losses.retain(|loss| loss.is_erasure && !loss.was_blank || is_stale(loss));
+        (!losses.is_empty()).then(|| list(&losses))
+    }
+}
