@@ -19,8 +19,8 @@ use crate::cli::terminal::{note, print_line};
 /// Make each node in turn reload its own plugin file.
 ///
 /// Copy the new file to each machine first; this command sends no code. It stops with exit status 1 if the
-/// files differ, at the first refusal, when any node rolls back or fails, or when a type of request stops
-/// working on any node. Nodes that were swapped before keep the new version. After a refusal it checks the remaining
+/// files differ, at the first refusal, when any node rolls back or fails, or when a type of request fails
+/// more often. Nodes that were swapped before keep the new version. After a refusal it checks the remaining
 /// nodes, so that one run with --force can finish the upgrade.
 #[derive(Args)]
 pub(super) struct Arguments {
@@ -32,6 +32,10 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = humantime::parse_duration)]
     watch_for: Duration,
 
+    /// How long to wait for a node whose plugin has unfinished work, such as a long job.
+    #[arg(long, value_name = "DURATION", default_value = "2m", value_parser = humantime::parse_duration)]
+    wait_for: Duration,
+
     /// Only check that each node could swap.
     ///
     /// Each node loads and verifies its state in the new version, and then continues with the old one. A
@@ -40,6 +44,8 @@ pub(super) struct Arguments {
     check: bool,
 
     /// Abandon pending work, and accept the loss of state that the last refusal or check of this file named.
+    ///
+    /// Also accept stored keys that a restart would not read, and a rise in errors 20, 21, 22 and 30.
     #[arg(long)]
     force: bool,
 
@@ -107,7 +113,7 @@ impl Cluster {
         let nodes: &Vec<_> =
             &nodes.iter().filter_map(|node| reports.iter().find(|it| it.status.node == **node)).collect();
         if arguments.check {
-            let refusals = self.check(nodes).await?;
+            let refusals = self.check(nodes, arguments.wait_for).await?;
             return Ok((refusals > 0)
                 .then(|| format!("{refusals} of the nodes would refuse it"))
                 .or(mismatch));
@@ -115,8 +121,22 @@ impl Cluster {
         if mismatch.is_some() {
             return Ok(mismatch);
         }
-        let watch = Watch::begin(&self.connection, reports.to_vec()).await?;
-        self.swap(nodes, watch, arguments).await
+        let mut watch = Watch::begin(&self.connection, reports.to_vec(), arguments.force).await?;
+        let problem = self.swap(nodes, &mut watch, arguments).await;
+        watch.summary().iter().for_each(|line| note(format_args!("{line}")));
+        problem
+    }
+
+    async fn request(&self, node: &Report, action: Action, patience: Duration) -> Result<Outcome> {
+        let on_wait = |reason: &str| {
+            let line = format!(
+                "waiting up to {} for {}: {reason}",
+                humantime::format_duration(patience),
+                node.status.node
+            );
+            note(format_args!("{}", line.replace(char::is_control, " ")));
+        };
+        self.connection.request(node, action, patience, on_wait).await
     }
 
     /// Repeats the trial start on these nodes, and returns the first failure.
@@ -131,10 +151,10 @@ impl Cluster {
     }
 
     /// Prints the outcome of each node's check, and returns the number of refusals.
-    async fn check(&self, nodes: &[&Report]) -> Result<usize> {
+    async fn check(&self, nodes: &[&Report], patience: Duration) -> Result<usize> {
         let mut refusals = 0;
         for node in nodes {
-            let outcome = self.connection.request(node, Action::Check).await?;
+            let outcome = self.request(node, Action::Check, patience).await?;
             refusals += usize::from(outcome.swap.outcome != "checked");
             print_line(&describe(node, &outcome))?;
         }
@@ -145,13 +165,13 @@ impl Cluster {
     async fn swap(
         &mut self,
         nodes: &[&Report],
-        mut watch: Watch,
+        watch: &mut Watch,
         arguments: &Arguments,
     ) -> Result<Option<String>> {
         let action = if arguments.force { Action::Force } else { Action::Swap };
         let (mut accepted, mut swapped) = (BTreeSet::new(), Vec::new());
         for (index, node) in nodes.iter().enumerate() {
-            let mut outcome = self.connection.request(node, action).await?;
+            let mut outcome = self.request(node, action, arguments.wait_for).await?;
             // A field that was empty during this node's check may now hold data. Retry if an earlier node has
             // already accepted its loss.
             let lost = lost_fields(&outcome.swap.text);
@@ -160,7 +180,7 @@ impl Cluster {
                 && !lost.is_empty()
                 && lost.is_subset(&accepted)
             {
-                outcome = self.connection.request(node, action).await?;
+                outcome = self.request(node, action, arguments.wait_for).await?;
             }
             let line = describe(node, &outcome);
             match outcome.swap.outcome.as_str() {
@@ -168,7 +188,7 @@ impl Cluster {
                 // `--force` accepts only a loss that the node has already reported. Check the remaining nodes
                 // now, so that one forced run covers them all.
                 "refused" => {
-                    return Ok(Some(match self.check(&nodes[index + 1..]).await {
+                    return Ok(Some(match self.check(&nodes[index + 1..], Duration::ZERO).await {
                         Ok(0) => line,
                         Ok(count) => format!("{line}. {count} of the remaining nodes would refuse it too"),
                         Err(error) => format!("{line}. The check of the remaining nodes failed: {error:#}"),

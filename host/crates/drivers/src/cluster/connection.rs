@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::access::{Access, Handshake};
 use super::names::Names;
 use super::status::{self, Report};
-use super::upgrade::{Action, Outcome, request_with_inbox};
+use super::upgrade::{Action, Outcome, PENDING, UpgradeRequest, request_with_inbox};
 
 /// How long the command waits for a server to return.
 const MAX_OUTAGE: Duration = Duration::from_secs(30);
@@ -81,24 +81,50 @@ impl Connection {
         }
     }
 
-    /// Sends an upgrade request to the node of this report, and waits for the outcome.
-    pub async fn request(&self, node: &Report, action: Action) -> Result<Outcome> {
-        let outcome = self.request_with_retries(node, action).await;
-        outcome.with_context(|| format!("cannot upgrade {}", node.status.node))
+    /// Sends an upgrade request to the node of this report, and waits for the outcome. If the plugin has work, it
+    /// passes the reason to `on_wait`, and keeps the request pending for `patience`.
+    pub async fn request(
+        &self,
+        node: &Report,
+        action: Action,
+        patience: Duration,
+        on_wait: impl Fn(&str),
+    ) -> Result<Outcome> {
+        let (inbox, mut since) = (self.client.new_inbox(), None::<Instant>);
+        loop {
+            let waits = since.map_or(Duration::ZERO, |since| since.elapsed()) < patience;
+            let outcome =
+                self.request_with_retries(node, UpgradeRequest { upgrade: action, waits }, &inbox).await;
+            let outcome = outcome.with_context(|| format!("cannot upgrade {}", node.status.node))?;
+            if outcome.swap.outcome != PENDING || !waits {
+                return Ok(outcome);
+            }
+            if since.is_none() {
+                on_wait(&outcome.swap.text);
+                since = Some(Instant::now());
+            }
+            sleep(RETRY_INTERVAL).await;
+        }
     }
 
     /// Repeats a request whose outcome may have been lost: once, and again after each reconnection.
-    async fn request_with_retries(&self, node: &Report, action: Action) -> Result<Outcome> {
-        let (inbox, mut retried_on) = (self.client.new_inbox(), None);
+    async fn request_with_retries(
+        &self,
+        node: &Report,
+        request: UpgradeRequest,
+        inbox: &str,
+    ) -> Result<Outcome> {
+        let mut retried_on = None;
         loop {
             self.await_server().await?;
             let outcome =
-                request_with_inbox(&self.client, &self.names, &node.status.node, action, inbox.clone()).await;
+                request_with_inbox(&self.client, &self.names, &node.status.node, request, inbox.to_owned())
+                    .await;
             if outcome.is_ok() || !is_among(node, &self.poll(std::slice::from_ref(node)).await?.reports) {
                 return outcome;
             }
             // An older host would carry out the request twice, and a second force accepts a loss of state.
-            let is_safe = node.requests.is_some() || action != Action::Force;
+            let is_safe = node.requests.is_some() || request.upgrade != Action::Force;
             let connects = self.client.statistics().connects.load(Ordering::Relaxed);
             if !is_safe || retried_on.replace(connects) == Some(connects) {
                 return outcome;
@@ -111,7 +137,7 @@ impl Connection {
         if node.requests.is_none() {
             return Ok(None);
         }
-        let trial = self.request(node, Action::Trial).await?.swap;
+        let trial = self.request(node, Action::Trial, Duration::ZERO, |_| ()).await?.swap;
         Ok((trial.outcome != "checked").then_some(trial.text))
     }
 }

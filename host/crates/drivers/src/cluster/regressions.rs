@@ -1,8 +1,8 @@
 //! Decides from the counters of all nodes whether an upgrade has stopped a type of request from working.
 //!
 //! A type **works** on a node if its last request before the first swap succeeded, or if one has succeeded
-//! since. It has **regressed** if it then fails, and does not succeed again within [`GRACE`]. The caller supplies
-//! the time, which stands still while the cluster is out of reach.
+//! since. It has **regressed** if it then fails more often in a row than chance explains, and does not succeed
+//! again within [`GRACE`]. The caller supplies the time, which stands still while the cluster is out of reach.
 
 #[cfg(test)]
 mod tests;
@@ -12,13 +12,14 @@ use std::time::Duration;
 
 use super::counters::Counters;
 use super::outcomes::MIN_FAILURES;
+use super::shares::{MIN_SHARE, SIGNIFICANCE, chance};
 use super::status::Report;
 
 /// How long a type of request may take to work again. It allows for an election and a request timeout.
 pub(super) const GRACE: Duration = Duration::from_secs(10);
 
-/// How many failures in a row show a regression if the plugin gave the same error before the upgrade.
-const MIN_USUAL_ERRORS: u64 = 10;
+/// The most that is tolerated of an error in a streak, even if the plugin usually gave it before the upgrade.
+const MAX_USUAL_SHARE: f64 = 0.5;
 
 /// The nodes measure their ages at slightly different times.
 const SKEW_MS: u64 = 500;
@@ -55,7 +56,7 @@ fn counters(report: &Report) -> impl Iterator<Item = ((String, String), &Counter
 
 /// The time since the first swap of this upgrade, if an earlier run of the command has made it. That is so if the
 /// cluster's latest changes of version were all to the version in the files.
-fn age_of_upgrade_ms(reports: &[Report]) -> Option<u64> {
+pub(super) fn age_of_upgrade_ms(reports: &[Report]) -> Option<u64> {
     let runs_file =
         |it: &Report| it.file.as_ref().is_some_and(|file| file.version.as_ref() == Some(&it.status.version));
     let mut changes: Vec<_> =
@@ -166,12 +167,12 @@ impl Record {
 
     fn has_regressed(&self, time: Duration) -> bool {
         let Some(error) = self.now.last_error().filter(|_| self.has_failed()) else { return false };
-        let needed = match (self.baseline.is_usual(&error), self.now.ok == self.at_swap.ok) {
-            (true, _) => MIN_USUAL_ERRORS,
-            (false, true) => 1,
-            // The type has worked since the swap, so a single failure may be chance.
-            (false, false) => 2,
-        };
-        self.now.failed_in_a_row >= needed && self.doubted_since.is_some_and(|since| time >= since + GRACE)
+        let usual =
+            self.baseline.is_usual(&error).then(|| self.baseline.tally().tolerated_share(error.code.0));
+        let (streak, share) = (self.now.failed_in_a_row, usual.unwrap_or(MIN_SHARE).min(MAX_USUAL_SHARE));
+        // The sample includes the success before the streak, unless the swap has introduced the error.
+        let requests = streak + u64::from(usual.is_some() || self.now.ok > self.at_swap.ok);
+        chance(streak, requests, share) < SIGNIFICANCE
+            && self.doubted_since.is_some_and(|since| time >= since + GRACE)
     }
 }

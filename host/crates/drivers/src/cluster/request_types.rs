@@ -14,6 +14,8 @@ use glomers_protocol::{ErrorCode, json};
 
 use super::counters::Counters;
 use super::outcomes::{ErrorReply, Failures};
+use super::shares::DATA_CODES;
+use super::timeline::Timeline;
 
 /// Beyond this number, the least recently used type is forgotten.
 const MAX_TYPES: usize = 256;
@@ -26,10 +28,6 @@ const MAX_NAME_CHARS: usize = 128;
 
 /// When this many requests are open, all are forgotten. This bounds memory, because some never get a reply.
 const MAX_OPEN: usize = 1 << 14;
-
-/// The errors that describe the data: a missing or existing key, a failed comparison and a conflict. The
-/// request has worked.
-const RESULT_CODES: [u32; 4] = [20, 21, 22, 30];
 
 #[derive(Default)]
 pub(super) struct RequestTypes {
@@ -51,6 +49,7 @@ struct History {
     /// The hashed shapes of the requests that have succeeded, most recent first.
     shapes: VecDeque<u64>,
     counters: Counters,
+    timeline: Timeline,
     failing_since: Option<Instant>,
     failures: Option<Failures>,
     /// The counters at this node's last swap, if the type worked then. The status keys `regressions` and
@@ -95,8 +94,8 @@ impl RequestTypes {
         error: Option<&ErrorReply>,
     ) -> bool {
         let Some(request) = self.open.remove(&hash((client, msg_id))) else { return true };
-        let Some(error) = error.filter(|error| !RESULT_CODES.contains(&error.code.0)) else {
-            self.record_success(now, request);
+        let Some(error) = error.filter(|error| !DATA_CODES.contains(&error.code.0)) else {
+            self.record_success(now, request, error);
             return true;
         };
         let known = self.types.get_mut(&request.name).filter(|it| it.shapes.contains(&request.shape));
@@ -107,10 +106,14 @@ impl RequestTypes {
         true
     }
 
-    fn record_success(&mut self, now: Instant, request: Request) {
+    fn record_success(&mut self, now: Instant, request: Request, data_error: Option<&ErrorReply>) {
         let history = self.types.entry(request.name).or_default();
         (history.used, history.failures, history.failing_since) = (Some(now), None, None);
+        history.timeline.extend(now, || history.counters.tally());
         history.counters.add_success();
+        if let Some(error) = data_error {
+            *history.counters.data_errors.entry(error.code.0).or_default() += 1;
+        }
         history.shapes.retain(|known| *known != request.shape);
         history.shapes.push_front(request.shape);
         history.shapes.truncate(MAX_VARIANTS);
@@ -138,10 +141,13 @@ impl RequestTypes {
     }
 
     /// The counters of each type that has worked.
-    pub fn counters(&self, now: Instant) -> BTreeMap<String, Counters> {
+    pub fn counters(&self, now: Instant, with_history: bool) -> BTreeMap<String, Counters> {
         let current = |history: &History| {
             let mut counters = history.counters.clone();
             counters.failing_for_ms = history.failing_since.map(|since| (now - since).as_millis() as u64);
+            if with_history {
+                counters.history = history.timeline.aged(now);
+            }
             counters
         };
         let mut all: BTreeMap<_, _> =
@@ -196,6 +202,7 @@ impl History {
 
     fn record_error(&mut self, now: Instant, error: &ErrorReply) {
         self.used = Some(now);
+        self.timeline.extend(now, || self.counters.tally());
         self.counters.add_failure(error);
         self.failing_since.get_or_insert(now);
         if error.is_failure() {

@@ -356,10 +356,11 @@ impl Server {
             Woken::StatusRequest(request) => self.reply_with_status(request).await?,
             Woken::Connection(event) => self.log_connection_event(&event),
             Woken::Warning(warning) => self.node.log(Level::Warn, &warning),
-            Woken::UpgradeRequest(upgrade_request) => self.start_upgrade(upgrade_request).await,
+            Woken::UpgradeRequest(upgrade_request) => self.start_upgrade(upgrade_request).await?,
             Woken::Version => self.swap_to_new_version()?,
             Woken::Alarm | Woken::Stop => {}
         }
+        self.expire_upgrade().await?;
         finish_syncs(&mut self.node)?;
         fire(&mut self.node)?;
         fallback::record(&mut self.node, &self.reload);

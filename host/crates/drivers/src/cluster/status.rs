@@ -22,7 +22,8 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 /// Once all known members have replied, how long to wait for unlisted nodes and duplicate processes.
 const STRAGGLER_WAIT: Duration = Duration::from_millis(200);
 
-/// The body of a status request that also asks for the [`PluginFile`]. Earlier versions ignore it.
+/// The body of a status request that also asks for the [`PluginFile`] and the counters' history.
+/// Earlier versions ignore it.
 pub(super) const WITH_FILE: &str = "file";
 
 /// Identifies a plugin in status replies and metrics.

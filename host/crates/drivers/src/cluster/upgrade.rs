@@ -18,8 +18,12 @@ const UPGRADE_TIMEOUT: Duration = Duration::from_secs(300);
 /// How often a node sends a heartbeat while it works on an upgrade request.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 
-/// A node that has sent no heartbeat for this long is presumed dead.
-const MAX_SILENCE: Duration = Duration::from_secs(5);
+/// A node that has sent no heartbeat for this long is presumed dead. So is a command that has not repeated its
+/// pending request.
+pub(super) const MAX_SILENCE: Duration = Duration::from_secs(5);
+
+/// The outcome of a request that waits for the plugin's work.
+pub(super) const PENDING: &str = "pending";
 
 /// What a node is asked to do with its file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,9 +40,13 @@ pub enum Action {
 }
 
 /// The payload on a node's upgrade subject.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Copy, Serialize, Deserialize)]
 pub(super) struct UpgradeRequest {
     pub upgrade: Action,
+    /// Whether the outcome may be [`PENDING`]. The sender then repeats the request with the same reply subject,
+    /// or withdraws it by a repetition without this flag.
+    #[serde(default)]
+    pub waits: bool,
 }
 
 /// A node's acknowledgement of an upgrade request. Older hosts send an empty message instead.
@@ -59,7 +67,14 @@ pub struct Outcome {
 
 /// Sends an upgrade request to one node, and waits for the outcome.
 pub async fn request(client: &Client, names: &Names, node: &str, action: Action) -> Result<Outcome> {
-    request_with_inbox(client, names, node, action, client.new_inbox()).await
+    request_with_inbox(
+        client,
+        names,
+        node,
+        UpgradeRequest { upgrade: action, waits: false },
+        client.new_inbox(),
+    )
+    .await
 }
 
 /// Like [`request`]. A node carries out a repeated request with the same inbox only once.
@@ -67,10 +82,10 @@ pub(super) async fn request_with_inbox(
     client: &Client,
     names: &Names,
     node: &str,
-    action: Action,
+    request: UpgradeRequest,
     inbox: String,
 ) -> Result<Outcome> {
-    let (subject, order) = (names.upgrade(node), serde_json::to_vec(&UpgradeRequest { upgrade: action })?);
+    let (subject, order) = (names.upgrade(node), serde_json::to_vec(&request)?);
     // The node acknowledges the request before it swaps. Otherwise a slow swap would look like a forbidden
     // request, which the server drops without a reply.
     let mut outcomes = client.subscribe(format!("{inbox}.outcome")).await?;

@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::connection::{Connection, Poll};
 use super::regressions::{GRACE, Period, Regressions};
+use super::rises::{Rise, Rises};
 use super::status::{Report, last_swap};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -35,13 +36,15 @@ pub struct Watch {
     /// the fix.
     failing: BTreeSet<String>,
     regressions: Regressions,
+    rises: Rises,
 }
 
 impl Watch {
     /// Starts a watch with fresh reports as the baseline. An existing problem stops the upgrade only if it
     /// persists after its node's swap.
-    pub async fn begin(connection: &Connection, reports: Vec<Report>) -> Result<Watch> {
+    pub async fn begin(connection: &Connection, reports: Vec<Report>, is_forced: bool) -> Result<Watch> {
         let mut watch = Watch::new(reports);
+        watch.rises.accepts_data_errors = is_forced;
         while !watch.regressions.do_all_work() && watch.reported_at.elapsed() < BASELINE_WAIT {
             for report in connection.poll(&watch.reports).await?.reports {
                 watch.regressions.update(&report, false, Duration::ZERO, Period::Over);
@@ -56,6 +59,7 @@ impl Watch {
         let failing =
             reports.iter().filter(|it| !it.failures.is_empty()).map(|it| it.status.node.clone()).collect();
         Watch {
+            rises: Rises::new(&reports),
             reports,
             reported_at: Instant::now(),
             upgraded: BTreeMap::new(),
@@ -90,15 +94,21 @@ impl Watch {
         let (mut time, mut stage, mut reported_since) = (Duration::ZERO, Period::Running, None);
         let mut interruptions = 0;
         self.regressions.restart();
+        self.rises.restart();
         loop {
             let (began, is_last) = (Instant::now(), time >= period);
             let (problems, was_interrupted) = self.poll(connection, is_last).await?;
+            self.rises.update(&self.reports, time, stage);
             if !problems.is_empty() {
                 return Ok(problems);
             }
             for report in &self.reports {
                 let may_fail = self.runs_faulty_version(report);
                 self.regressions.update(report, may_fail, time, stage);
+            }
+            // A node that was faulty before the upgrade can fail a share of any node's requests.
+            if self.reports.iter().any(|report| self.runs_faulty_version(report)) {
+                self.rises.restart();
             }
             if was_interrupted {
                 interruptions += 1;
@@ -108,18 +118,19 @@ impl Watch {
                 );
                 // Requests may have failed only because of the interruption, so watch for new failures.
                 self.regressions.restart();
+                self.rises.restart();
                 (time, stage, reported_since) =
                     (time.min(period.saturating_sub(GRACE)), Period::Running, None);
                 continue;
             }
-            let found: Vec<_> =
-                self.regressions.found(time).map(|(node, text)| self.about(node, &text)).collect();
+            let found = self.found(time);
             if !found.is_empty() {
                 return Ok(found);
             }
             let reported = self.reported_regressions();
             reported_since = (!reported.is_empty()).then(|| reported_since.unwrap_or(time));
             let is_undecided = self.regressions.is_undecided(time)
+                || self.rises.is_undecided(time)
                 || self.older_hosts().any(|it| it.awaits_evidence) && time < period.saturating_add(GRACE);
             if reported_since.map_or(is_last && !is_undecided, |since| time >= since + GRACE) {
                 return Ok(reported);
@@ -153,6 +164,19 @@ impl Watch {
             }
             sleep(POLL_INTERVAL).await;
         }
+    }
+
+    /// The types of request that have stopped working, or else those that fail more often.
+    fn found(&self, time: Duration) -> Vec<String> {
+        let stopped: Vec<_> =
+            self.regressions.found(time).map(|(node, text)| self.about(node, &text)).collect();
+        let describe = |Rise { node, text }| node.map(|node| self.about(node, &text)).unwrap_or(text);
+        if stopped.is_empty() { self.rises.found(time).into_iter().map(describe).collect() } else { stopped }
+    }
+
+    /// Lines with the outcomes of each type of request, if a node has been upgraded.
+    pub fn summary(&self) -> Vec<String> {
+        if self.upgraded.len() > self.older_hosts().count() { self.rises.summary() } else { Vec::new() }
     }
 
     fn about(&self, node: &str, problem: &str) -> String {

@@ -92,7 +92,8 @@ impl Server {
             let types = &health.request_types;
             (health.problems(now), health.failures(now), types.regressions(), types.awaits_evidence())
         };
-        let requests = Some(self.health.lock().request_types.counters(Instant::now()));
+        let is_for_upgrade = request.payload == WITH_FILE;
+        let requests = Some(self.health.lock().request_types.counters(Instant::now(), is_for_upgrade));
         let mut report = Report {
             status,
             problems,
@@ -104,7 +105,7 @@ impl Server {
             version_age_ms: self.version_changed.map(|at| at.elapsed().as_millis() as u64),
             regressions,
             awaits_evidence,
-            file: (request.payload == WITH_FILE).then(|| self.plugin_file()),
+            file: is_for_upgrade.then(|| self.plugin_file()),
             errors: self.metrics.errors().clone(),
         };
         let mut text = serde_json::to_vec(&report).expect("it is JSON");

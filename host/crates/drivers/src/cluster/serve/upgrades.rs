@@ -2,15 +2,20 @@
 
 use std::time::Instant;
 
-use async_nats::Message;
+use async_nats::{Message, Subject};
+use futures_util::{FutureExt, StreamExt};
 use glomers_protocol::ErrorCode;
 use glomers_runtime::guest::Level;
-use glomers_runtime::node::{SwapEvent, SwapOptions, try_restart};
+use glomers_runtime::node::{
+    Environment, SwapEvent, SwapOptions, has_pending_upgrade, try_restart, withdraw_upgrade,
+};
 use tokio::task::JoinSet;
 
 use super::{FLUSH_TIMEOUT, Server};
 use crate::cluster::status::{LastSwap, PluginFile, version_of};
-use crate::cluster::upgrade::{Action, Outcome, Receipt, UpgradeRequest, send_heartbeats};
+use crate::cluster::upgrade::{
+    Action, MAX_SILENCE, Outcome, PENDING, Receipt, UpgradeRequest, send_heartbeats,
+};
 use crate::process::{Fatal, fallback, swap};
 
 /// An upgrade request that has no outcome yet.
@@ -19,23 +24,49 @@ pub(super) struct OpenUpgrade {
     reply: String,
     /// Whether the node has received the reloaded file. Earlier outcomes belong to other swaps.
     has_started: bool,
+    /// While the swap waits for the plugin's work: the reason, and when the command last asked.
+    pending: Option<(String, Instant)>,
     /// The task that sends heartbeats to the requester. Dropping the set stops it.
     _heartbeats: JoinSet<()>,
 }
 
 impl Server {
-    /// Acknowledges an upgrade request, and asks the reload thread to read and compile the plugin file.
-    pub(super) async fn start_upgrade(&mut self, message: Message) {
+    /// Acknowledges an upgrade request, and begins, renews or withdraws it.
+    pub(super) async fn start_upgrade(&mut self, message: Message) -> Result<(), Fatal> {
         let upgrade_request = serde_json::from_slice(&message.payload);
-        let (Ok(UpgradeRequest { upgrade }), Some(inbox)) = (upgrade_request, message.reply.clone()) else {
+        let (Ok(request @ UpgradeRequest { .. }), Some(inbox)) = (upgrade_request, message.reply.clone())
+        else {
             let client = self.names.sender(message.reply.as_deref()).unwrap_or_default();
             let text = r#"expected {"upgrade": "swap"}, "check", "force" or "trial""#;
             self.reply_error(&client, None, ErrorCode::MALFORMED_REQUEST, text).await;
-            return self.node.log(Level::Warn, "ignored a malformed request for an upgrade");
+            self.node.log(Level::Warn, "ignored a malformed request for an upgrade");
+            return Ok(());
         };
         let reply = format!("{inbox}.outcome");
         let receipt = serde_json::to_vec(&Receipt { heartbeats: true }).expect("it is JSON");
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.publish(inbox.clone(), receipt.into())).await;
+        if let Some(OpenUpgrade { reply: subject, pending: Some((text, asked)), .. }) =
+            &mut self.upgrade_request
+        {
+            if *subject == reply && request.waits {
+                *asked = Instant::now();
+                let pending = LastSwap { outcome: PENDING.to_owned(), text: text.clone() };
+                self.send_outcome(reply, pending).await;
+                return Ok(());
+            }
+            // Another command replaces a pending request, so that an operator can force the swap.
+            let is_stale = self.last_outcome.as_ref().is_some_and(|(subject, _)| *subject == reply);
+            if !is_stale {
+                self.withdraw_upgrade()?;
+            }
+        }
+        self.begin_upgrade(request, inbox, reply).await;
+        Ok(())
+    }
+
+    /// Asks the reload thread to read and compile the plugin file, unless the request has an outcome at once.
+    async fn begin_upgrade(&mut self, request: UpgradeRequest, inbox: Subject, reply: String) {
+        let UpgradeRequest { upgrade, waits } = request;
         // A command that has lost its connection repeats its request with the same reply subject.
         if let Some((_, outcome)) = self.last_outcome.clone().filter(|(subject, _)| *subject == reply) {
             return self.send_outcome(reply, outcome).await;
@@ -56,17 +87,41 @@ impl Server {
             };
             return self.send_outcome(reply, LastSwap { outcome: outcome.to_owned(), text }).await;
         }
-        self.upgrade_request = Some(OpenUpgrade { reply, has_started: false, _heartbeats: heartbeats });
+        self.upgrade_request =
+            Some(OpenUpgrade { reply, has_started: false, pending: None, _heartbeats: heartbeats });
         let (is_forced, is_check) = (upgrade == Action::Force, upgrade == Action::Check);
-        // Make only one attempt, because an operator who sees a refusal does not expect a later swap.
-        self.reload.request(SwapOptions::default().forced(is_forced).check(is_check).single_attempt(true));
+        let mut options = SwapOptions::default().forced(is_forced).check(is_check).single_attempt(!waits);
+        options.is_upgrade = true;
+        self.reload.request(options);
+    }
+
+    /// Withdraws a pending request whose command has gone, because nobody would watch a later swap.
+    pub(super) async fn expire_upgrade(&mut self) -> Result<(), Fatal> {
+        let pending = self.upgrade_request.as_ref().and_then(|open| open.pending.as_ref());
+        if pending.is_none_or(|(_, asked)| asked.elapsed() < MAX_SILENCE) {
+            return Ok(());
+        }
+        // The node itself may have been too busy to read the command's repetition.
+        match self.inputs.upgrade_requests.next().now_or_never().flatten() {
+            Some(message) => self.start_upgrade(message).await,
+            None => self.withdraw_upgrade(),
+        }
+    }
+
+    fn withdraw_upgrade(&mut self) -> Result<(), Fatal> {
+        let open = self.upgrade_request.take_if(|_| has_pending_upgrade(&self.node));
+        let Some(OpenUpgrade { reply, pending: Some((text, _)), .. }) = open else { return Ok(()) };
+        self.last_outcome = Some((reply, LastSwap { outcome: "refused".to_owned(), text }));
+        self.node.log(Level::Info, "the upgrade's command no longer waits, so the node stops trying to swap");
+        let now_ns = self.node.environment().now_ns();
+        withdraw_upgrade(&mut self.node, now_ns).map_err(|trap| ("during a hot swap".to_owned(), trap))
     }
 
     /// Swaps to the version that has been compiled.
     pub(super) fn swap_to_new_version(&mut self) -> Result<(), Fatal> {
         let options = swap(&mut self.node, &self.reload)?;
         if let Some(upgrade_request) = &mut self.upgrade_request {
-            upgrade_request.has_started |= options.is_some_and(|options| options.is_single_attempt);
+            upgrade_request.has_started |= options.is_some_and(|options| options.is_upgrade);
         }
         Ok(())
     }
@@ -94,22 +149,23 @@ impl Server {
             // A request that waited during the swap can crash the new version at once. That crash is then the
             // outcome.
             let is_outcome = match &outcome {
+                Some(earlier) if earlier.outcome == "refused" => !swap.is_crash(),
                 None => !swap.is_crash(),
-                Some(earlier) => {
-                    swap.is_crash() && !matches!(earlier.outcome.as_str(), "refused" | "checked")
-                }
+                Some(earlier) => swap.is_crash() && earlier.outcome != "checked",
             };
             if is_outcome {
                 outcome = Some(swap);
             }
         }
-        if let Some(swap) = outcome
-            && let Some(upgrade_request) =
-                self.upgrade_request.take_if(|upgrade_request| upgrade_request.has_started)
-        {
-            self.last_outcome = Some((upgrade_request.reply.clone(), swap.clone()));
-            self.send_outcome(upgrade_request.reply, swap).await;
+        let open = self.upgrade_request.as_mut().filter(|open| open.has_started);
+        let Some((mut swap, open)) = outcome.zip(open) else { return };
+        let reply = open.reply.clone();
+        if has_pending_upgrade(&self.node) {
+            (open.pending, swap.outcome) = (Some((swap.text.clone(), Instant::now())), PENDING.to_owned());
+        } else {
+            (self.upgrade_request, self.last_outcome) = (None, Some((reply.clone(), swap.clone())));
         }
+        self.send_outcome(reply, swap).await;
     }
 
     pub(super) fn crashed_version(&self) -> Option<String> {

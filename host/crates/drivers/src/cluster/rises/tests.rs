@@ -1,0 +1,143 @@
+//! Watches generated upgrades of three nodes, in virtual time.
+
+use std::time::Instant;
+
+use glomers_protocol::ErrorCode;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use serde_json::json;
+
+use super::super::outcomes::ErrorReply;
+use super::super::request_types::RequestTypes;
+use super::*;
+
+/// The error of a node in a second, and its share.
+type Behaviour<'a> = &'a dyn Fn(usize, u64) -> (u32, f64);
+
+const HEALTHY: Behaviour<'_> = &|_, _| (0, 0.0);
+
+struct Cluster {
+    nodes: [RequestTypes; 3],
+    now: Instant,
+    swapped: Option<Instant>,
+    /// The requests to each node in a second.
+    rate: u64,
+    /// The second of an upgrade in which the clients stop.
+    stop: u64,
+    random: ChaCha8Rng,
+}
+
+impl Cluster {
+    fn new(seed: u64) -> Cluster {
+        let (random, rate) = (ChaCha8Rng::seed_from_u64(seed), [4, 10, 40][seed as usize % 3]);
+        Cluster {
+            nodes: Default::default(),
+            now: Instant::now(),
+            swapped: None,
+            rate,
+            stop: u64::MAX,
+            random,
+        }
+    }
+
+    fn serve(&mut self, seconds: std::ops::Range<u64>, behaviour: Behaviour<'_>) -> &mut Cluster {
+        for second in seconds {
+            for (index, node) in self.nodes.iter_mut().enumerate().filter(|_| second < self.stop) {
+                let (code, share) = behaviour(index, second);
+                let error = ErrorReply { code: ErrorCode(code), text: String::new() };
+                for _ in 0..self.rate {
+                    node.open("c1", r#"{"type":"write","msg_id":1}"#);
+                    node.close(self.now, ("c1", "1"), self.random.random_bool(share).then_some(&error));
+                }
+            }
+            self.now += Duration::from_secs(1);
+        }
+        self
+    }
+
+    fn reports(&self, with_history: bool) -> Vec<Report> {
+        let report = |(index, node): (usize, &RequestTypes)| {
+            let fields = json!({
+                "node": format!("n{index}"), "nodes": [], "plugin": "p", "version": "v", "up": 1, "server": "s",
+                "messages": [0, 0, 0], "memory": 0, "requests": node.counters(self.now, with_history),
+                "file": {"version": "v"}, "version_age_ms": self.swapped.map(|at| (self.now - at).as_millis()),
+            });
+            Report::parse(fields.to_string().as_bytes()).unwrap()
+        };
+        self.nodes.iter().enumerate().map(report).collect()
+    }
+
+    /// Watches for at least ten seconds, and returns whether a rise was found.
+    fn fails(&mut self, behaviour: Behaviour<'_>) -> bool {
+        let mut rises = Rises::new(&self.reports(true));
+        self.swapped.get_or_insert(self.now);
+        rises.restart();
+        for second in 0..60 {
+            let (time, period) =
+                (Duration::from_secs(second), if second < 10 { Period::Running } else { Period::Over });
+            rises.update(&self.serve(second..second + 1, behaviour).reports(false), time, period);
+            let is_found = !rises.found(time).is_empty();
+            if is_found || second >= 9 && !rises.is_undecided(time) {
+                return is_found;
+            }
+        }
+        panic!("the watch never ends");
+    }
+}
+
+#[test]
+fn a_rise_from_none_to_a_fifth_is_found_in_each_run_of_the_command() {
+    for seed in 0..56 {
+        let (code, share) = (
+            [0, 10, 11, 13, 14, 20, 22, 1000][seed as usize % 8],
+            [0.2, 0.2, 0.2, 0.5, 0.9][seed as usize % 5],
+        );
+        let mut cluster = Cluster::new(seed);
+        cluster.serve(0..10, HEALTHY).stop = if seed % 7 == 0 { 9 } else { u64::MAX };
+        assert!(cluster.fails(&|_, _| (code, share)), "seed {seed}");
+        assert!(cluster.fails(&|_, _| (code, share)), "seed {seed}, repeated");
+    }
+}
+
+#[test]
+fn neither_an_old_outage_nor_healthy_nodes_nor_usual_errors_hide_a_rise() {
+    for seed in 0..6 {
+        let outage = |_, second| (13, f64::from((1..100).contains(&second)));
+        assert!(Cluster::new(seed).serve(0..200, &outage).fails(&|_, _| (13, 0.2)), "seed {seed}");
+        assert!(Cluster::new(seed).serve(0..10, HEALTHY).fails(&|node, _| (14, [0.3, 0.0, 0.0][node])));
+        assert!(Cluster::new(seed).serve(0..10, &|_, _| (20, 0.3)).fails(&|_, _| (20, 1.0)), "seed {seed}");
+    }
+}
+
+#[test]
+fn contention_elections_and_a_new_leader_are_no_rise() {
+    for seed in 0..40 {
+        let (code, usual) =
+            ([11, 14, 22, 30][seed as usize % 4], [0.02, 0.1, 0.3, 0.6, 0.9][seed as usize % 5]);
+        let led_by = |leader| move |node, _| (code, if node == leader { usual / 4.0 } else { usual });
+        let election = |node, second| if second < seed % 9 { (11, 1.0) } else { led_by(1)(node, second) };
+        assert!(!Cluster::new(seed).serve(0..10, &led_by(0)).fails(&election), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_new_code_for_an_old_error_and_contention_after_a_bulk_load_are_no_rise() {
+    for seed in 0..6 {
+        assert!(!Cluster::new(seed).serve(0..20, &|_, _| (0, 0.4)).fails(&|_, _| (11, 0.4)), "seed {seed}");
+        let contention = &|_, _| (22, 0.6);
+        assert!(
+            !Cluster::new(seed).serve(0..60, HEALTHY).serve(0..2, contention).fails(contention),
+            "{seed}"
+        );
+    }
+}
+
+#[test]
+fn the_summary_has_the_counts_or_says_that_there_were_no_requests() {
+    let mut cluster = Cluster::new(0);
+    let mut rises = Rises::new(&cluster.serve(0..1, HEALTHY).reports(true));
+    assert!(rises.summary()[1].starts_with("no requests were seen"));
+    let reports = cluster.serve(0..1, &|node, _| (20, f64::from(node == 0))).reports(false);
+    rises.update(&reports, Duration::ZERO, Period::Running);
+    assert_eq!(rises.summary(), [r#""write" before: 12 ok; since: 8 ok, 4 with error 20"#]);
+}
