@@ -16,6 +16,8 @@ pub(super) enum Owner {
     Setup(usize),
     /// The client sends the requests of this worker.
     Worker(usize),
+    /// The client sends the request outside the workload that has this index.
+    Outside(usize),
 }
 
 /// A client: `c<number>` on the network.
@@ -159,12 +161,16 @@ impl Clients {
         ((1..=client.last_msg_id).contains(&msg_id) && !is_open).then(|| match client.owner {
             Owner::Init(_) => format!("`init` from {name}"),
             Owner::Setup(_) => format!("the setup request from {name}"),
-            Owner::Worker(_) => format!("request {msg_id} from {name}"),
+            Owner::Worker(_) | Owner::Outside(_) => format!("request {msg_id} from {name}"),
         })
     }
 
     pub fn get(&mut self, client: usize) -> &mut Client {
         &mut self.0[client]
+    }
+
+    pub fn is_waiting(&self, client: usize) -> bool {
+        self.0[client].waiting_for.is_some()
     }
 
     /// The client that was opened most recently for `owner`.

@@ -7,7 +7,7 @@ use glomers_protocol::interface::{DroppedReply, Origin, TrapCause};
 
 use super::disks::SimulatedDisk;
 use super::inspection::assertions::Said;
-use super::log::Log;
+use super::log::{Line, Log};
 use super::machines::Machines;
 use super::nemesis::Skew;
 use super::network::Links;
@@ -136,6 +136,14 @@ pub trait Cluster {
 
     /// Swaps a node back to its first plugin, if it runs the successor.
     fn swap_back(&mut self, _node: usize, _now_ns: u64) {}
+
+    /// Like [`Cluster::swap`], to the build with this number. A node that is down next starts with it.
+    fn swap_to(&mut self, _node: usize, _build: usize, _is_forced: bool, _now_ns: u64) {}
+
+    /// The lines that a simulated plugin has logged so far.
+    fn log(&mut self, _node: usize) -> &[Line] {
+        &[]
+    }
 
     /// Delivers a message to a node.
     fn deliver(&mut self, node: usize, now_ns: u64, message: Delivery<'_>);

@@ -72,6 +72,7 @@ use self::strategies::{MessageLoops, Strategies, Variation};
 use crate::workload::Invocation;
 
 pub use self::readiness::Aborted;
+pub use self::run::live;
 
 /// The additional checks that can fail a run which Maelstrom's checkers accept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use glomers_protocol::interface::TrapCause;
 use smol_str::SmolStr;
 
 use crate::inspection::visits::Visit;
-use crate::journal::Note;
+use crate::journal::{MessageId, Note};
 use crate::liveness::Repetition;
 use crate::rejection::Rejections;
 use crate::schedule::Decision;
@@ -63,6 +63,15 @@ pub(crate) struct Observations {
     pub cycle: Option<String>,
     /// The lines that show why servers did not start, or served nothing.
     pub server_evidence: Vec<String>,
+    pub outside_requests: Vec<OutsideRequest>,
+}
+
+/// A request that is not an operation of the workload.
+#[derive(Debug)]
+pub(crate) struct OutsideRequest {
+    pub client: usize,
+    pub request: MessageId,
+    pub reply: Option<MessageId>,
 }
 
 /// The data that searches and reports read. The fields of [`Journal`](crate::journal::Journal) with the same

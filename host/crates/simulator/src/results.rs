@@ -11,6 +11,7 @@ mod outage;
 mod protocol;
 mod replication;
 mod server;
+mod shell;
 mod swaps;
 #[cfg(test)]
 mod tests;

@@ -9,8 +9,9 @@ use glomers_protocol::{Envelope, quote};
 use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
-    DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, SwapModel, Timeouts,
-    check_swap_invariants, final_state_warnings, is_changed_by_inspection, isolate_inspection, new_node,
+    DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, SwapModel, SwapOptions,
+    Timeouts, check_swap_invariants, final_state_warnings, is_changed_by_inspection, isolate_inspection,
+    new_node,
 };
 use glomers_runtime::sandbox::shortage::Watch;
 use rand::Rng;
@@ -24,7 +25,7 @@ use super::inspection::assertions::Said;
 use super::log::{Line, Log};
 use super::nemesis::Skew;
 use super::random::{Seed, Stream};
-use super::versions::Versions;
+use super::versions::{Builds, Versions};
 
 /// The wall clock at the beginning of every run: 2000-01-01T00:00:00Z.
 const EPOCH_NS: u64 = 946_684_800 * 1_000_000_000;
@@ -132,6 +133,7 @@ pub struct SimulatedCluster<'p> {
     initial: Vec<Option<&'p Plugin>>,
     /// The plugin that an upgrade installs.
     upgrade: Option<&'p Plugin>,
+    builds: Builds,
     setup: Setup,
     swap_model: SwapModel,
     /// The shared wall clock. It is `None` in the oldest run model, where all nodes read equal times.
@@ -162,6 +164,12 @@ struct Slot {
     is_returning: bool,
     /// Whether the node starts with the upgraded plugin.
     is_upgraded: bool,
+    /// The number of the build that the node runs and restarts with, or 0 for its first plugin.
+    build: usize,
+    /// The build of the latest `swap-to`.
+    requested_build: usize,
+    /// The build that a rollback restores.
+    previous_build: usize,
     /// The outcome of a swap that has not been reported yet.
     swap: Option<Result<String, String>>,
     /// The running version's crash count at the time when the node last became degraded.
@@ -222,7 +230,7 @@ pub fn set_swap_model(cluster: &mut SimulatedCluster<'_>, model: SwapModel) {
 /// Applies a test's run model, the versioned rules of the simulation. A new cluster uses the oldest model.
 pub fn set_run_model(cluster: &mut SimulatedCluster<'_>, test: &Test) {
     let model = test.variation.model;
-    let inspects = test.inspection.looks() || !test.liveness.invariants.is_empty();
+    let inspects = test.inspection.looks() || !test.liveness.invariants.is_empty() || test.variation.is_shell;
     cluster.wall_clock = model.has_distinct_clocks().then(WallClock::default);
     cluster.isolates_inspection = inspects && model.isolates_inspection();
 }
@@ -237,6 +245,7 @@ impl<'p> SimulatedCluster<'p> {
             successor: None,
             initial: Vec::new(),
             upgrade: None,
+            builds: Builds::default(),
             setup,
             swap_model: SwapModel::Unverified,
             wall_clock: None,
@@ -258,6 +267,7 @@ impl<'p> SimulatedCluster<'p> {
         let initial = names.iter().map(|name| versions.initial_of(name)).collect();
         SimulatedCluster {
             initial,
+            builds: versions.builds.clone(),
             upgrade: versions.upgrade.as_ref().map(|version| &version.plugin),
             ..self
         }
@@ -287,14 +297,15 @@ impl<'p> SimulatedCluster<'p> {
             slot.death = Some(death(trap));
             slot.trap_cause = running.trap_cause();
         }
-        let is_checked =
-            self.successor.is_some() && self.swap_model == SwapModel::CURRENT && slot.death.is_none();
+        let has_swaps = self.successor.is_some() || slot.requested_build > 0;
+        let is_checked = has_swaps && self.swap_model == SwapModel::CURRENT && slot.death.is_none();
         let violated = is_checked.then(|| check_swap_invariants(running)).and_then(Result::err);
         running.environment().update(&mut self.wall_clock);
         while let Some(event) = running.take_swap_event() {
             let direction = if slot.is_returning { "on the way back to the first plugin, " } else { "" };
             match event {
                 SwapEvent::Swapped { text, warning, .. } => {
+                    (slot.previous_build, slot.build) = (slot.build, slot.requested_build);
                     (slot.runs_successor, slot.swap) =
                         (!slot.is_returning, Some(Ok(direction.to_owned() + &text)));
                     self.swap_incidents.extend(warning.map(|text| (node, SwapIncident::Unverified(text))));
@@ -302,6 +313,7 @@ impl<'p> SimulatedCluster<'p> {
                 SwapEvent::Refused(reason) => slot.swap = Some(Err(direction.to_owned() + &reason)),
                 SwapEvent::RolledBack { trap, cause, .. } => {
                     slot.runs_successor = slot.is_returning;
+                    slot.build = slot.previous_build;
                     self.swap_incidents.push((node, SwapIncident::RolledBack(death(trap), cause)));
                     self.busy.push(node);
                 }
@@ -314,7 +326,9 @@ impl<'p> SimulatedCluster<'p> {
                 _ => {}
             }
         }
-        let keeps_crashing = running.degradation().is_some()
+        // After a `swap-to`, the run continues, because a corrected build may follow.
+        let keeps_crashing = slot.build == 0
+            && running.degradation().is_some()
             && running.crash_count() >= slot.crashes_at_degradation + MAX_FURTHER_CRASHES;
         let is_quiet = running.outbox().is_empty() && running.environment().has_no_output();
         if let Some(invariant) = violated {
@@ -372,7 +386,8 @@ impl Cluster for SimulatedCluster<'_> {
         slot.starts += 1;
         slot.death = None;
         slot.trap_cause = None;
-        let plugin = self.successor.filter(|_| slot.runs_successor).unwrap_or(first);
+        let build = self.builds.get(slot.build);
+        let plugin = build.as_ref().or(self.successor.filter(|_| slot.runs_successor)).unwrap_or(first);
         let needs_recording = self.isolates_inspection && is_changed_by_inspection(plugin);
         let protection =
             if needs_recording { Protection::Replay } else { self.swap_model.simulated_protection() };
@@ -438,6 +453,21 @@ impl Cluster for SimulatedCluster<'_> {
             let first = self.first_plugin(node);
             self.event(node, now_ns, |running| running.swap(now_ns, first, Otherwise::Refuse));
         }
+    }
+
+    fn swap_to(&mut self, node: usize, build: usize, is_forced: bool, now_ns: u64) {
+        let (Some(plugin), slot) = (self.builds.get(build), &mut self.nodes[node]) else { return };
+        slot.requested_build = build;
+        if slot.node.is_none() {
+            slot.build = build;
+        }
+        let (otherwise, options) = (self.setup.otherwise, SwapOptions::default().forced(is_forced));
+        self.event(node, now_ns, |running| running.swap_with(now_ns, &plugin, otherwise, options));
+    }
+
+    fn log(&mut self, node: usize) -> &[Line] {
+        let slot = &mut self.nodes[node];
+        &slot.node.as_mut().map_or(&slot.log, |running| &running.environment().log).lines
     }
 
     fn deliver(&mut self, node: usize, now_ns: u64, message: Delivery<'_>) {
@@ -547,9 +577,8 @@ impl Cluster for SimulatedCluster<'_> {
     }
 
     fn written(&mut self, node: usize) -> Written {
-        let slot = &mut self.nodes[node];
-        let log = slot.node.as_mut().map_or(&slot.log, |running| &running.environment().log);
-        let last = &log.lines[log.lines.len().saturating_sub(TAIL)..];
+        let lines = self.log(node);
+        let last = &lines[lines.len().saturating_sub(TAIL)..];
         let tail = last.iter().map(|line| format!("log: {}", quote(&line.to_string()))).collect();
         Written { pipe: None, tail }
     }

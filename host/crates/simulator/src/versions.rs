@@ -1,6 +1,7 @@
 //! Clusters whose nodes run different versions of a plugin.
 
 use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use glomers_runtime::guest::Plugin;
 
@@ -35,7 +36,48 @@ pub struct Versions {
     pub initial: Vec<(String, Version)>,
     /// The plugin that an upgrade installs.
     pub upgrade: Option<Version>,
+    pub(crate) builds: Builds,
 }
+
+/// The plugins that `swap-to` entries refer to. Clones share the list, so it can grow during a live run.
+#[derive(Clone, Debug, Default)]
+pub struct Builds(Arc<Mutex<Vec<Version>>>);
+
+impl Builds {
+    /// The builds of a run. This is not a method of [`Versions`], which is released API.
+    pub fn of(versions: &Versions) -> &Builds {
+        &versions.builds
+    }
+
+    /// Appends a build, and returns its number.
+    pub fn push(&self, version: Version) -> usize {
+        let mut list = self.lock();
+        list.push(version);
+        list.len()
+    }
+
+    /// The build with this number, counted from 1.
+    pub fn get(&self, number: usize) -> Option<Plugin> {
+        Some(self.lock().get(number.checked_sub(1)?)?.plugin.clone())
+    }
+
+    /// All builds, in order.
+    pub fn to_vec(&self) -> Vec<Version> {
+        self.lock().clone()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<Version>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl PartialEq for Builds {
+    fn eq(&self, other: &Builds) -> bool {
+        self.to_vec() == other.to_vec()
+    }
+}
+
+impl Eq for Builds {}
 
 impl Versions {
     /// The plugin that a node starts with, unless that is the main one.

@@ -3,7 +3,9 @@
 //! operator action may have.
 
 use super::Action;
-use crate::nemesis::{Backup, Fault, FaultAction, Outage, SWAP_BACK, Targets, describe_named};
+use crate::nemesis::{
+    Backup, Fault, FaultAction, Outage, REQUEST, SWAP_BACK, SWAP_TO, SwapOrder, Targets, describe_named,
+};
 
 /// The name prefix of encoded faults. No operator action can have it, because
 /// [`check_name`](crate::operator::check_name) rejects the colon.
@@ -31,6 +33,8 @@ pub(super) fn encode(action: &FaultAction) -> Action {
         FaultAction::FailServices(_, Outage::Total(failure)) => format!(":{}", failure.as_str()),
         FaultAction::FailServices(_, Outage::Partial(probability)) => format!(":{probability}"),
         FaultAction::Restore(_, Backup { age_ms, stagger_ms }) => format!(":{age_ms}:{stagger_ms}"),
+        FaultAction::SwapTo(_, SwapOrder { build, is_forced }) => format!(":{build}:{is_forced}"),
+        FaultAction::Request(_, body) => format!(":{body}"),
         _ => String::new(),
     };
     Action::Operator(format!("{RESERVED}{}{parameters}", action.f()), targets)
@@ -40,7 +44,7 @@ pub(super) fn encode(action: &FaultAction) -> Action {
 pub(super) fn decode(name: &str, targets: &Targets) -> Option<FaultAction> {
     let name = name.strip_prefix(RESERVED)?;
     if let Some((name, parameters)) = name.split_once(':') {
-        return with_parameters(describe_named(name)?.fault, parameters, targets.clone());
+        return with_parameters(name, parameters, targets.clone());
     }
     match describe_named(name) {
         Some(row) => row.start_on(targets.clone()),
@@ -49,8 +53,16 @@ pub(super) fn decode(name: &str, targets: &Targets) -> Option<FaultAction> {
     }
 }
 
-fn with_parameters(fault: Fault, parameters: &str, targets: Targets) -> Option<FaultAction> {
-    match fault {
+fn with_parameters(name: &str, parameters: &str, targets: Targets) -> Option<FaultAction> {
+    if name == REQUEST {
+        return Some(FaultAction::Request(targets, parameters.to_owned()));
+    }
+    if name == SWAP_TO {
+        let (build, is_forced) = parameters.split_once(':')?;
+        let order = SwapOrder { build: build.parse().ok()?, is_forced: is_forced.parse().ok()? };
+        return Some(FaultAction::SwapTo(targets, order));
+    }
+    match describe_named(name)?.fault {
         Fault::Service => {
             let outage =
                 parameters.parse().map(Outage::Partial).or_else(|_| parameters.parse().map(Outage::Total));

@@ -74,6 +74,8 @@ impl FaultAction {
             | FaultAction::DamageFile(..)
             | FaultAction::Reset(_)
             | FaultAction::SwapBack(_)
+            | FaultAction::SwapTo(..)
+            | FaultAction::Request(..)
             | FaultAction::FailServices(..)
             | FaultAction::HealServices
             | FaultAction::Restore(..)

@@ -185,6 +185,11 @@ impl Decisions {
         (self.noted, self.script.map(Script::into_unused).unwrap_or_default())
     }
 
+    /// The decisions so far, except operations and faults.
+    pub(crate) fn noted(&self) -> &[Decision] {
+        &self.noted
+    }
+
     /// The recorded delivery decisions of the message that was just sent. Appends an entry for it if there is
     /// none.
     fn noted_fate(&mut self, name: MessageName) -> &mut MessageFate {

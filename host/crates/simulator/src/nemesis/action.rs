@@ -14,6 +14,12 @@ use crate::random::Probability;
 /// The name of [`FaultAction::SwapBack`] in histories and schedules.
 pub(crate) const SWAP_BACK: &str = "swap-back";
 
+/// The name of [`FaultAction::SwapTo`].
+pub(crate) const SWAP_TO: &str = "swap-to";
+
+/// The name of [`FaultAction::Request`].
+pub(crate) const REQUEST: &str = "request";
+
 /// A fault that begins or ends. Nodes are indices in the cluster's list.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FaultAction {
@@ -92,6 +98,19 @@ pub enum FaultAction {
     HealServices,
     /// These nodes die, and older copies replace their disks.
     Restore(Targets, Backup),
+    /// These nodes swap to one of the run's builds. A node that has crashed restarts with it.
+    SwapTo(Targets, SwapOrder),
+    /// A client outside the workload sends this body, an object without `msg_id`, to each of these nodes.
+    Request(Targets, String),
+}
+
+/// The parameters of [`FaultAction::SwapTo`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SwapOrder {
+    /// The number of the build, counted from 1.
+    pub build: usize,
+    /// Whether the swap may abandon work, and lose the state that a refusal has named.
+    pub is_forced: bool,
 }
 
 /// A way to damage a file.
@@ -142,6 +161,8 @@ impl FaultAction {
             FaultAction::Swap(_) => "swap",
             FaultAction::FinishSwap => "finish-swap",
             FaultAction::SwapBack(_) => SWAP_BACK,
+            FaultAction::SwapTo(..) => SWAP_TO,
+            FaultAction::Request(..) => REQUEST,
             FaultAction::KillProcess(_) => Fault::KillProcess.as_str(),
             FaultAction::DamageFile(_, damage) => damage.fault().as_str(),
             FaultAction::Reset(_) => Fault::Reset.as_str(),
@@ -187,6 +208,7 @@ impl FaultAction {
             FaultAction::StartSlow(_) | FaultAction::StopSlow => Fault::Slow,
             FaultAction::StartSkew(_) | FaultAction::StopSkew => Fault::Skew,
             FaultAction::Swap(_) | FaultAction::FinishSwap | FaultAction::SwapBack(_) => return None,
+            FaultAction::SwapTo(..) | FaultAction::Request(..) => return None,
             FaultAction::KillProcess(_) => Fault::KillProcess,
             FaultAction::DamageFile(_, damage) => damage.fault(),
             FaultAction::Reset(_) | FaultAction::StopReset => Fault::Reset,
@@ -258,6 +280,8 @@ impl FaultAction {
             | FaultAction::Upgrade(targets)
             | FaultAction::Rollback(targets)
             | FaultAction::SwapBack(targets)
+            | FaultAction::SwapTo(targets, _)
+            | FaultAction::Request(targets, _)
             | FaultAction::KillProcess(targets)
             | FaultAction::DamageFile(targets, _)
             | FaultAction::Reset(targets)
@@ -289,6 +313,8 @@ impl FaultAction {
             FaultAction::Upgrade(_) => FaultAction::Upgrade(targets),
             FaultAction::Rollback(_) => FaultAction::Rollback(targets),
             FaultAction::SwapBack(_) => FaultAction::SwapBack(targets),
+            FaultAction::SwapTo(_, order) => FaultAction::SwapTo(targets, *order),
+            FaultAction::Request(_, body) => FaultAction::Request(targets, body.clone()),
             other => other.clone(),
         }
     }
@@ -350,6 +376,8 @@ impl FaultAction {
             FaultAction::Swap(node) => each(&[*node], "swapping"),
             FaultAction::FinishSwap => each(&all, "swapping"),
             FaultAction::SwapBack(targets) => each(&targets.nodes, "swapping-back"),
+            FaultAction::SwapTo(targets, order) => each(&targets.nodes, &format!("build {}", order.build)),
+            FaultAction::Request(targets, body) => each(&targets.nodes, body),
             FaultAction::KillProcess(targets)
             | FaultAction::DamageFile(targets, _)
             | FaultAction::Reset(targets) => each(&targets.nodes, self.f()),

@@ -20,8 +20,8 @@ use super::network::Partition;
 use super::random::{Probability, Seed, Stream, uniform};
 
 pub use crate::compat::{Action, Episode};
-pub(crate) use action::SWAP_BACK;
-pub use action::{FaultAction, FileDamage};
+pub use action::{FaultAction, FileDamage, SwapOrder};
+pub(crate) use action::{REQUEST, SWAP_BACK, SWAP_TO};
 pub use backup::Backup;
 pub(crate) use description::Start;
 pub use description::{Command, Description, Phrases, Requirement, Storage};

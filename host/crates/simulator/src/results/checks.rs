@@ -8,7 +8,7 @@ use glomers_checker::history::History;
 use super::nodes::offence_findings;
 use super::{
     Assertions, Exceptions, Invariants, Nodes, Perf, Results, doubt, fault_coverage, outage, protocol,
-    server, swaps, watched,
+    server, shell, swaps, watched,
 };
 use crate::liveness::{self, LivenessResult, timed_out_final_reads};
 use crate::workload::monitor::Watched;
@@ -46,6 +46,7 @@ pub(super) fn check(test: &Test, workload: &dyn Workload, run: &Run) -> Results 
         .chain(no_swap)
         .chain(results.liveness.iter().flat_map(|liveness| liveness.unjudged.clone()))
         .collect();
+    shell::qualify(&mut results, test, run);
     results
 }
 
@@ -206,6 +207,9 @@ fn check_workload(test: &Test, workload: &dyn Workload, run: &Run) -> Checked {
         let checks_replies = is_complete && test.checks_ignored_replies();
         let check = || if checks_replies { workload.check_ignored_replies(history) } else { Vec::new() };
         workload::apply_strict_checks(&mut checked, check);
+    }
+    if let Some(doubt) = shell::outside_influence(test, run) {
+        checked.withdraw(|finding| (!finding.kind.is_mere_unavailability()).then(|| doubt.clone()));
     }
     checked
 }

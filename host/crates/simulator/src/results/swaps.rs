@@ -9,7 +9,7 @@ use crate::{Run, Test};
 
 /// Why the run has no verdict, if it tests a swap and none succeeded.
 pub(super) fn none_succeeded(test: &Test, run: &Run) -> Option<Finding> {
-    if run.aborted.is_some() || run.swaps.iter().any(|swap| swap.outcome.is_ok()) {
+    if test.variation.is_shell || run.aborted.is_some() || run.swaps.iter().any(|swap| swap.outcome.is_ok()) {
         return None;
     }
     // A schedule, or a run of a hunt, can leave out swaps on purpose.

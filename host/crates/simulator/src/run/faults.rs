@@ -5,7 +5,7 @@ use glomers_checker::history::{Kind, Op, Process, Value};
 use super::{Life, Loop};
 use crate::disks::SimulatedDisk;
 use crate::inspection::turns::Cause;
-use crate::nemesis::FaultAction;
+use crate::nemesis::{FaultAction, SwapOrder};
 use crate::network::{DropReason, Links};
 
 impl Loop<'_> {
@@ -75,6 +75,12 @@ impl Loop<'_> {
             FaultAction::Swap(node) => self.swap(node, true),
             FaultAction::FinishSwap => everyone.for_each(|node| self.swap(node, false)),
             FaultAction::SwapBack(targets) => targets.nodes.iter().for_each(|&node| self.swap_back(node)),
+            FaultAction::SwapTo(targets, order) => {
+                targets.nodes.iter().for_each(|&node| self.swap_to(node, order))
+            }
+            FaultAction::Request(targets, body) => {
+                targets.nodes.iter().for_each(|&node| self.request_outside_workload(node, &body))
+            }
             FaultAction::KillProcess(targets) => targets.nodes.iter().for_each(|&node| {
                 self.kill_process(node);
                 self.collect_outputs(Cause::End);
@@ -180,6 +186,7 @@ impl Loop<'_> {
         if is_swap_due {
             self.swap(node, true);
         }
+        self.request_ordered_swap(node);
         self.run_node(node);
     }
 
@@ -201,6 +208,30 @@ impl Loop<'_> {
         let state = &self.nodes.all[node];
         if state.life == Life::Up && state.is_ready && state.open_swap.is_none() {
             self.turn(node, Cause::Swap, |cluster, world| cluster.swap_back(node, world.now_ns));
+        }
+    }
+
+    /// Like [`Self::swap`], to one of the run's builds. A crashed node restarts with that build on its disk.
+    fn swap_to(&mut self, node: usize, order: SwapOrder) {
+        if self.nodes.all[node].life != Life::Dead {
+            self.nodes.all[node].swap_order = Some(order);
+            return self.request_ordered_swap(node);
+        }
+        self.end_incarnation(node, |this| this.on_disk(node, SimulatedDisk::abandon_syncs));
+        self.nodes.all[node].swap_order = None;
+        self.nodes.cluster.swap_to(node, order.build, order.is_forced, self.world.now_ns);
+        self.start_node(node);
+    }
+
+    /// Passes a pending `swap-to` to its node, if the node is running.
+    pub(super) fn request_ordered_swap(&mut self, node: usize) {
+        let state = &self.nodes.all[node];
+        if let Some(SwapOrder { build, is_forced }) =
+            state.swap_order.filter(|_| state.is_up() && state.is_ready)
+        {
+            self.turn(node, Cause::Swap, |cluster, world| {
+                cluster.swap_to(node, build, is_forced, world.now_ns)
+            });
         }
     }
 

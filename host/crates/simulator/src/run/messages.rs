@@ -46,7 +46,7 @@ impl Loop<'_> {
                 incidents.offences.note_quoting(&names[node], world.now_ns, kind, said);
             }
             Output::Swap(outcome) => {
-                all[node].open_swap = None;
+                (all[node].open_swap, all[node].swap_order) = (None, None);
                 incidents.swapped(&names[node], world.now_ns, outcome);
             }
             Output::Assertion(assertion) => said.push((node, assertion)),

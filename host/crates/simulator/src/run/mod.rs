@@ -9,6 +9,7 @@ mod faults;
 mod incidents;
 mod inside;
 mod lacking;
+pub mod live;
 mod lives;
 mod loops;
 mod machines;
@@ -334,8 +335,7 @@ impl<'t> Loop<'t> {
         }
     }
 
-    /// Runs the main phase, then waits for the operations that are still in flight.
-    fn load(&mut self) {
+    fn begin_load(&mut self) {
         self.phase = Phase::Load;
         self.world.begin_load(self.test);
         self.record_disks();
@@ -345,6 +345,11 @@ impl<'t> Loop<'t> {
         for node in (0..self.nodes.len()).filter(|_| self.test.variation.starts_timers) {
             self.turn(node, Cause::Timer, |cluster, world| cluster.start_timers(node, world.now_ns));
         }
+    }
+
+    /// Runs the main phase, then waits for the operations that are still in flight.
+    fn load(&mut self) {
+        self.begin_load();
         if let Some(after_ns) = self.world.decisions.fork_ns() {
             self.world.plan_first(0, after_ns, Event::Fork);
         }

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use super::Sync;
 use crate::cluster::Cluster;
 use crate::journal::MessageId;
+use crate::nemesis::SwapOrder;
 
 /// The nodes of a run, indexed by their position in the cluster.
 pub(super) struct Nodes<'t> {
@@ -77,6 +78,8 @@ pub(super) struct Node {
     /// Set while a requested swap is pending. The flag says whether to swap even a node that already runs the
     /// successor.
     pub open_swap: Option<bool>,
+    /// The `swap-to` that has no outcome yet.
+    pub swap_order: Option<SwapOrder>,
     /// Whether a fault is slowing down the node's disk syncs.
     pub has_slow_disk: bool,
     /// The time of the node's earliest scheduled alarm.
@@ -101,9 +104,17 @@ impl Node {
     /// damage, and its pending swap are kept.
     pub fn enter(&mut self, life: Life, now_ns: u64) {
         let answers = Answers { last_ns: self.answers.last_ns, ..Answers::default() };
-        let Node { has_slow_disk, open_swap, damages, .. } = *self;
-        *self =
-            Node { life, began_ns: now_ns, answers, has_slow_disk, open_swap, damages, ..Node::default() };
+        let Node { has_slow_disk, open_swap, swap_order, damages, .. } = *self;
+        *self = Node {
+            life,
+            began_ns: now_ns,
+            answers,
+            has_slow_disk,
+            open_swap,
+            swap_order,
+            damages,
+            ..Node::default()
+        };
     }
 
     /// Whether the node has run without a pause or a restart since `time_ns`.

@@ -10,7 +10,9 @@ use crate::clients::{self, Outcome, Owner, Stray};
 use crate::journal::MessageId;
 use crate::network::DropReason;
 use crate::offence::Kind as Offending;
+use crate::outcome::OutsideRequest;
 use crate::readiness::{self, Asked, Failure, Request};
+use crate::workload::RPC_TIMEOUT_NS;
 
 const MAX_REPEATED_SETUPS: u32 = 4;
 
@@ -22,7 +24,7 @@ impl Loop<'_> {
     pub(super) fn request(&mut self, client: usize, node: usize, body: &str, timeout_ns: u64) {
         let operation = match self.clients.get(client).owner {
             Owner::Worker(worker) => self.operations.of(worker),
-            Owner::Init(_) | Owner::Setup(_) => None,
+            Owner::Init(_) | Owner::Setup(_) | Owner::Outside(_) => None,
         };
         let msg_id = self.clients.get(client).ask(operation);
         let comma = if body == "{}" { "" } else { "," };
@@ -32,6 +34,14 @@ impl Loop<'_> {
         self.operations.exchange(message, operation);
         let since_ns = self.world.now_ns;
         self.world.plan_after(timeout_ns, Event::Timeout { client, msg_id, since_ns });
+    }
+
+    /// Sends a request that is not an operation of the workload, from a new client.
+    pub(super) fn request_outside_workload(&mut self, node: usize, body: &str) {
+        let requests = &mut self.world.observed.outside_requests;
+        let client = self.clients.open(Owner::Outside(requests.len()));
+        requests.push(OutsideRequest { client, request: self.world.journal.messages().end, reply: None });
+        self.request(client, node, body, RPC_TIMEOUT_NS);
     }
 
     /// Delivers a message to a client. Only the reply to its pending request completes that request (spec
@@ -65,6 +75,11 @@ impl Loop<'_> {
             Ok(()) => match owner {
                 Owner::Init(node) => self.initialised(client, node, &body),
                 Owner::Setup(node) => self.set_up(client, node, &body),
+                Owner::Outside(index) => {
+                    if let Some(request) = self.world.observed.outside_requests.get_mut(index) {
+                        request.reply = Some(message);
+                    }
+                }
                 Owner::Worker(worker) => {
                     let operation = self.operations.of(worker);
                     self.operations.exchange(message, operation);
@@ -92,6 +107,7 @@ impl Loop<'_> {
         }
         match owner {
             Owner::Worker(worker) => rejections.unread_operations.extend(self.operations.of(worker)),
+            Owner::Outside(_) => {}
             Owner::Init(_) | Owner::Setup(_) => {
                 rejections.has_unread_setup |= self.phase == Phase::Preparation
             }
@@ -143,6 +159,7 @@ impl Loop<'_> {
             if let Some(again) = self.nodes.all[node].open_swap {
                 self.swap(node, again);
             }
+            self.request_ordered_swap(node);
             return;
         }
         let details = self.nodes.cluster.written(node).tail;
@@ -191,7 +208,7 @@ impl Loop<'_> {
                 self.complete(worker, Outcome::timeout(self.operations.workload.clients(), is_idempotent));
             }
             Owner::Init(node) if self.phase != Phase::Preparation => self.report_init_timeout(node, client),
-            Owner::Init(_) | Owner::Setup(_) => {}
+            Owner::Init(_) | Owner::Setup(_) | Owner::Outside(_) => {}
         }
     }
 

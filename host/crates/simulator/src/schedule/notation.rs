@@ -31,7 +31,10 @@ pub struct Names<'a> {
 /// The key that identifies each kind of entry, with the other keys that this kind allows.
 const KINDS: [(&str, &str); 9] = [
     ("f", "at worker node value seek-to-beginning"),
-    ("fault", "at until kind nodes isolated cut probability clocks key failure age-ms stagger-ms"),
+    (
+        "fault",
+        "at until kind nodes isolated cut probability clocks key failure age-ms stagger-ms build force body",
+    ),
     ("action", "at node"),
     ("message", "nth lost latency-ms again-ms versions-back replicas failure"),
     ("start", "after-ms"),
@@ -105,6 +108,13 @@ struct Written {
     age_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     stagger_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    build: Option<usize>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    force: bool,
+    /// The body of a `request`. It is a string, so that its spelling survives.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    body: Option<String>,
 
     #[serde(skip_serializing_if = "Option::is_none")]
     message: Option<String>,

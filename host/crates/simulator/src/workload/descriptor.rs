@@ -3,7 +3,7 @@
 
 use super::awkward::Layout;
 use super::probes::Probes;
-use super::{BUILT_IN, Options, Workload};
+use super::{BUILT_IN, Options, Workload, none};
 
 /// Creates an instance of a workload, or explains why it cannot run with these options.
 type Constructor = fn(&Options) -> Result<Box<dyn Workload>, String>;
@@ -56,7 +56,7 @@ impl Descriptor {
 
     /// The built-in workload of this name.
     pub fn named(name: &str) -> Option<&'static Descriptor> {
-        BUILT_IN.iter().copied().find(|descriptor| descriptor.name == name)
+        BUILT_IN.iter().copied().chain([&none::DESCRIPTOR]).find(|descriptor| descriptor.name == name)
     }
 
     /// The names of all built-in workloads.

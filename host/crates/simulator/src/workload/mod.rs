@@ -20,6 +20,7 @@ mod g_set;
 mod kafka;
 mod lin_kv;
 pub mod monitor;
+pub mod none;
 mod operation;
 mod options;
 pub(crate) mod probes;
@@ -32,6 +33,7 @@ mod topology;
 mod txn;
 mod txn_list_append;
 mod txn_rw_register;
+pub mod typed;
 mod unique_ids;
 
 use glomers_checker::checker::availability::{self, Availability, AvailabilityResult};

@@ -2,12 +2,14 @@
 
 use super::{Clock, Names, Written, moment_ns};
 use crate::nemesis::{
-    Backup, Fault, FaultAction, FaultEpisode, Outage, SWAP_BACK, Share, Skew, Start, Targets, describe,
+    Backup, Fault, FaultAction, FaultEpisode, Outage, REQUEST, SWAP_BACK, SWAP_TO, Share, Skew, Start,
+    SwapOrder, Targets, describe,
 };
 use crate::network::{Links, Partition};
 use crate::operator;
 use crate::random::Probability;
 use crate::schedule::Entry;
+use crate::workload::typed;
 
 /// Rejects keys that belong to another kind of fault, and would otherwise be silently ignored.
 fn check_parts(written: &Written) -> Result<(), String> {
@@ -22,6 +24,8 @@ fn check_parts(written: &Written) -> Result<(), String> {
         "service" => &["until", "kind", "nodes", "probability"],
         "restore" => &["until", "kind", "nodes", "age-ms", "stagger-ms"],
         "swap" | SWAP_BACK | "upgrade" | "rollback" => &["nodes"],
+        SWAP_TO => &["nodes", "build", "force"],
+        REQUEST => &["nodes", "body"],
         _ => &["until", "kind", "nodes"],
     };
     let given_keys = [
@@ -36,6 +40,9 @@ fn check_parts(written: &Written) -> Result<(), String> {
         ("failure", written.failure.is_some()),
         ("age-ms", written.age_ms.is_some()),
         ("stagger-ms", written.stagger_ms.is_some()),
+        ("build", written.build.is_some()),
+        ("force", written.force),
+        ("body", written.body.is_some()),
     ];
     match given_keys.into_iter().find(|(part, is_given)| *is_given && !own.contains(part)) {
         Some((unexpected, _)) => Err(format!(
@@ -60,6 +67,10 @@ fn parameters(action: &FaultAction) -> Written {
         FaultAction::Restore(_, Backup { age_ms, stagger_ms }) => {
             (written.age_ms, written.stagger_ms) = (Some(age_ms), (stagger_ms > 0).then_some(stagger_ms));
         }
+        FaultAction::SwapTo(_, order) => {
+            (written.build, written.force) = (Some(order.build), order.is_forced)
+        }
+        FaultAction::Request(_, ref body) => written.body = Some(body.clone()),
         _ => {}
     }
     written
@@ -107,6 +118,14 @@ impl Names<'_> {
                 FaultAction::StartPartition(kind.transpose()?, self.cut(written)?)
             }
             SWAP_BACK => FaultAction::SwapBack(targets()?),
+            SWAP_TO => {
+                let build = written.build.ok_or("`build` is missing; it counts the --build flags from 1")?;
+                FaultAction::SwapTo(targets()?, SwapOrder { build, is_forced: written.force })
+            }
+            REQUEST => FaultAction::Request(
+                targets()?,
+                typed::body(written.body.as_deref().ok_or("`body` is missing")?)?,
+            ),
             "upgrade" => FaultAction::Upgrade(targets()?),
             "rollback" => FaultAction::Rollback(targets()?),
             "corrupt" => FaultAction::Corrupt(targets()?, written.key.unwrap_or_default()),

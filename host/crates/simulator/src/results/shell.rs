@@ -1,0 +1,63 @@
+//! Adapts the verdict to a run whose requests a user has typed. They may be few, and outside the workload.
+
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Valid};
+use glomers_protocol::{ErrorCode, json, quote};
+
+use super::Results;
+use super::checks::MIN_TRIES;
+use crate::outcome::OutsideRequest;
+use crate::workload::{none, typed};
+use crate::{Run, Test};
+
+/// Describes the first request outside the workload that may have changed a node's state.
+pub(super) fn outside_influence(test: &Test, run: &Run) -> Option<String> {
+    let journal = &run.journal;
+    let is_rejection = |reply| {
+        let code =
+            json::field(&journal.body(reply), "code").and_then(|code| code.parse().ok()).map(ErrorCode);
+        journal.kind(reply) == "error"
+            && matches!(code, Some(ErrorCode::NOT_SUPPORTED | ErrorCode::MALFORMED_REQUEST))
+    };
+    let may_have_effect = |it: &&OutsideRequest| {
+        !it.reply.is_some_and(is_rejection) && !typed::is_unchecked_read(test, &journal.kind(it.request))
+    };
+    let request = run.observed().outside_requests.iter().find(may_have_effect)?.request;
+    let (kind, node) = (quote(&journal.kind(request)), journal.dest(request));
+    Some(format!("a `{kind}` request to {node} is not in the history, and may explain that"))
+}
+
+/// Withdraws the violations that the user's choice of requests can explain. A crash always counts.
+pub(super) fn qualify(results: &mut Results, test: &Test, run: &Run) {
+    if !test.variation.is_shell || !run.crashes.is_empty() {
+        return;
+    }
+    if results.valid != Valid::True && lacks_only_successes(results, run) {
+        let first = results.violations.iter().chain(&results.unjudged).next();
+        results.doubt =
+            Some(first.map_or("nothing was checked", |it| it.text.trim_end_matches('.')).to_owned());
+        (results.valid, results.violations, results.unjudged) = (Valid::True, Vec::new(), Vec::new());
+    }
+    let is_checked = results.valid == Valid::False && test.workload.name() != none::NAME;
+    if let Some(doubt) = outside_influence(test, run).filter(|_| is_checked) {
+        let withdrawn = |it: Finding| Finding { text: format!("{}; but {doubt}", it.text), ..it };
+        results.unjudged.extend(results.violations.drain(..).map(withdrawn));
+        results.valid = Valid::Unknown;
+    }
+}
+
+/// Whether the only problem is that too few operations succeeded, and correct nodes could have done the same.
+fn lacks_only_successes(results: &Results, run: &Run) -> bool {
+    let Results { violations, unjudged, errors, stats, exceptions, .. } = results;
+    let is_mere = |it: &Finding| it.kind.is_mere_unavailability() && it.kind != Anomaly::NotAvailable;
+    let are_few = stats.by_f.values().all(|counts| counts.ok_count > 0 || counts.count < MIN_TRIES);
+    // A node may reject a typed value as malformed, which `is_merely_undone` does not excuse.
+    let are_typos = are_few
+        && violations.iter().chain(unjudged).all(is_mere)
+        && exceptions.exceptions.is_empty()
+        && !errors.have_any(&[ErrorCode::CRASH]);
+    let has_faults = run.faults.iter().any(|fault| fault.to_ns != Some(fault.from_ns));
+    let is_plausible = results.shows_some_sense()
+        || (are_few || has_faults) && !errors.have_any(&[ErrorCode::NOT_SUPPORTED]);
+    (results.is_merely_undone() || are_typos) && is_plausible
+}
