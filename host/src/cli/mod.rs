@@ -43,6 +43,7 @@ mod report;
 mod runs;
 #[cfg_attr(not(unix), path = "elsewhere/command.rs")]
 mod serve;
+mod shell;
 mod shrink;
 mod status;
 mod terminal;
@@ -99,6 +100,7 @@ enum Command {
     Report(report::Arguments),
     Runs(runs::Arguments),
     Serve(Box<serve::Arguments>),
+    Shell(Box<shell::Arguments>),
     Shrink(shrink::Arguments),
     Test(Box<host_test::Arguments>),
     Toolchains(toolchains::Arguments),
@@ -136,7 +138,8 @@ pub fn main() -> ExitCode {
 fn usage(mut error: clap::Error) -> ExitCode {
     // Clap exits with 2 on bad arguments, but Maelstrom uses 2 for an unknown verdict. These commands follow
     // Maelstrom, so they need another status.
-    const LIKE_MAELSTROM: [&str; 7] = ["test", "check", "challenges", "hunt", "shrink", "why", "report"];
+    const LIKE_MAELSTROM: [&str; 8] =
+        ["test", "shell", "check", "challenges", "hunt", "shrink", "why", "report"];
     let words = command_line::own_words();
     if words.is_empty() && error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
         node::advice_without_arguments()
@@ -181,6 +184,7 @@ fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Some(Command::Report(report)) => Ok(report::run(&report)),
         Some(Command::Runs(runs)) => runs::run(&runs),
         Some(Command::Serve(serve)) => serve::run(*serve),
+        Some(Command::Shell(shell)) => shell::run(&shell),
         Some(Command::Shrink(shrink)) => Ok(shrink::run(&shrink)),
         Some(Command::Test(test)) => Ok(host_test::run(&test)),
         Some(Command::Why(why)) => Ok(why::run(&why)),

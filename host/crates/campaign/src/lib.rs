@@ -20,6 +20,7 @@ mod loader;
 mod plan;
 mod preparation;
 pub mod project_file;
+pub mod shell;
 mod shrink;
 pub mod simulation;
 mod start_check;

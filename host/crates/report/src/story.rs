@@ -291,6 +291,10 @@ fn told(fault: &Span) -> Option<String> {
             let (_, action) = effects(&fault.effect)?.into_iter().next()?;
             format!("the operator requests `{action}` for {nodes}")
         }
+        "swap-to" => format!("swap of {nodes} to {}", effects(&fault.effect)?.first()?.1),
+        "request" => {
+            format!("request to {nodes} outside the workload: {}", effects(&fault.effect)?.first()?.1)
+        }
         "upgrade" => format!("restart of {nodes} with the upgraded plugin"),
         "rollback" => format!("restart of {nodes} with the original plugin"),
         _ => return None,

@@ -88,17 +88,7 @@ pub fn describe_as(
         complaint,
         replay,
     } = occasion;
-    let plural = if *nodes == 1 { "" } else { "s" };
-    let mut text =
-        line("", &format!("{workload} on {nodes} node{plural}: {}", heading(verdict, results.valid)));
-    let groups = Groups {
-        violations: &results.violations,
-        errors: &results.errors.findings,
-        unjudged: &results.unjudged,
-        warnings: &results.warnings,
-        summary: results.workload.summary.as_deref(),
-    };
-    text += &groups.describe(history);
+    let mut text = title_and_findings(verdict, (workload, *nodes), results, history);
     let mut lines = Vec::from_iter(complaint.clone());
     let lateness = lateness(*latency_ms).filter(|_| results.valid != Valid::True && *nodes > 1);
     lines.extend(lateness.map(|lateness| format!("note: {lateness}")));
@@ -117,6 +107,25 @@ pub fn describe_as(
     text.extend(lines.iter().map(|text| line("  ", text)));
     // A command is never wrapped, so that it can be copied.
     text + &format!("  replay: {}\n", excerpt(replay, usize::MAX))
+}
+
+/// The first line of a verdict on a workload and a number of nodes, followed by its findings.
+pub fn title_and_findings(
+    verdict: Verdict,
+    (workload, nodes): (&str, usize),
+    results: &Results,
+    history: Option<&History>,
+) -> String {
+    let plural = if nodes == 1 { "" } else { "s" };
+    let text = line("", &format!("{workload} on {nodes} node{plural}: {}", heading(verdict, results.valid)));
+    let groups = Groups {
+        violations: &results.violations,
+        errors: &results.errors.findings,
+        unjudged: &results.unjudged,
+        warnings: &results.warnings,
+        summary: results.workload.summary.as_deref(),
+    };
+    text + &groups.describe(history)
 }
 
 /// Why nodes that are right may fail where messages take so long, if they may.

@@ -9,7 +9,7 @@ mod round;
 mod server;
 mod subject;
 mod test_list;
-mod watched;
+pub(super) mod watched;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

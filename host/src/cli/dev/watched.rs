@@ -22,7 +22,7 @@ pub(super) fn named(patterns: &[PathBuf]) -> Inputs {
 }
 
 /// The files of a project that look like sources in any language, or like settings.
-pub(super) fn sources(project: &Path) -> Inputs {
+pub(in crate::cli) fn sources(project: &Path) -> Inputs {
     let suffixes: Vec<_> =
         foreign_extensions().chain(["toml"]).map(|extension| format!(".{extension}")).collect();
     let mut inputs = Inputs::from_iter([project]);

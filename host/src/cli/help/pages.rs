@@ -2,7 +2,7 @@
 
 /// The commands by task, in the order in which a new user needs them.
 pub(super) const GROUPS: [(&str, &[&str]); 5] = [
-    ("Write a node", &["new", "build", "dev", "converse", "inspect"]),
+    ("Write a node", &["new", "build", "dev", "shell", "converse", "inspect"]),
     ("Find bugs", &["test", "hunt", "challenges", "check"]),
     ("Explain a failure", &["report", "shrink", "why", "debug", "runs"]),
     ("Run a real cluster", &["serve", "call", "cluster"]),
@@ -69,6 +69,12 @@ pub(super) const PAGES: &[Page] = &[
         ("Run a workload on an existing program", "host dev -w broadcast --program ./cmd/broadcast"),
         ("Add flags to every test", "host dev -- --node-count 3 --nemesis partition"),
     ]),
+    Page::new("shell", &[
+        ("Run the project in this directory, and swap after each save", "host shell"),
+        ("Try a bundled plugin", "host shell -w g-counter --plugin g-counter"),
+    ])
+    .common(&["workload", "plugin", "node-count", "latency", "set", "seed"])
+    .hidden(glomers_campaign::shell::UNSUPPORTED_FLAGS),
     Page::new("converse", &[
         ("Check a plugin against a transcript", "host converse conversation.txt --plugin my-node"),
     ]),

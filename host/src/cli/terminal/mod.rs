@@ -11,6 +11,10 @@
 mod answer;
 mod commands;
 mod progress;
+#[cfg_attr(not(unix), path = "../elsewhere/prompt.rs")]
+pub(super) mod prompt;
+#[cfg(unix)]
+mod relay;
 #[cfg(unix)]
 mod signals;
 mod table;
@@ -32,6 +36,19 @@ pub(super) use self::progress::{Progress, end_progress, show_compilation, shows_
 pub(super) use self::table::{Cell, Table, Tone};
 #[cfg(unix)]
 pub(super) use self::{answer::take_caveats, commands::runnable};
+
+/// Input at a prompt.
+pub(super) enum Typed {
+    Line(String),
+    #[cfg_attr(not(unix), allow(dead_code))]
+    Interrupt,
+    End,
+}
+
+/// Whether standard input is a terminal.
+pub(super) fn has_keyboard() -> bool {
+    io::stdin().is_terminal()
+}
 
 /// One of the two output streams.
 #[derive(Clone, Copy)]
@@ -63,6 +80,9 @@ impl Stream {
         let line = format!("{text}\n");
         if let Some(size) = self.size() {
             answer::count_rows(wrap::rows(&line, size.columns));
+        }
+        if prompt::print_above(&line) {
+            return Ok(());
         }
         let _erased = progress::erase();
         let written = match self {

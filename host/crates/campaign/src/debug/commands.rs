@@ -6,18 +6,14 @@ use anyhow::{Result, anyhow, bail};
 use glomers_protocol::{HOST, with_command_name};
 use glomers_simulator::inspection::turns::Cause;
 use glomers_simulator::journal::MessageId;
-use glomers_simulator::nemesis::{Backup, Description, FaultAction, Outage, Requirement, describe_named};
-use glomers_simulator::network::Links;
 use glomers_simulator::random::Seed;
 
+use super::faults::{self, DEFAULT_DURATION_MS, FaultCommand, fault_of_command, milliseconds};
 pub use super::help::HELP;
 use super::stop::{Field, Stop, next, previous};
-use super::what_if::{WhatIf, around, fault_to_skip, targets};
+use super::what_if::{WhatIf, fault_to_skip};
 use super::{Session, comparison, telling, why};
 use crate::trial::spec::shell::quoted_path;
-
-/// How long a fault lasts unless it is said.
-const LASTS_MS: u64 = 1_000;
 
 /// What comes back.
 #[derive(Debug, Default)]
@@ -59,9 +55,7 @@ impl Session {
     }
 
     fn reply(&mut self, line: &str) -> Result<Reply> {
-        let line = line.trim();
-        let (verb, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
-        let rest = rest.trim();
+        let (verb, rest) = split_word(line);
         let words: Vec<&str> = rest.split_whitespace().collect();
         Ok(match (verb, &words[..]) {
             ("", _) => Reply::default(),
@@ -80,11 +74,8 @@ impl Session {
                 self.breakpoints().into()
             }
             ("clear", _) => self.clear(&words)?.into(),
-            ("service" | "restore", _) => self.with_fault(verb, &words)?.into(),
             ("lose" | "delay" | "duplicate", _) => self.with_message(verb, &words)?.into(),
-            (_, [_, ..]) if verb == "cut" || fault_of_command(verb).is_some() => {
-                self.with_fault(verb, &words)?.into()
-            }
+            _ if faults::is_fault(verb, &words) => self.with_fault(verb, &words)?.into(),
             ("heal", []) => self.what_if(&WhatIf::Heal, "heal".to_owned())?.into(),
             ("without", [] | [_]) => self.without(words.first().copied())?.into(),
             ("reseed", [] | [_]) => {
@@ -116,13 +107,7 @@ impl Session {
                 with_command_name(HELP).lines().map(str::to_owned).collect::<Vec<_>>().into()
             }
             ("quit" | "q" | "exit", _) => Reply { is_over: true, ..Reply::default() },
-            _ => {
-                let known = HELP.lines().find(|known| known.trim_start().split(' ').next() == Some(verb));
-                match known {
-                    Some(known) => bail!("usage: {}", known.trim()),
-                    None => bail!("unknown command `{verb}`; type `help` for the commands"),
-                }
-            }
+            _ => return Err(misuse(verb, HELP)),
         })
     }
 
@@ -138,9 +123,7 @@ impl Session {
     }
 
     fn node(&self, name: &str) -> Result<usize> {
-        let nodes = self.track().nodes();
-        let place = nodes.iter().position(|node| node == name);
-        place.ok_or_else(|| anyhow!("unknown node {name}; the nodes are {}", nodes.join(", ")))
+        faults::node(name, self.track().nodes())
     }
 
     fn number(&self, text: &str) -> Result<usize> {
@@ -290,45 +273,12 @@ impl Session {
     }
 
     fn with_fault(&mut self, verb: &str, words: &[&str]) -> Result<Vec<String>> {
-        let (named, lasts_ms) = match words {
-            [named @ .., "for", lasts] => (named, milliseconds(lasts)?),
-            named => (named, LASTS_MS),
-        };
-        let count = self.track().nodes().len();
-        let nodes = |named: &[&str]| -> Result<Vec<usize>> {
-            let mut nodes = named.iter().map(|name| self.node(name)).collect::<Result<Vec<_>>>()?;
-            nodes.sort_unstable();
-            nodes.dedup();
-            Ok(nodes)
-        };
-        let row = fault_of_command(verb);
-        let action = match (row, named) {
-            (Some(row), _) => {
-                if row.requires == Requirement::Programs && !self.trial.subject.capabilities().environment {
-                    bail!("`{verb}` needs a run with --program");
-                }
-                row.start_on(targets(nodes(named)?)).expect("a fault with a command needs only its victims")
-            }
-            (None, [] | [_]) if verb == "service" => bail!("usage: `service FAILURE NODE… [for MS]`"),
-            (None, [failure, victims @ ..]) if verb == "service" => {
-                let outage = Outage::Total(failure.parse().map_err(anyhow::Error::msg)?);
-                FaultAction::FailServices(targets(nodes(victims)?), outage)
-            }
-            (None, [] | [_]) if verb == "restore" => bail!("usage: `restore AGE NODE… [for MS]`"),
-            (None, [age, victims @ ..]) if verb == "restore" => {
-                let backup = Backup { age_ms: milliseconds(age)?, stagger_ms: 0 };
-                FaultAction::Restore(targets(nodes(victims)?), backup)
-            }
-            (None, [src, "->", dest]) => {
-                let mut cut = Links::none(count);
-                cut.insert(self.node(src)?, self.node(dest)?);
-                FaultAction::StartPartition(None, cut)
-            }
-            (None, _) => FaultAction::StartPartition(None, around(&nodes(named)?, count)),
-        };
-        let has_duration = row.is_none_or(|row| row.has_duration);
+        let FaultCommand { label, action, duration_ms } =
+            FaultCommand::parse(verb, words, self.track().nodes(), self.trial.subject.capabilities())?;
+        let lasts_ms = duration_ms.unwrap_or(DEFAULT_DURATION_MS);
+        let has_duration = fault_of_command(verb).is_none_or(|row| row.has_duration);
         let length = if has_duration { format!(" for {lasts_ms} ms") } else { String::new() };
-        let change = format!("{verb} {}{length}", named.join(" "));
+        let change = label + &length;
         self.what_if(&WhatIf::Fault(action, Some(lasts_ms * 1_000_000)), change)
     }
 
@@ -393,17 +343,21 @@ impl Session {
     }
 }
 
-/// The fault that a command of the same name injects.
-fn fault_of_command(verb: &str) -> Option<&'static Description> {
-    describe_named(verb).filter(|row| row.command.is_some())
+/// The first word of a text, and the rest.
+pub(crate) fn split_word(text: &str) -> (&str, &str) {
+    let text = text.trim();
+    text.split_once(char::is_whitespace).map_or((text, ""), |(word, rest)| (word, rest.trim()))
+}
+
+/// The error for a command that is not in `help`, or has the wrong arguments.
+pub(crate) fn misuse(verb: &str, help: &str) -> anyhow::Error {
+    match help.lines().find(|known| known.trim_start().split(' ').next() == Some(verb)) {
+        Some(known) => anyhow!("usage: {}", known.trim()),
+        None => anyhow!("unknown command `{verb}`; type `help` for the commands"),
+    }
 }
 
 fn number_of_message(text: &str) -> Result<MessageId> {
     let number = text.trim_start_matches('#').parse();
     number.map_err(|_| anyhow!("expected a message number such as #31, found `{text}`"))
-}
-
-fn milliseconds(text: &str) -> Result<u64> {
-    let number = text.trim_end_matches("ms").parse().ok().filter(|number: &u64| *number <= 1_000_000_000);
-    number.ok_or_else(|| anyhow!("expected a number of milliseconds, found `{text}`"))
 }

@@ -6,6 +6,7 @@
 
 pub mod commands;
 mod comparison;
+pub(crate) mod faults;
 mod help;
 pub mod server;
 mod states;

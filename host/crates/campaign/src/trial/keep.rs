@@ -76,7 +76,7 @@ impl Keeping {
         let mut spec = spec.clone();
         // `write_schedule` records these versions.
         (spec.liveness_model, spec.run_model) = (None, None);
-        if spec.successor().is_some() {
+        if spec.successor().is_some() || spec.shell {
             spec.swap_model.get_or_insert(SWAP_MODEL);
         }
         Keeping {
@@ -191,6 +191,9 @@ impl RunResult {
         give_back_memory();
         let mut about = keeping.about(test, seed, String::new(), &run);
         let fill = |folder: &Path| -> Result<()> {
+            let mut keeping = keeping.clone();
+            super::builds::copy(&mut keeping.plugin, &mut keeping.flags, folder)?;
+            about = keeping.about(test, seed, String::new(), &run);
             let (files, schedule) = rayon::join(
                 || store::write_serialized(folder, &test.options.nodes, &run, &results),
                 || write_schedule(test, &keeping.header_with_targets(seed, targets), &run, folder),

@@ -1,6 +1,7 @@
 //! A trial: a test of something, run and judged. Every command that runs anything comes through here: one test, a sweep
 //! of seeds, the challenges. What was said on the command line is settled before.
 
+pub(crate) mod builds;
 pub(crate) mod declared;
 mod keep;
 pub mod load;

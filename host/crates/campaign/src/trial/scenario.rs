@@ -10,9 +10,11 @@ use glomers_protocol::excerpt;
 use glomers_report::store;
 use glomers_simulator::Test;
 use glomers_simulator::liveness::awaits_late_values;
+use glomers_simulator::nemesis::FaultAction;
 use glomers_simulator::results::Results;
 use glomers_simulator::run_model::RunModel;
 use glomers_simulator::schedule::{Entry, Names, Schedule, complaint};
+use glomers_simulator::versions::Builds;
 use glomers_simulator::workload::Workload;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -139,6 +141,7 @@ impl Scenario {
         let wrong = |error: serde_json::Error| nonsense(path, error.line(), &complaint(&error));
         let mut header: Header = serde_json::from_str(&text).map_err(wrong)?;
         header.test = stored::flags_as_read(&header.test);
+        super::builds::resolve(&mut header.plugin, &mut header.test, &store::file::find(path))?;
         let Decisions { schedule } = serde_json::from_str(&text).map_err(wrong)?;
         let version = header.version;
         ensure!(version == VERSION, "{} has version {version}; this host reads {VERSION}", path.display());
@@ -172,7 +175,10 @@ impl Scenario {
         let workload = test.workload.begin(&test.options).map_err(|error| anyhow!(error))?;
         let names = Names::new(&test.options, &*workload);
         let read = |(line, text): &(usize, String)| {
-            names.read(text).map_err(|error| nonsense(&self.path, *line, &error))
+            names
+                .read(text)
+                .and_then(|entry| with_known_build(entry, test))
+                .map_err(|error| nonsense(&self.path, *line, &error))
         };
         Ok(Schedule { entries: self.entries.iter().map(read).collect::<Result<_>>()? })
     }
@@ -184,6 +190,19 @@ impl Scenario {
             .map(|place| format!("line {}: {}", self.entries[*place].0, self.entries[*place].1))
             .collect()
     }
+}
+
+fn with_known_build(entry: Entry, test: &Test) -> Result<Entry, String> {
+    if let Entry::Fault(fault) = &entry
+        && let FaultAction::SwapTo(_, order) = FaultAction::from_released(&fault.action)
+        && Builds::of(&test.variation.versions).get(order.build).is_none()
+    {
+        return Err(format!(
+            "there is no build {}; it counts the --build flags of `test` from 1",
+            order.build
+        ));
+    }
+    Ok(entry)
 }
 
 /// Converts a path that may have wildcards to a glob pattern. The part that exists is literal, so that a directory can have a

@@ -1,9 +1,10 @@
 //! Writes a node's outbox to standard output, without the replies whose clients have timed out.
 
-use std::io;
+use std::io::{self, IsTerminal};
 use std::sync::Arc;
 use std::time::Duration;
 
+use glomers_protocol::{HOST, is_client};
 use glomers_runtime::guest::Level;
 use glomers_runtime::node::{Environment, Node, drop_late_replies};
 use rustix::event::{PollFd, PollFlags, poll};
@@ -25,6 +26,8 @@ pub(super) struct Output {
     timing: Option<(Arc<Observer>, Ages)>,
     /// When the latest read or write ended.
     active_ns: u64,
+    /// Whether a user is typing requests, and has not yet seen the hint about peers and services.
+    owes_hint: bool,
 }
 
 impl Output {
@@ -32,7 +35,11 @@ impl Output {
         let ages = Ages::new(u64::try_from(request_timeout.as_nanos()).unwrap_or(u64::MAX));
         let is_timed = !request_timeout.is_zero() && has_piped_input();
         let observer = is_timed.then(|| Observer::start(process.origin())).transpose()?;
-        Ok(Output { timing: observer.map(|observer| (observer, ages)), active_ns: 0 })
+        Ok(Output {
+            timing: observer.map(|observer| (observer, ages)),
+            active_ns: 0,
+            owes_hint: io::stdin().is_terminal(),
+        })
     }
 
     /// Reads requests that arrived together, and dates them. Returns false if a non-blocking input was empty,
@@ -75,6 +82,13 @@ impl Output {
         fallback::record(node, reload);
         if node.outbox().is_empty() {
             return Ok(());
+        }
+        if self.owes_hint && node.outbox().messages().any(|(dest, _)| !is_client(dest)) {
+            self.owes_hint = false;
+            node.log(
+                Level::Warn,
+                &format!("this node has no peers or services; `{HOST} shell` runs it with both"),
+            );
         }
         self.active_ns = node.environment().now_ns();
         let dropped = self.timing.as_ref().map_or(0, |(observer, ages)| {

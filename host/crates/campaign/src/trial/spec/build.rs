@@ -15,7 +15,7 @@ use glomers_simulator::operator::{self, Declaration, NO_ACTIONS};
 use glomers_simulator::random::Seed;
 use glomers_simulator::run_model::RunModel;
 use glomers_simulator::simulated::Setup;
-use glomers_simulator::strategies::{Branch, Strategies, Variation, set_transient_delays};
+use glomers_simulator::strategies::{Branch, Strategies, Variation, set_shell, set_transient_delays};
 use glomers_simulator::{Test, workload};
 
 use super::invariants::invariant;
@@ -56,6 +56,7 @@ impl TestSpec {
     /// The test for one seed. The caller loads `workload` from the name in the spec.
     pub fn test(&self, workload: workload::Definition, seed: Seed) -> Result<Test> {
         self.check_ranges()?;
+        ensure!(self.shell || self.workload != workload::none::NAME, "a test needs a workload; pass -w");
         let nodes = self.node_names()?;
         let concurrency = match self.concurrency {
             Concurrency::Workers(count) => count,
@@ -209,6 +210,7 @@ impl TestSpec {
             variation.model = RunModel::First;
         }
         set_transient_delays(&mut variation, &self.transient_delays);
+        set_shell(&mut variation, self.shell);
         variation.scatters_values = self.scattered_values;
         variation.keeps_in_flight = self.keep_in_flight;
         variation.slow_timers.clone_from(&self.slow_timers);

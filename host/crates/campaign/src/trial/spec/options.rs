@@ -401,6 +401,14 @@ pub struct TestOptions {
     #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=2))]
     pub(crate) run_model: Option<u8>,
 
+    /// Marks a run of `host shell`, in which few operations are no failure.
+    #[arg(long, hide = true)]
+    pub(crate) shell: bool,
+
+    /// The components that the `swap-to` entries of a schedule refer to.
+    #[arg(long, hide = true, value_name = "FILE")]
+    pub(crate) build: Vec<String>,
+
     /// How long the cluster takes to serve requests again after it loses a node.
     ///
     /// A hunt scales the length of its faults and runs to this time. It measures the time of a program that uses sockets.

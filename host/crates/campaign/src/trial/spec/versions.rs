@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use glomers_runtime::guest::Plugin;
 use glomers_simulator::Test;
-use glomers_simulator::versions::Version;
+use glomers_simulator::versions::{Builds, Version};
 
 use super::TestSpec;
 
@@ -29,6 +29,9 @@ impl TestSpec {
             );
             let loaded = version(name).with_context(|| format!("--node-plugin {node}={name}"))?;
             versions.initial.push((node.clone(), loaded));
+        }
+        for name in &self.build {
+            Builds::of(versions).push(version(name)?);
         }
         let upgrade = |name| version(name).with_context(|| format!("--nemesis upgrade={name}"));
         versions.upgrade = self.upgrade().map(upgrade).transpose()?;

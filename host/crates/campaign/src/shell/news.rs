@@ -1,0 +1,92 @@
+//! Prints what happens in a live run: logs, traced messages, crashes, and one line for the swaps of all nodes.
+
+use glomers_protocol::excerpt;
+use glomers_simulator::Swap;
+use glomers_simulator::journal::{Happening, Journal, Moment};
+use glomers_simulator::live::{Live, News};
+use glomers_simulator::log::{Level, Line, Origin};
+
+use super::Console;
+use super::status::Window;
+use crate::debug::telling::{moment, short};
+
+#[derive(Default)]
+pub(super) struct Reporter {
+    /// The nodes whose messages are shown.
+    pub traced: Vec<String>,
+    pub window: Window,
+    /// The outcomes that wait for those of the other nodes.
+    swaps: Vec<Swap>,
+    /// The first warning about one of these swaps that succeeded.
+    warning: Option<Line>,
+}
+
+impl Reporter {
+    pub fn report(&mut self, live: &mut Live<'_>, console: &mut dyn Console) {
+        let News { mut logs, moments, swaps, deaths, breaches, activity } =
+            live.news(!self.traced.is_empty());
+        self.window.add(live.now_ns(), activity);
+        swaps.into_iter().for_each(|swap| self.hold(swap, &mut logs));
+        let mut lines: Vec<_> = moments.iter().filter_map(|it| self.trace(live.journal(), it)).collect();
+        lines.extend(logs.iter().map(|line| (line.time_ns, line.to_string())));
+        lines.sort_by_key(|(time_ns, _)| *time_ns);
+        console.print(&Vec::from_iter(lines.iter().map(|(_, line)| excerpt(line, usize::MAX))));
+        for crash in deaths {
+            console.print(&Vec::from_iter(crash.death.details.iter().map(|frame| format!("    {frame}"))));
+            console.inform(&format!("{} has crashed; a save, `swap` or `fresh` starts it again", crash.node));
+        }
+        for breach in breaches.iter().filter(|breach| breach.undecided.is_none()) {
+            console.inform(&format!("{} violated the invariant {}", breach.node, breach.name));
+        }
+        if !live.is_swapping() {
+            self.report_swaps(console);
+        }
+    }
+
+    /// Keeps an outcome for the summary, and removes the log lines in which its node repeats it.
+    fn hold(&mut self, swap: Swap, logs: &mut Vec<Line>) {
+        let (Ok(text) | Err(text)) = &swap.outcome;
+        let repeats = |line: &mut Line| {
+            line.origin == Origin::Host
+                && line.node == swap.node
+                && text.lines().any(|it| line.text.contains(it))
+        };
+        for line in
+            logs.extract_if(.., repeats).filter(|line| swap.outcome.is_ok() && line.level > Level::Info)
+        {
+            self.warning.get_or_insert(line);
+        }
+        self.swaps.push(swap);
+    }
+
+    pub fn report_swaps(&mut self, console: &mut dyn Console) {
+        self.swaps.sort_by_key(|swap| (swap.node.len(), swap.node.clone()));
+        let (done, refused): (Vec<_>, Vec<_>) = self.swaps.drain(..).partition(|swap| swap.outcome.is_ok());
+        let names = |swaps: &[Swap]| Vec::from_iter(swaps.iter().map(|swap| &*swap.node)).join(", ");
+        if let Some(Err(reason)) = refused.first().map(|swap| &swap.outcome) {
+            console.inform(&format!(
+                "{} refused the swap, so the old plugin keeps running: {reason}",
+                names(&refused)
+            ));
+        }
+        if !done.is_empty() {
+            let warning = self.warning.take().map(|line| format!("; warning: {} {}", line.node, line.text));
+            console.inform(&format!("swapped {}{}", names(&done), warning.unwrap_or_default()));
+        }
+    }
+
+    fn trace(&self, journal: &Journal, event: &Moment) -> Option<(i64, String)> {
+        let (src, dest, time_ns) =
+            (journal.src(event.message), journal.dest(event.message), event.time_ns as i64);
+        self.traced.iter().find(|node| *node == src || *node == dest)?;
+        let fate = match event.happening {
+            Happening::Sent => return None,
+            Happening::Received => String::new(),
+            Happening::Lost(reason) => format!(" lost ({})", journal.reasons()[reason as usize]),
+        };
+        Some((
+            time_ns,
+            format!("{} {src} -> {dest}{fate} {}", moment(time_ns), short(&journal.body(event.message))),
+        ))
+    }
+}

@@ -1,0 +1,17 @@
+//! The line editor needs a Unix terminal. On other systems, the shell reads plain lines.
+
+use super::Typed;
+
+pub(in crate::cli) enum Prompt {}
+
+impl Prompt {
+    pub fn open(_: Vec<String>, _: Vec<String>, _: impl Fn(Typed)) -> Option<Prompt> {
+        None
+    }
+}
+
+pub(in crate::cli) fn set_status(_: &str) {}
+
+pub(super) fn print_above(_: &str) -> bool {
+    false
+}

@@ -1,0 +1,103 @@
+//! `host shell`: its flags, and the defaults that come from the project.
+
+mod builder;
+mod console;
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::Arc;
+
+use anyhow::{Context, Result};
+use clap::Args;
+use glomers_campaign::Request;
+use glomers_campaign::project_file::{self, ProjectFile};
+use glomers_campaign::shell::Shell;
+use glomers_campaign::subject::plugin::PluginSource;
+use glomers_campaign::trial::spec::{self, TestSpec};
+use glomers_simulator::random::Seed;
+
+use self::builder::Builder;
+use self::console::Stdio;
+use super::plugin::{self, LogLevel};
+use super::workload::WorkloadName;
+use super::{host_test, terminal};
+
+const WORKLOAD_HELP: &str = "Workload for `load` and the verdict; by default, the first in host.toml";
+
+/// Run a live cluster that you can edit, break and question.
+///
+/// Runs a plugin on three simulated nodes, with services and disks. Type requests and faults at the prompt;
+/// `help` lists the commands. Saving a source file swaps all nodes. At the end, the run is checked and stored.
+///
+/// On a terminal, virtual time follows the clock. From a pipe, it advances only in `call` and `wait`.
+///
+/// Exit status: 0 valid, 1 invalid or an error, 2 unknown, 254 bad arguments, 255 the nodes could not run.
+#[derive(Args)]
+#[command(mut_arg("workload", |flag| flag.value_parser(WorkloadName).hide_default_value(true).help(WORKLOAD_HELP).long_help(None)))]
+#[command(mut_arg("rate", |flag| flag.hide_default_value(true).help("Start with this `load`").long_help(None)))]
+pub(super) struct Arguments {
+    /// Plugin to run: a name, a directory or a component.
+    #[arg(long, value_name = "FILE", default_value = ".")]
+    plugin: String,
+
+    /// Seed for all random choices.
+    #[arg(long, value_name = "N")]
+    seed: Option<Seed>,
+
+    /// Directory in which to store runs.
+    #[arg(long, value_name = "DIR", default_value = "store")]
+    store: PathBuf,
+
+    /// Minimum level of node log lines to show.
+    #[arg(long, value_name = "LEVEL", default_value = "info")]
+    log_level: LogLevel,
+
+    /// Do not write report.html.
+    #[arg(long)]
+    no_report: bool,
+
+    #[command(flatten)]
+    spec: TestSpec,
+}
+
+pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
+    let Arguments { plugin, seed, store, log_level, no_report, spec } = arguments;
+    let location = plugin::locate(plugin)?;
+    let spec = if spec.is_set("workload") {
+        spec.clone()
+    } else {
+        project_workload(location.path())?.overlay(spec)?
+    };
+    let mut request = Request::new(Arc::new(PluginSource(plugin.clone())), spec, store);
+    (request.seed, request.log_level, request.has_report) = (*seed, (*log_level).into(), !no_report);
+    let scratch = tempfile::tempdir().context("cannot create a temporary directory")?;
+    let shell = Shell::new(request, scratch.path(), &host_test::Arguments::default())?;
+    let builder = Builder { nodes: shell.nodes().len(), scratch: scratch.path().to_owned() };
+    let (first, inputs) = builder.build(plugin);
+    let first = if terminal::has_keyboard() {
+        first.inspect_err(|error| terminal::note(format_args!("{error:#}"))).ok()
+    } else {
+        Some(first?)
+    };
+    let mut console = Stdio::open(builder.clone(), shell.nodes())?;
+    builder.watch(plugin.clone(), inputs, console.sender());
+    shell.run(first, &mut console)?;
+    Ok(console.status())
+}
+
+/// The workload of the project's first test that has one, with its options and the plugin's settings.
+fn project_workload(project: &Path) -> Result<TestSpec> {
+    let (file, mut defaults) = (project.join(project_file::NAME), TestSpec::default());
+    for flags in ProjectFile::read(&file)?.tests.unwrap_or_default() {
+        let test: host_test::Arguments =
+            spec::shell::parse(&flags).with_context(|| format!("{}: {flags}", file.display()))?;
+        if test.spec.is_set("workload") {
+            defaults = format!("-w {}", spec::shell::quoted(&test.spec.workload)).parse()?;
+            defaults.settings.clone_from(&test.spec.settings);
+            defaults.workload_flags.clone_from(&test.spec.workload_flags);
+            defaults.workload_flags.awkward_values.clear();
+            break;
+        }
+    }
+    Ok(defaults)
+}
