@@ -6,7 +6,7 @@
 //! | `rust` | the new contents of `src/lib.rs` |
 //! | `diff` | an edit of that file, which a running node builds; a line with `…` separates its parts |
 //! | `sh` | commands, which must succeed unless their comment says `exits with 1`; `maelstrom` is `host` |
-//! | `text` | requests to type, and output of the last command; `…` matches any characters |
+//! | `text` | requests and `> ` commands to type, and output of the last command; `…` matches any characters |
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -102,6 +102,9 @@ impl Reader {
         if line.contains("--watch") {
             self.terminal.wait_for("Ctrl-D stops it");
             self.stop_key = Some(CTRL_D);
+        } else if line.starts_with("host shell") {
+            self.terminal.wait_for("no faults]");
+            self.stop_key = Some(CTRL_D);
         } else if line.starts_with("host dev") {
             self.stop_key = Some(CTRL_C);
         } else {
@@ -113,8 +116,8 @@ impl Reader {
     }
 
     fn type_or_read(&mut self, shown: &str) {
-        if shown.starts_with('{') {
-            return self.terminal.press(&format!("{shown}\n"));
+        if let Some(typed) = shown.strip_prefix("> ").or(shown.starts_with('{').then_some(shown)) {
+            return self.terminal.press(&format!("{typed}\n"));
         }
         let position = |text: &str| text.lines().skip(self.read_lines).position(|line| matches(shown, line));
         let screen = self.terminal.wait_until(shown, |text| position(text).is_some());

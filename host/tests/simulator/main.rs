@@ -48,6 +48,7 @@ mod rollback;
 mod sabotage;
 mod schedules;
 mod service_failures;
+mod shell;
 mod shrinking;
 mod snapshots;
 mod strategies;

@@ -3,6 +3,7 @@
 mod commands;
 mod keyboard;
 mod output;
+mod shell;
 mod slips;
 
 use glomers_test_support::plugins::plugins;

@@ -1,0 +1,218 @@
+//! `host shell` with commands from a pipe. `node/terminal/shell.rs` covers the prompt and saves.
+
+use std::fs::{self, File};
+use std::process::Command;
+
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::promises::Promise;
+use glomers_test_support::{host_executable, root, unstable};
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use tempfile::TempDir;
+
+struct Place(TempDir);
+
+impl Place {
+    fn new() -> Place {
+        let dir = tempfile::Builder::new().prefix("a shell").tempdir().unwrap();
+        for letter in ['A', 'G'] {
+            fs::write(dir.path().join(format!("{letter}.wasm")), unstable::version(letter)).unwrap();
+        }
+        Place(dir)
+    }
+
+    /// Runs `host`, checks its status and some phrases, and returns both of its streams.
+    #[track_caller]
+    fn run(&self, words: &str, input: &str, status: i32, phrases: &[&str]) -> String {
+        let file = self.0.path().join("input");
+        fs::write(&file, input.replace("; ", "\n")).unwrap();
+        let mut host = Command::new(host_executable());
+        host.args(words.split_whitespace()).env("GLOMERS_PLUGINS", plugins()).current_dir(&self.0);
+        let output = host.stdin(File::open(file).unwrap()).output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(status), "{words}\n{text}");
+        assert!(!text.contains("differs from") && !text.contains("had no effect"), "{words}\n{text}");
+        for phrase in phrases {
+            assert!(text.contains(phrase), "no `{phrase}` in:\n{text}");
+        }
+        text
+    }
+
+    /// Runs a shell, and checks that a replay stores the same bytes.
+    #[track_caller]
+    fn shell(&self, flags: &str, input: &str, status: i32, phrases: &[&str]) -> String {
+        let text = self.run(&format!("shell --seed 1 --no-report {flags}"), input, status, phrases);
+        self.run("test --schedule store/latest/schedule.json --no-report --store again", "", status, &[]);
+        for name in ["history.jsonl", "journal.jsonl", "schedule.json"] {
+            let [first, second] = ["store", "again"].map(|store| {
+                let file = self.0.path().join(store).join("latest").join(name);
+                fs::read(glomers_report::store::file::find(&file)).unwrap()
+            });
+            assert!(first == second, "{name} differs: {flags}\n{text}");
+        }
+        text
+    }
+}
+
+const COUNTER: &str = "-w g-counter --plugin g-counter";
+
+#[test]
+fn the_example_of_the_manual_works_as_typed() {
+    let page = fs::read_to_string(root().join("host/docs/shell.md")).unwrap();
+    let blocks: Vec<_> = page.split("```").collect();
+    let (typed, shown): (Vec<_>, Vec<_>) = blocks[3].lines().skip(1).partition(|line| line.starts_with("> "));
+    let shown: Vec<_> = shown.iter().map(|line| line.trim_end_matches('…')).collect();
+    Place::new().shell(
+        blocks[1].strip_prefix("sh\nhost shell").unwrap(),
+        &typed.join("\n").replace("> ", ""),
+        0,
+        &shown,
+    );
+}
+
+#[test]
+fn a_seed_gives_the_same_output_with_any_line_endings() {
+    let (place, input) = (Place::new(), "trace; load 20; service unavailable n1; wait 2s; status; state");
+    let first = place.shell(COUNTER, input, 0, &["n1 -> seq-kv", "msgs/op | load 20 | no faults"]);
+    assert_eq!(
+        first,
+        place.shell(COUNTER, &format!("\u{feff}{}\r\n", input.replace("; ", "\r\n\r\n")), 0, &[])
+    );
+}
+
+#[test]
+fn a_bad_command_gives_status_1_and_loses_nothing() {
+    let input = "laod 5; call n9 read; call n1 {; call n1 add delta; wait 2d; save A.wasm; call n1 add delta=2; save a.json";
+    let errors =
+        ["line 1: unknown command", "unknown node n9", "JSON object", "KEY=VALUE", "24h", "already exists"];
+    let place = Place::new();
+    place.run(&format!("shell {COUNTER}"), input, 1, &errors);
+    place.run("test --schedule a.json", "", 0, &["valid, as expected"]);
+}
+
+#[test]
+fn a_lost_value_is_a_violation_unless_another_request_may_explain_it() {
+    let (place, flags) = (Place::new(), "-w broadcast --plugin A.wasm --nodes n1");
+    let write = "call n1 broadcast message=7; call n1 read";
+    place.shell(flags, write, 0, &[": valid"]);
+    place.shell(flags, &format!("{write}; kill n1; heal; wait 1; call n1 typo"), 1, &["Lost element"]);
+    place.shell(flags, &format!("{write}; call n1 generate; kill n1"), 2, &["may explain that"]);
+}
+
+#[test]
+fn unusual_requests_give_no_false_violation() {
+    let place = Place::new();
+    place.shell(COUNTER, "kill n1; call n1 add delta=1", 0, &["no reply", "unproven"]);
+    place.shell("-w broadcast --plugin A.wasm", "call n1 broadcast message=text", 0, &["unproven"]);
+    place.shell("-w lin-kv --plugin lin-kv", "wait 3; call n1 cas key=1 from=2 to=3", 0, &["unproven"]);
+    place.shell("-w g-counter --plugin echo", "call n1 add delta=1", 1, &["INVALID"]);
+    let append = r#"call n1 txn txn=[["append", 1, 2]]"#;
+    let twice = format!(r#"wait 3; {append}; {append}; call n1 txn txn=[["r",1,null]]"#);
+    place.shell("-w txn-list-append --plugin txn-list-append", &twice, 2, &["only once"]);
+}
+
+#[test]
+fn a_refusal_appears_once_and_force_overrules_it() {
+    let input = "call n1 broadcast message=1; call n2 broadcast message=2; swap A.wasm n1 n2; wait 5; swap A.wasm --force";
+    let text = Place::new().shell(
+        "-w broadcast --plugin G.wasm",
+        input,
+        0,
+        &["n1, n2 refused", "swapped n1, n2, n3"],
+    );
+    assert_eq!(text.matches("old plugin keeps running").count(), 1, "{text}");
+}
+
+#[test]
+fn a_moved_run_keeps_its_builds_for_every_tool() {
+    let (place, input) =
+        (Place::new(), "swap G.wasm; call n1 broadcast message=1; call n1 read; swap A.wasm; save a.json");
+    place.shell("-w broadcast --plugin A.wasm", input, 1, &["the new plugin crashed"]);
+    let path = |name| place.0.path().join(name);
+    fs::rename(path("store/latest").canonicalize().unwrap(), path("moved")).unwrap();
+    fs::remove_file(path("A.wasm")).and(fs::remove_file(path("G.wasm"))).unwrap();
+    place.run("test --schedule a.json", "", 0, &["as expected"]);
+    place.run("report moved", "", 0, &["report.html"]);
+    place.run("debug moved --terminal", "run", 0, &["INVALID"]);
+    place.run("shrink moved --budget 1h", "", 0, &["to build 2"]);
+    fs::remove_dir_all(path("moved")).unwrap();
+    place.run("test --schedule store/latest/schedule.json", "", 0, &["as expected"]);
+}
+
+#[test]
+fn a_swap_restarts_a_crashed_node_and_fresh_empties_all() {
+    let place = Place::new();
+    let input = "call n1 broadcast message=1; call n1 read; swap A.wasm n1; call n1 read";
+    place.shell("--plugin G.wasm", input, 1, &["n1 has crashed", "n1 restarts", "read_ok"]);
+    place.shell(COUNTER, "call n1 add delta=5; fresh; call n1 read", 0, &[r#""value":0"#]);
+}
+
+#[test]
+fn a_run_ends_at_its_limit_with_a_verdict() {
+    Place::new().shell(
+        "-w echo --plugin echo",
+        "call n1 echo echo=1; wait 24h; typo",
+        0,
+        &["24 hours", ": valid"],
+    );
+}
+
+/// A request of a workload. `value` is unique, and above those of the load.
+fn request(workload: &str, value: u32, is_write: bool) -> String {
+    match (workload, is_write) {
+        ("echo", _) => format!("echo echo={value}"),
+        ("unique-ids", _) => "generate".to_owned(),
+        ("broadcast", true) => format!("broadcast message={value}"),
+        ("g-set", true) => format!("add element={value}"),
+        ("g-counter" | "pn-counter", true) => format!("add delta={value}"),
+        ("kafka", true) => format!(r#"send key="9" msg={value}"#),
+        ("kafka", false) => r#"poll offsets={"9":0}"#.to_owned(),
+        ("lin-kv", true) => format!("write key=0 value={value}"),
+        ("lin-kv", false) => "read key=0".to_owned(),
+        ("txn-list-append", _) => format!(r#"txn txn=[["r",9,null],["append",9,{value}]]"#),
+        ("txn-rw-register", _) => format!(r#"txn txn=[["r",9,null],["w",9,{value}]]"#),
+        _ => "read".to_owned(),
+    }
+}
+
+fn check_sequence(seed: usize) {
+    let (promises, rng) = (Promise::all(), &mut ChaCha8Rng::seed_from_u64(seed as u64));
+    let Promise { plugin, workload, faults, flags } = &promises[seed % promises.len()];
+    let tolerates = |fault| faults.split(',').any(|it| it == fault);
+    let network = ["", "--latency 10", "--latency 10 --latency-dist exponential"].choose(rng).unwrap();
+    let command = |step: u32| {
+        let (node, ms) = (rng.random_range(1..=3), rng.random_range(0..6) * 200);
+        match rng.random_range(0..14) {
+            0 if tolerates("partition") => format!("cut n{node}"),
+            1 if tolerates("one-way") => format!("cut n{node} -> n{} for {ms}", node % 3 + 1),
+            2 if tolerates("kill") => format!("kill n{node} for {ms}"),
+            3 if tolerates("pause") => format!("pause n{node} for {ms}"),
+            4 => "heal".to_owned(),
+            5 => format!("load {}", ms / 50),
+            6 => format!("swap {plugin} {}", ["", "n1", "n2 n3"].choose(rng).unwrap()),
+            7 => format!("state n{node}"),
+            8..11 => format!("wait {ms}ms"),
+            _ => format!("call n{node} {}", request(workload, step * 1000, rng.random())),
+        }
+    };
+    let input = Vec::from_iter((1..=20).map(command)).join("\n");
+    Place::new().shell(
+        &format!("-w {workload} --plugin {plugin} --seed {seed} {network} {flags}"),
+        &input,
+        0,
+        &[],
+    );
+}
+
+#[test]
+fn a_sample_of_random_commands_gives_no_violation_and_replays() {
+    [2, 5, 8, 10].into_iter().for_each(check_sequence);
+}
+
+#[test]
+#[ignore = "suite: long-runs"]
+fn two_hundred_sequences_give_no_violation_and_replay() {
+    let has_failed = |seed: &usize| std::panic::catch_unwind(|| check_sequence(*seed)).is_err();
+    assert_eq!(Vec::from_iter((0..200).filter(has_failed)), [0_usize; 0]);
+}
