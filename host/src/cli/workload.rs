@@ -54,6 +54,10 @@ impl TypedValueParser for WorkloadName {
     type Value = String;
 
     fn parse_ref(&self, command: &Command, arg: Option<&Arg>, value: &OsStr) -> Result<String, clap::Error> {
+        // The schedule of a shell can name a workload that the list omits.
+        if let Some(descriptor) = value.to_str().and_then(Descriptor::named) {
+            return Ok(descriptor.name.to_owned());
+        }
         parse(Descriptor::names(), command, arg, value)
     }
 

@@ -149,6 +149,12 @@ fn a_swap_restarts_a_crashed_node_and_fresh_empties_all() {
 }
 
 #[test]
+fn a_killed_node_restarts_with_the_build_that_it_ran_last() {
+    let input = "swap A.wasm; kill n1; wait 2; call n1 broadcast message=1; call n1 read";
+    Place::new().shell("--plugin G.wasm", input, 0, &["read_ok"]);
+}
+
+#[test]
 fn a_run_ends_at_its_limit_with_a_verdict() {
     Place::new().shell(
         "-w echo --plugin echo",
@@ -164,7 +170,7 @@ fn request(workload: &str, value: u32, is_write: bool) -> String {
         ("echo", _) => format!("echo echo={value}"),
         ("unique-ids", _) => "generate".to_owned(),
         ("broadcast", true) => format!("broadcast message={value}"),
-        ("g-set", true) => format!("add element={value}"),
+        ("g-set" | "or-set", true) => format!("add element={value}"),
         ("g-counter" | "pn-counter", true) => format!("add delta={value}"),
         ("kafka", true) => format!(r#"send key="9" msg={value}"#),
         ("kafka", false) => r#"poll offsets={"9":0}"#.to_owned(),
@@ -177,7 +183,9 @@ fn request(workload: &str, value: u32, is_write: bool) -> String {
 }
 
 fn check_sequence(seed: usize) {
-    let (promises, rng) = (Promise::all(), &mut ChaCha8Rng::seed_from_u64(seed as u64));
+    let (mut promises, rng) = (Promise::all(), &mut ChaCha8Rng::seed_from_u64(seed as u64));
+    // This workload needs the Python toolchain.
+    promises.retain(|promise| promise.workload != "queue");
     let Promise { plugin, workload, faults, flags } = &promises[seed % promises.len()];
     let tolerates = |fault| faults.split(',').any(|it| it == fault);
     let network = ["", "--latency 10", "--latency 10 --latency-dist exponential"].choose(rng).unwrap();

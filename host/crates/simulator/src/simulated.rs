@@ -166,10 +166,8 @@ struct Slot {
     is_upgraded: bool,
     /// The number of the build that the node runs and restarts with, or 0 for its first plugin.
     build: usize,
-    /// The build of the latest `swap-to`.
-    requested_build: usize,
-    /// The build that a rollback restores.
-    previous_build: usize,
+    /// Whether the node has had a `swap-to`.
+    uses_builds: bool,
     /// The outcome of a swap that has not been reported yet.
     swap: Option<Result<String, String>>,
     /// The running version's crash count at the time when the node last became degraded.
@@ -297,15 +295,15 @@ impl<'p> SimulatedCluster<'p> {
             slot.death = Some(death(trap));
             slot.trap_cause = running.trap_cause();
         }
-        let has_swaps = self.successor.is_some() || slot.requested_build > 0;
+        let has_swaps = self.successor.is_some() || slot.uses_builds;
         let is_checked = has_swaps && self.swap_model == SwapModel::CURRENT && slot.death.is_none();
         let violated = is_checked.then(|| check_swap_invariants(running)).and_then(Result::err);
         running.environment().update(&mut self.wall_clock);
         while let Some(event) = running.take_swap_event() {
+            slot.build = self.builds.number_of(running.running_version()).unwrap_or(0);
             let direction = if slot.is_returning { "on the way back to the first plugin, " } else { "" };
             match event {
                 SwapEvent::Swapped { text, warning, .. } => {
-                    (slot.previous_build, slot.build) = (slot.build, slot.requested_build);
                     (slot.runs_successor, slot.swap) =
                         (!slot.is_returning, Some(Ok(direction.to_owned() + &text)));
                     self.swap_incidents.extend(warning.map(|text| (node, SwapIncident::Unverified(text))));
@@ -313,7 +311,6 @@ impl<'p> SimulatedCluster<'p> {
                 SwapEvent::Refused(reason) => slot.swap = Some(Err(direction.to_owned() + &reason)),
                 SwapEvent::RolledBack { trap, cause, .. } => {
                     slot.runs_successor = slot.is_returning;
-                    slot.build = slot.previous_build;
                     self.swap_incidents.push((node, SwapIncident::RolledBack(death(trap), cause)));
                     self.busy.push(node);
                 }
@@ -327,7 +324,7 @@ impl<'p> SimulatedCluster<'p> {
             }
         }
         // After a `swap-to`, the run continues, because a corrected build may follow.
-        let keeps_crashing = slot.build == 0
+        let keeps_crashing = !slot.uses_builds
             && running.degradation().is_some()
             && running.crash_count() >= slot.crashes_at_degradation + MAX_FURTHER_CRASHES;
         let is_quiet = running.outbox().is_empty() && running.environment().has_no_output();
@@ -457,7 +454,7 @@ impl Cluster for SimulatedCluster<'_> {
 
     fn swap_to(&mut self, node: usize, build: usize, is_forced: bool, now_ns: u64) {
         let (Some(plugin), slot) = (self.builds.get(build), &mut self.nodes[node]) else { return };
-        slot.requested_build = build;
+        slot.uses_builds = true;
         if slot.node.is_none() {
             slot.build = build;
         }

@@ -61,6 +61,11 @@ impl Builds {
         Some(self.lock().get(number.checked_sub(1)?)?.plugin.clone())
     }
 
+    /// The number of the first build with this hash.
+    pub(crate) fn number_of(&self, hash: [u8; 32]) -> Option<usize> {
+        Some(self.lock().iter().position(|build| build.plugin.version() == hash)? + 1)
+    }
+
     /// All builds, in order.
     pub fn to_vec(&self) -> Vec<Version> {
         self.lock().clone()

@@ -26,7 +26,7 @@ pub(super) fn apply(root: Command) -> Command {
     let header = *root.get_styles().get_header();
     let commands = command_list(&root);
     let template =
-        format!("{TEMPLATE_START}{commands}\n\n{header}{NODE_HEADING}{header:#}\n{{options}}{{after-help}}");
+        format!("{TEMPLATE_START}{commands}\n{header}{NODE_HEADING}{header:#}\n{{options}}{{after-help}}");
     apply_pages(root.override_usage(USAGE).help_template(template), "")
 }
 

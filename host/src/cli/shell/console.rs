@@ -62,6 +62,9 @@ impl Stdio {
         for signal in [SIGINT, SIGTERM] {
             flag_on_signal(signal, status::INTERRUPTED, &is_signalled)?;
         }
+        // A terminal that closes can send this signal twice.
+        #[cfg(unix)]
+        signal_hook::flag::register(libc::SIGHUP, Arc::clone(&is_signalled))?;
         let (keys, lines) = (events.0.clone(), events.0.clone());
         let prompt = Prompt::open(verbs().map(str::to_owned).collect(), nodes.to_vec(), move |typed| {
             drop(keys.send(Event::Typed(typed)))

@@ -63,6 +63,10 @@ impl Prompt {
         let edit = move || loop {
             let line = editor.readline("> ");
             lock(&EDITING).1 = false;
+            // After Ctrl-C, the editor leaves the status line on the screen.
+            if matches!(line, Err(ReadlineError::Interrupted)) {
+                erase_previous_row();
+            }
             match line {
                 _ if IS_CLOSING.load(SeqCst) => return,
                 Ok(line) => receive(Typed::Line(line)),
@@ -86,8 +90,12 @@ impl Drop for Prompt {
             self.relay.interrupt();
             thread::sleep(Duration::from_millis(10));
         }
-        let _ = io::stderr().write_all(b"\x1b[A\r\x1b[J");
+        erase_previous_row();
     }
+}
+
+fn erase_previous_row() {
+    let _ = io::stderr().write_all(b"\x1b[A\r\x1b[J");
 }
 
 /// Waits until the editor is editing a line after the one with this number. Returns the number of its line.

@@ -30,7 +30,9 @@ impl Reporter {
         let mut lines: Vec<_> = moments.iter().filter_map(|it| self.trace(live.journal(), it)).collect();
         lines.extend(logs.iter().map(|line| (line.time_ns, line.to_string())));
         lines.sort_by_key(|(time_ns, _)| *time_ns);
-        console.print(&Vec::from_iter(lines.iter().map(|(_, line)| excerpt(line, usize::MAX))));
+        console.print(&Vec::from_iter(
+            lines.iter().map(|(_, line)| excerpt(&line.replace('\t', "    "), usize::MAX)),
+        ));
         for crash in deaths {
             console.print(&Vec::from_iter(crash.death.details.iter().map(|frame| format!("    {frame}"))));
             console.inform(&format!("{} has crashed; a save, `swap` or `fresh` starts it again", crash.node));

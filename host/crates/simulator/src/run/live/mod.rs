@@ -27,6 +27,9 @@ const MAX_EVENTS: u64 = 10_000_000;
 pub struct Live<'t> {
     run: Loop<'t>,
     operations: Vec<Operation>,
+    /// The typed operations that the load skips once, because a workload component may not know that their
+    /// values are taken.
+    taken: Vec<Invocation>,
     load: Option<Load>,
     /// The active faults, in the order in which they began.
     faults: Vec<ActiveFault>,
@@ -70,7 +73,15 @@ impl<'t> Live<'t> {
             run.begin_load();
         }
         let cursor = view::Cursor::new(test.options.nodes.len());
-        Live { run, operations: Vec::new(), load: None, faults: Vec::new(), call: None, cursor }
+        Live {
+            run,
+            operations: Vec::new(),
+            taken: Vec::new(),
+            load: None,
+            faults: Vec::new(),
+            call: None,
+            cursor,
+        }
     }
 
     /// The current time.
@@ -198,6 +209,7 @@ impl<'t> Live<'t> {
 
     fn begin_queued_call(&mut self) {
         if let Some(Call::Queued { worker, invocation }) = self.call.take() {
+            self.taken.extend(self.run.test.workload.descriptor().is_none().then(|| invocation.clone()));
             self.call = Some(Call::Operation { worker, index: self.run.operations.records.len() });
             self.begin(worker, invocation);
         }
@@ -211,8 +223,10 @@ impl<'t> Live<'t> {
         let next =
             self.run.world.decisions.operation(now_ns, &operations.free, load.mean_gap_ns, &mut generate);
         load.due_ns = now_ns.saturating_add(next.after_ns.unwrap_or(load.mean_gap_ns.max(NS_PER_MS)));
-        if let Some((worker, invocation)) = next.begins {
-            self.begin(worker, invocation);
+        let Some((worker, invocation)) = next.begins else { return };
+        match self.taken.iter().position(|taken| *taken == invocation) {
+            Some(index) => _ = self.taken.swap_remove(index),
+            None => self.begin(worker, invocation),
         }
     }
 
