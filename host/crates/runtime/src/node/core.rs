@@ -71,6 +71,8 @@ pub(super) struct Core<E> {
     pub(super) stages_writes: bool,
     /// Whether the swap model gives the events of a copy a short timeout.
     pub(super) limits_copies: bool,
+    /// The size of the last state with which a copy ran. That timeout grows with it.
+    pub(super) state_bytes: usize,
     /// The time of the last call with a timeout of 0, and the number of such calls at that time.
     instant_calls: (u64, u32),
     /// The guest's memory limit in bytes, which also limits the result of a scan.
@@ -121,6 +123,7 @@ impl<E: Environment> Core<E> {
             hashes_service: true,
             stages_writes: true,
             limits_copies: true,
+            state_bytes: 0,
             instant_calls: (0, 0),
             memory_limit: usize::MAX,
             staged: None,

@@ -6,8 +6,7 @@ use super::outcome::{Otherwise, SwapEvent, SwapOptions, Swapped};
 use super::state::Request;
 use super::wait::own_timers;
 use crate::guest::{Level, Plugin, Trap, TrapCause};
-use crate::node::Node;
-use crate::node::environment::Environment;
+use crate::node::{Environment, Node};
 
 impl<E: Environment> Node<E> {
     /// Replaces the plugin, now or as soon as that loses no work. [`Node::take_swap_event`] returns the

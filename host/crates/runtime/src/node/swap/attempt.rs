@@ -7,8 +7,7 @@ use super::wait::hold;
 use super::wait::obstacle::Obstacle;
 use super::{recovery, request};
 use crate::guest::Trap;
-use crate::node::Node;
-use crate::node::environment::Environment;
+use crate::node::{Environment, Node};
 
 /// The result of an attempt.
 pub(super) enum Attempt {

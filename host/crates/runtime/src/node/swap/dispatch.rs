@@ -5,18 +5,15 @@
 //! rollback is pending.
 
 use super::handover::{Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
-use super::instances::saving;
-use super::instances::saving::Transfer;
+use super::instances::saving::{self, Transfer};
 use super::model::{Procedure, Withholding};
 use super::recovery::attribution::Attribution;
 use super::state::Request;
 use super::wait::polls;
 use super::{attempt, compat, recovery};
 use crate::guest::{Failure, Guest, Plugin, Trap};
-use crate::node::Node;
 use crate::node::calls::Identity;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
+use crate::node::{Environment, Event, Node};
 
 /// Registers a swap request, and starts to wait for the guest to become idle.
 pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, request: Request) {

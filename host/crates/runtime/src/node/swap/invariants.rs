@@ -5,9 +5,7 @@ use super::model::Procedure;
 use super::runner::Runner;
 use super::state::{Contact, Health, MAX_FALLBACKS, Probation, RequestState, Swapper};
 use crate::node::core::Gate;
-use crate::node::environment::Environment;
-use crate::node::recorder::Recorder;
-use crate::node::{Node, Phase};
+use crate::node::{Environment, Node, Phase, Recorder};
 
 /// The error is an invariant that does not hold.
 type Checked = Result<(), &'static str>;

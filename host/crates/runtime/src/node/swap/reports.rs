@@ -8,8 +8,7 @@ use super::outcome::{SwapEvent, SwapOptions, Swapped};
 use super::state::Request;
 use super::wait::obstacle::summarize;
 use crate::guest::{Level, Trap, TrapCause, Work};
-use crate::node::Node;
-use crate::node::environment::Environment;
+use crate::node::{Environment, Node};
 
 /// The limit on queued swap events. If the driver does not take them, the oldest are dropped.
 const MAX_EVENTS: usize = 64;

@@ -12,9 +12,7 @@ use super::instances::standby::Standby;
 use super::model::{Rules, SwapModel};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap};
 use crate::node::calls::Replies;
-use crate::node::core::Core;
-use crate::node::environment::Environment;
-use crate::node::recorder::Recorder;
+use crate::node::{Core, Environment, Recorder};
 
 /// Owns a node's instances. It knows nothing of the swap's state, and cannot end the node.
 pub(in crate::node) struct Runner<E: Environment> {

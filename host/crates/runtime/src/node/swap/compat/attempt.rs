@@ -4,7 +4,6 @@ use super::drain::{Drain, Occasion};
 use super::unfinished::Obstacle;
 use super::{recovery, unfinished};
 use crate::guest::Trap;
-use crate::node::environment::Environment;
 use crate::node::swap::attempt::Next;
 use crate::node::swap::handover::{Harm, Refusal};
 use crate::node::swap::instances::saving::Transfer;
@@ -12,7 +11,7 @@ use crate::node::swap::request::upgrade;
 use crate::node::swap::state::{Goal, Request, Retry};
 use crate::node::swap::wait::{hold, readiness};
 use crate::node::swap::{dispatch, reports};
-use crate::node::{Node, Phase};
+use crate::node::{Environment, Node, Phase};
 
 /// Makes one attempt, if one is due.
 pub(super) fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Next, Trap> {

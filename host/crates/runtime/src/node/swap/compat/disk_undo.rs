@@ -2,9 +2,8 @@
 //! keeps the first, so only stored schedules use this.
 
 use crate::guest::{Change, DiskError, Host};
-use crate::node::core::Core;
-use crate::node::environment::Environment;
 use crate::node::recorder::Undo;
+use crate::node::{Core, Environment};
 
 impl<E: Environment> Core<E> {
     /// The entries of the undo log for changes that the guest is about to make.

@@ -3,9 +3,6 @@
 
 use super::probes::{Start, run_ahead};
 use crate::guest::{Guest, Plugin, Saved};
-use crate::node::environment::Environment;
-use crate::node::event::Event;
-use crate::node::recorder::Recorder;
 use crate::node::swap::handover::comparison::Loss;
 use crate::node::swap::handover::startup::Step;
 use crate::node::swap::handover::verification::{
@@ -17,6 +14,7 @@ use crate::node::swap::handover::{
 use crate::node::swap::instances::copies::INIT_AHEAD_NS;
 use crate::node::swap::model::Procedure;
 use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Event, Recorder};
 
 impl<E: Environment> Runner<E> {
     pub(super) fn old_hand_over(

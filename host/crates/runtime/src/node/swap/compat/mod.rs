@@ -21,18 +21,14 @@ use self::drain::Drain;
 use self::unfinished::Findings;
 use super::attempt::Next;
 use super::handover::{Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
-use super::instances::saving;
-use super::instances::saving::Transfer;
+use super::instances::saving::{self, Transfer};
 use super::lost_work::forecast::Changes;
 use super::model::Procedure;
 use super::outcome::Handover;
 use super::state::{Request, Swapper};
 use crate::guest::{Failure, Guest, Plugin, Trap};
-use crate::node::Node;
 use crate::node::calls::Identity;
-use crate::node::core::Core;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
+use crate::node::{Core, Environment, Event, Node};
 
 pub(super) struct OldState {
     /// The schedule of the current wait. It is reset for each wait, together with `findings`.

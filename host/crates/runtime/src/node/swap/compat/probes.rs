@@ -7,11 +7,10 @@
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::calls::Identity;
 use crate::node::calls::{CallKind, Due};
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::recorder::{Kind, Recorder};
 use crate::node::swap::handover::{REPEATED_WRITE, hash};
 use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Event};
 
 /// The limit on the events of one probe. It is low because a probe saves the state after each event.
 const MAX_EVENTS: usize = 256;

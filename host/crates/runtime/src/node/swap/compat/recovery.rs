@@ -13,16 +13,14 @@ use super::drain::{Drain, Occasion};
 use super::unfinished::Obstacle;
 use super::{attempt, unfinished};
 use crate::guest::Trap;
-use crate::node::Node;
 use crate::node::calls::{CallKind, Wakeup};
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::swap::dispatch;
 use crate::node::swap::handover::{Direction, InitialState, OnLoss};
 use crate::node::swap::instances::saving::Transfer;
 use crate::node::swap::recovery::rollback::CurrentState;
 use crate::node::swap::recovery::{degraded, rollback};
 use crate::node::swap::state::Retry;
+use crate::node::{Environment, Event, Node};
 
 /// The delay before redelivering a timer or a call's outcome on which the guest crashed. It doubles with each
 /// crash, up to 64 times this value.

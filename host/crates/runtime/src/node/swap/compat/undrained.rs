@@ -7,16 +7,13 @@ use glomers_protocol::ErrorCode;
 
 use super::recovery;
 use crate::guest::Trap;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::swap::attempt::Next;
 use crate::node::swap::instances::saving::Transfer;
-use crate::node::swap::recovery::rollback;
-use crate::node::swap::recovery::rollback::CurrentState;
+use crate::node::swap::recovery::rollback::{self, CurrentState};
 use crate::node::swap::reports;
 use crate::node::swap::request::upgrade;
 use crate::node::swap::wait::readiness;
-use crate::node::{Node, calls};
+use crate::node::{Environment, Event, Node, calls};
 
 /// How long a swap or a rollback waits for a busy guest.
 pub(super) const MAX_WAIT_NS: u64 = 5_000_000_000;

@@ -10,13 +10,10 @@ use glomers_protocol::quote;
 use super::drain::{MAX_WAIT_NS, Occasion};
 use super::recovery;
 use crate::guest::{Guest, Plugin, Saved, Task, Trap};
-use crate::node::Node;
 use crate::node::calls::Identity;
-use crate::node::core::Core;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::swap::instances::saving;
 use crate::node::swap::wait::obstacle::summarize;
+use crate::node::{Core, Environment, Event, Node};
 
 const START_HOOK: &str = "start that work in the start hook, which also runs after a swap";
 

@@ -58,7 +58,7 @@ impl fmt::Display for Loss {
 ///
 /// `uses_shapes` is false only for stored schedules of swap model 2. That model ignores the [`CHANGES`]
 /// prefix, and can match only about a thousand records that have both moved and gained a field.
-pub(in crate::node::swap) fn losses(before: &[u8], after: &[u8], uses_shapes: bool) -> Option<Vec<Loss>> {
+pub fn losses(before: &[u8], after: &[u8], uses_shapes: bool) -> Option<Vec<Loss>> {
     let parse = |bytes| serde_json::from_slice::<&RawValue>(bytes).ok().map(RawValue::get);
     Some(Comparison::of(parse(before)?, parse(after)?, 0, uses_shapes))
 }

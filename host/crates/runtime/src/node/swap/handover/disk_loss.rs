@@ -4,8 +4,8 @@ use glomers_protocol::quote;
 use rustc_hash::FxHashMap;
 
 use super::comparison::Loss;
-use super::restart::Recovered;
 use super::start_checks::lost;
+use super::trial::Trial;
 use super::verification::{Difference, difference, list};
 use crate::guest::{Host, Plugin, Saved};
 use crate::node::environment::Environment;
@@ -20,12 +20,7 @@ pub(super) struct DiskLoss {
 
 impl<E: Environment> Runner<E> {
     /// Compares a trial start of the running version with one of `incoming`.
-    pub(super) fn disk_loss(
-        &mut self,
-        incoming: &Plugin,
-        old: &Recovered,
-        new: &Recovered,
-    ) -> Option<DiskLoss> {
+    pub(super) fn disk_loss(&mut self, incoming: &Plugin, old: &Trial, new: &Trial) -> Option<DiskLoss> {
         if new.is_loading {
             let text =
                 "may lack data: the trial start was still reading the disk at its time limit".to_owned();

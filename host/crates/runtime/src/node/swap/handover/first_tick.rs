@@ -9,11 +9,10 @@ use super::start_checks::{lost, lost_paths};
 use crate::guest::{Plugin, Saved};
 use crate::node::calls::CallKind;
 use crate::node::core::VirtualWorld;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::swap::instances::copies::{Instance, snapshot};
 use crate::node::swap::lost_work::forecast::{Forecast, container};
 use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Event};
 
 /// How many times a copy's calls are timed out, to see whether it puts its unsent values back into the state.
 const FAILED_ROUNDS: usize = 8;
@@ -44,12 +43,7 @@ struct Start {
 impl<E: Environment> Runner<E> {
     /// Examines how `incoming` starts. `saved` is the state that it loaded, and `started` is its state after
     /// the start hook.
-    pub(in crate::node::swap) fn first_tick(
-        &mut self,
-        incoming: &Plugin,
-        saved: &Saved,
-        started: &Saved,
-    ) -> FirstTick {
+    pub(super) fn first_tick(&mut self, incoming: &Plugin, saved: &Saved, started: &Saved) -> FirstTick {
         let (outgoing, world) = (self.plugin.clone(), self.core().present());
         let newest = self.core().calls.newest_call();
         let after_failures = self.with_reloaded(incoming, saved, world, |copy| {

@@ -9,6 +9,7 @@ pub(super) mod restart;
 mod start_checks;
 pub(super) mod startup;
 pub(super) mod state_warnings;
+mod trial;
 mod type_table;
 pub(super) mod variables;
 pub(super) mod verification;
@@ -25,10 +26,9 @@ use super::outcome::Handover;
 use super::runner::Runner;
 use crate::guest::{Guest, Level, Plugin, Saved};
 use crate::node::core::{Gate, Outstanding};
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::outbox::Mark;
 use crate::node::recorder::{Recorder, Tape};
+use crate::node::{Environment, Event};
 
 pub(super) const REPEATED_WRITE: &str = "the new plugin repeats a write of its `init` to a key-value service, which would overwrite later \
     values. Write the key only if it is missing";

@@ -1,33 +1,13 @@
-//! Starts an incoming version from the node's disk, as a restart would. A swap alone does not show that this
-//! works, because the version gets its state from its predecessor.
-
-use std::collections::BTreeSet;
+//! Checks that an incoming version can restart from the node's disk, and recovers as much as the running one. A
+//! swap alone does not show that, because the version gets its state from its predecessor.
 
 use super::disk_loss::DiskLoss;
-use super::recorded_outcomes::RecordedOutcomes;
+use super::trial::{FailedStart, Purpose, Trial};
 use super::{Harm, Refusal};
-use crate::guest::{Plugin, Saved};
-use crate::node::core::{Core, VirtualWorld};
-use crate::node::environment::Environment;
-use crate::node::event::Event;
-use crate::node::recorder::Recorder;
-use crate::node::swap::instances::copies::Instance;
+use crate::guest::Plugin;
+use crate::node::core::VirtualWorld;
 use crate::node::swap::runner::Runner;
-use crate::node::{Node, with_context};
-
-/// A copy with a periodic timer never becomes idle, so a trial has limits. It always delivers this many events.
-const MIN_EVENTS: usize = 64;
-
-/// After [`MIN_EVENTS`], a trial ends when it has paused the node for this long, or has reached [`HORIZON_NS`].
-const MAX_PAUSE_NS: u64 = 100_000_000;
-
-/// The virtual time after which a copy counts as started.
-const HORIZON_NS: u64 = 30_000_000_000;
-
-/// A copy has loaded its data when it has read no new key for this many events, or for this virtual time. Its state
-/// is taken then, so that it does not depend on how far the trial gets.
-const QUIET_EVENTS: usize = MIN_EVENTS / 2;
-const QUIET_NS: u64 = 1_000_000_000;
+use crate::node::{Environment, Node};
 
 /// Makes a node refuse any version that could not restart. Use it if the disk outlasts the process.
 pub fn require_restartable<E: Environment>(node: &mut Node<E>) {
@@ -39,7 +19,7 @@ pub fn try_restart<E: Environment>(node: &mut Node<E>) -> Result<(), String> {
     let (plugin, runner) = (node.runner.plugin.clone(), &mut node.runner);
     runner.begin_pause();
     let world = runner.core().present();
-    let failure = runner.failed_restart(&plugin, world, None);
+    let failure = runner.restart(&plugin, world, Purpose::Start).failure;
     runner.log_pause("to try a restart");
     let failure =
         failure.filter(|failure| failure.is_certain || runner.trials.excused != Some(plugin.digest));
@@ -74,38 +54,13 @@ pub(in crate::node::swap) enum Change {
     Rollback,
 }
 
-/// What a trial start has loaded from the disk.
-#[derive(Default)]
-pub(super) struct Recovered {
-    pub keys: BTreeSet<Vec<u8>>,
-    pub state: Option<Saved>,
-    /// Whether the copy has read keys since it saved that state.
-    pub is_loading: bool,
-}
-
-enum Disk<'a> {
-    /// The node's disk. The trial can note what it recovers from there.
-    Current(Option<&'a mut Recovered>),
-    Empty,
-}
-
-struct FailedStart {
-    reason: String,
-    /// Whether a real restart would certainly fail too. It is false after a timer or a recorded reply,
-    /// because a real node might have received other messages by then.
-    is_certain: bool,
-    /// The number of events that the copy received after `init`.
-    events: usize,
-}
+/// A warning, or a refusal.
+type Verdict = Result<Option<String>, Refusal>;
 
 impl<E: Environment> Runner<E> {
     /// Refuses `plugin` if it could not restart from the node's disk, and refuses or returns a warning if it would
     /// recover less. Call this after the successor's start hook, which may convert the data on the disk.
-    pub(in crate::node::swap) fn check_restart(
-        &mut self,
-        plugin: &Plugin,
-        change: Change,
-    ) -> Result<Option<String>, Refusal> {
+    pub(in crate::node::swap) fn check_restart(&mut self, plugin: &Plugin, change: Change) -> Verdict {
         let earlier = self.trials.refused_rollback.take().filter(|_| change == Change::Rollback);
         let checked = match earlier {
             _ if !self.trials.are_required => Ok(None),
@@ -118,26 +73,24 @@ impl<E: Environment> Runner<E> {
         })
     }
 
-    fn compare_restarts(&mut self, plugin: &Plugin, change: Change) -> Result<Option<String>, Refusal> {
+    fn compare_restarts(&mut self, plugin: &Plugin, change: Change) -> Verdict {
         let (name, advice) = match change {
             Change::Rollback => ("the previous version", ""),
             _ => ("the new plugin", ". Read the old format too, or convert the disk in the start hook"),
         };
         // Both trials get the same clocks and random numbers.
         let (running, world) = (self.plugin.clone(), self.core().present());
-        let (mut old, mut new) = (Recovered::default(), Recovered::default());
-        if running.has_disk() && !self.runs(plugin) {
-            // Hide the writes of the successor.
-            let staged = self.core().staged.take();
-            self.failed_start(&running, world, Disk::Current(Some(&mut old)), 0);
-            self.core().staged = staged;
-        }
-        let is_compared = !old.keys.is_empty();
-        if let Some(failure) = self.failed_restart(plugin, world, is_compared.then_some(&mut new)) {
+        // Only the incoming version sees the writes of its start hook.
+        let (staged, has_disk) = (self.core().staged.take(), running.has_disk() && !self.runs(plugin));
+        let old = if has_disk { self.trial(&running, world, Purpose::Recover) } else { Trial::default() };
+        self.core().staged = staged;
+        let new =
+            self.restart(plugin, world, if old.keys.is_empty() { Purpose::Start } else { Purpose::Recover });
+        if let Some(failure) = &new.failure {
             // If the running version fails too, the cause may be the copy's isolation and not the data.
             let is_excused = !failure.is_certain
                 && self.trials.unstartable != Some(running.digest)
-                && self.failed_start(&running, world, Disk::Current(None), failure.events).is_some();
+                && self.trial(&running, world, Purpose::Repeat(failure.events)).failure.is_some();
             if !is_excused {
                 let text = "cannot start from this node's disk, so the next restart would fail";
                 return Err(Refusal::failure(format!("{name} {text}: {}{advice}", failure.reason)));
@@ -153,110 +106,13 @@ impl<E: Environment> Runner<E> {
         Ok(Some(text))
     }
 
-    /// Returns the failure of a trial start. An uncertain one does not count if it also happens on an empty
-    /// disk, because its cause is then not the data.
-    fn failed_restart(
-        &mut self,
-        plugin: &Plugin,
-        world: VirtualWorld,
-        recovered: Option<&mut Recovered>,
-    ) -> Option<FailedStart> {
-        let disk = self.trials.are_required.then_some(Disk::Current(recovered))?;
-        let failure = self.failed_start(plugin, world, disk, 0)?;
-        (failure.is_certain || self.failed_start(plugin, world, Disk::Empty, failure.events).is_none())
-            .then_some(failure)
+    /// An uncertain failure does not count if it also happens on an empty disk, because its cause is then not
+    /// the data.
+    fn restart(&mut self, plugin: &Plugin, world: VirtualWorld, purpose: Purpose) -> Trial {
+        let mut trial =
+            if self.trials.are_required { self.trial(plugin, world, purpose) } else { Trial::default() };
+        let mut repeats = |events| self.trial(plugin, world, Purpose::RepeatEmpty(events)).failure.is_some();
+        trial.failure.take_if(|failure| !failure.is_certain && repeats(failure.events));
+        trial
     }
-
-    /// Simulates a restart in a temporary instance, and returns its failure, if any. It gets at least
-    /// `extra_events` more than usual, so that it can reach the point at which another trial failed.
-    fn failed_start(
-        &mut self,
-        plugin: &Plugin,
-        world: VirtualWorld,
-        mut disk: Disk<'_>,
-        extra_events: usize,
-    ) -> Option<FailedStart> {
-        let (staged, is_observed) = (self.core().staged.take(), matches!(disk, Disk::Current(Some(_))));
-        let mut run = |end| {
-            // Staged writes meet the real disk's limits. The copy adds its own to those of the successor.
-            self.core().staged = Some(staged.clone().unwrap_or_default());
-            self.with_instance(plugin, world, |runner, copy| {
-                runner.run_trial(copy, &mut disk, MIN_EVENTS + extra_events, end)
-            })
-        };
-        let failure = run(usize::MAX);
-        // A copy that has crashed cannot save its state, so stop another one before that event.
-        if let Some(failure) = failure.as_ref().filter(|failure| is_observed && failure.events > 1) {
-            run(failure.events);
-        }
-        self.core().staged = staged;
-        failure
-    }
-
-    fn run_trial(
-        &self,
-        copy: &mut Instance<E>,
-        disk: &mut Disk<'_>,
-        min_events: usize,
-        end: usize,
-    ) -> Option<FailedStart> {
-        let (host, ids) = (copy.host(), serde_json::from_str(&self.node_ids).ok()?);
-        let (tape, id) = (host.tape.as_mut()?, host.core.id.clone());
-        (tape.hides_disk, tape.keys_read) = (matches!(disk, Disk::Empty), Some(BTreeSet::new()));
-        host.core.scratch_disk.take_if(|_| !tape.hides_disk);
-        host.core.take_outstanding();
-        if let Disk::Current(Some(recovered)) = disk {
-            **recovered = Recovered { is_loading: true, ..Recovered::default() };
-        }
-        let started = with_context(&id, &ids, &self.settings, |context| copy.init(context));
-        if let Err(reason) = started.unwrap_or_else(|trap| Err(trap.reason)) {
-            return Some(FailedStart { reason, is_certain: true, events: 0 });
-        }
-        let core = &mut copy.host().core;
-        let (horizon_ns, deadline_ns) = (core.now_ns + HORIZON_NS, core.environment.now_ns() + MAX_PAUSE_NS);
-        let (mut replies, mut is_certain) = (self.init_calls.outcomes.clone(), true);
-        // Put the instance on probation, so that an uncaught exception traps.
-        let (mut event, mut last_read) = (Some(Event::Probation(true)), (1, core.now_ns));
-        for events in 1.. {
-            if let Err(trap) = event?.deliver(copy) {
-                return Some(FailedStart { reason: trap.reason, is_certain, events });
-            }
-            let Recorder { core, tape } = copy.host();
-            let now_ns = core.now_ns;
-            let is_over =
-                events >= min_events && (now_ns >= horizon_ns || core.environment.now_ns() >= deadline_ns);
-            core.outbox.clear();
-            core.begin_event();
-            event = next_event(core, &mut replies).filter(|_| events + 1 < end);
-            is_certain &= matches!(event, Some(Event::Synced(_)));
-            if let Disk::Current(Some(recovered)) = disk {
-                let known = recovered.keys.len();
-                recovered.keys.extend(std::mem::take(tape.as_mut()?.keys_read.as_mut()?));
-                if recovered.keys.len() > known {
-                    (recovered.is_loading, last_read) = (true, (events, now_ns));
-                }
-                let is_quiet = events >= last_read.0 + QUIET_EVENTS || core.now_ns > last_read.1 + QUIET_NS;
-                if recovered.is_loading && (is_quiet || event.is_none()) {
-                    (recovered.state, recovered.is_loading) = (copy.snapshot().ok()?.ok().flatten(), false);
-                }
-            }
-            event.take_if(|_| is_over);
-        }
-        None
-    }
-}
-
-/// Chooses the next event of a trial restart: a completed sync or a recorded reply, or else the earliest
-/// timer. Returns `None` if the instance is idle, or waits for a reply that was not recorded.
-fn next_event<E>(core: &mut Core<E>, replies: &mut RecordedOutcomes) -> Option<Event<'static>> {
-    let mut open = core.calls.open_calls().into_iter();
-    if let Some(event) = open.find_map(|(call, _)| replies.answer_or_sync(&mut core.calls, call)) {
-        return Some(event);
-    }
-    let timer = *core.calls.timer_ids().first().filter(|_| core.calls.open_calls().is_empty())?;
-    let due_ns = core.calls.timer_deadline_ns(timer)?;
-    core.calls.cancel_timer(timer);
-    core.world = core.world.map(|world| world.after(due_ns.saturating_sub(core.now_ns)));
-    core.now_ns = due_ns;
-    Some(Event::Timer(timer))
 }

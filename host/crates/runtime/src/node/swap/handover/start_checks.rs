@@ -18,18 +18,18 @@ use crate::node::swap::runner::Runner;
 /// broken clock.
 const LONG_AGO: VirtualWorld = VirtualWorld { now_ns: 1, wall_clock_ns: 1_000_000_000, seed: 0 };
 
-pub(in crate::node::swap) fn lost(before: &Saved, after: &Saved) -> Vec<Loss> {
+pub fn lost(before: &Saved, after: &Saved) -> Vec<Loss> {
     losses(&before.bytes, &after.bytes, true).unwrap_or_default()
 }
 
-pub(in crate::node::swap) fn lost_paths(before: &Saved, after: &Saved) -> FxHashSet<String> {
+pub fn lost_paths(before: &Saved, after: &Saved) -> FxHashSet<String> {
     lost(before, after).into_iter().map(|loss| loss.path).collect()
 }
 
 impl<E: Environment> Runner<E> {
     /// Verifies a new instance that loaded `saved` and then saved `resaved`. Returns a warning if force has
     /// accepted a loss, or if a conversion has left the state empty.
-    pub(in crate::node::swap) fn check_start(
+    pub(super) fn check_start(
         &mut self,
         incoming: &Plugin,
         saved: &Saved,
@@ -122,7 +122,7 @@ impl<E: Environment> Runner<E> {
 
     /// Detects a `load` that merges into the values from `init`, and so brings back entries that the node has
     /// removed. Returns that as the reason to skip `init`.
-    pub(in crate::node::swap) fn revived_by_init(
+    pub(super) fn revived_by_init(
         &mut self,
         incoming: &Plugin,
         saved: &Saved,

@@ -4,12 +4,9 @@ use super::recorded_outcomes::RecordedOutcomes;
 use crate::guest::{Failure, Guest, Saved};
 use crate::node::calls::{CallKind, Identity};
 use crate::node::core::{Core, ScratchDisk};
-use crate::node::environment::Environment;
-use crate::node::event::Event;
-use crate::node::recorder::Recorder;
 use crate::node::swap::runner::Runner;
 use crate::node::swap::wait::obstacle::summarize;
-use crate::node::with_context;
+use crate::node::{Environment, Event, Recorder, with_context};
 use crate::sandbox::Trap;
 
 /// The limits on the recorded outcomes of `init`'s calls: their number, and the size of each.

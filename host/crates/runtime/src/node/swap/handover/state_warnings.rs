@@ -4,8 +4,7 @@
 use glomers_protocol::excerpt;
 use serde::Deserialize;
 
-use crate::node::environment::Environment;
-use crate::node::{Node, Phase};
+use crate::node::{Environment, Node, Phase};
 
 const MAX_WARNINGS: usize = 16;
 const MAX_WARNING_CHARS: usize = 2000;

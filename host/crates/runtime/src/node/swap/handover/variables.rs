@@ -10,12 +10,10 @@ use serde::Deserialize;
 use super::startup::{Startup, Step};
 use super::state_warnings;
 use crate::guest::{Plugin, Trap};
-use crate::node::Node;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::swap::instances::copies::Instance;
 use crate::node::swap::instances::saving::{self, Transfer};
 use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Event, Node};
 use crate::sandbox::Toolchain;
 
 /// The longest list of names in a warning.
@@ -60,7 +58,7 @@ impl<E: Environment> Runner<E> {
 }
 
 /// Names the variables that a swap to `plugin` would reset, for a check or a refusal. The guest keeps running.
-pub(in crate::node::swap) fn foresee<E: Environment>(
+pub fn foresee<E: Environment>(
     node: &mut Node<E>,
     plugin: &Plugin,
     transfer: &Transfer,

@@ -40,7 +40,7 @@ impl Difference {
     }
 }
 
-pub(in crate::node::swap) fn difference(before: &Saved, after: &Saved, uses_shapes: bool) -> Difference {
+pub fn difference(before: &Saved, after: &Saved, uses_shapes: bool) -> Difference {
     if before == after {
         return Difference::None;
     }
@@ -202,7 +202,7 @@ impl Control {
     }
 }
 
-pub(in crate::node::swap) fn change_message(saved: &Saved, resaved: &Saved) -> String {
+pub fn change_message(saved: &Saved, resaved: &Saved) -> String {
     format!(
         "the state would change: the {} saved bytes differ from the {} that the new plugin saves after \
          loading them. {ADVICE}",
@@ -211,7 +211,7 @@ pub(in crate::node::swap) fn change_message(saved: &Saved, resaved: &Saved) -> S
     )
 }
 
-pub(in crate::node::swap) fn loss_message(lost: &[&Loss], direction: Direction) -> String {
+pub fn loss_message(lost: &[&Loss], direction: Direction) -> String {
     match direction {
         Direction::Back => format!("state would be lost: {}", list(lost)),
         _ if lost.iter().all(|loss| loss.is_replacement()) => format!(
@@ -222,7 +222,7 @@ pub(in crate::node::swap) fn loss_message(lost: &[&Loss], direction: Direction) 
     }
 }
 
-pub(in crate::node::swap) fn list(losses: &[impl ToString]) -> String {
+pub fn list(losses: &[impl ToString]) -> String {
     let mut named: Vec<String> = losses.iter().take(MAX_NAMED).map(ToString::to_string).collect();
     if losses.len() > MAX_NAMED {
         named.push("and more".to_owned());
@@ -231,7 +231,7 @@ pub(in crate::node::swap) fn list(losses: &[impl ToString]) -> String {
 }
 
 /// Whether the bytes differ only in their order, as those of a hash table can.
-pub(in crate::node::swap) fn is_permutation(one: &[u8], other: &[u8]) -> bool {
+pub fn is_permutation(one: &[u8], other: &[u8]) -> bool {
     let counts = |bytes: &[u8]| {
         let mut counts = [0usize; 256];
         bytes.iter().for_each(|byte| counts[usize::from(*byte)] += 1);

@@ -8,13 +8,12 @@ use super::saving::Protection;
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::calls::CallKind;
 use crate::node::core::{Gate, ScratchDisk, VirtualWorld};
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::recorder::{Recorder, Tape};
 use crate::node::swap::handover::startup::{Startup, Step};
 use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
 use crate::node::swap::recovery::crashed::CrashedTask;
 use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Event};
 
 /// The clock offset of a temporary instance that runs `init`. It makes the values that come from a clock
 /// differ from those of other instances.
@@ -23,17 +22,13 @@ pub(in crate::node::swap) const INIT_AHEAD_NS: u64 = 3_723_456_789_012;
 pub(in crate::node::swap) type Instance<E> = Guest<Recorder<E>>;
 
 /// The state of an instance, if it returns one.
-pub(in crate::node::swap) fn snapshot<E: Environment>(instance: &mut Instance<E>) -> Option<Saved> {
+pub fn snapshot<E: Environment>(instance: &mut Instance<E>) -> Option<Saved> {
     instance.snapshot().ok()?.ok()?
 }
 
 impl<E: Environment> Runner<E> {
     /// Runs `body` with an empty outbox, and then restores everything that a guest can change.
-    pub(in crate::node::swap) fn isolated<T>(
-        &mut self,
-        world: VirtualWorld,
-        body: impl FnOnce(&mut Self) -> T,
-    ) -> T {
+    pub fn isolated<T>(&mut self, world: VirtualWorld, body: impl FnOnce(&mut Self) -> T) -> T {
         let Recorder { core, tape } = self.guest.host();
         let open = Gate { withheld: core.gate.withheld.clone(), ..Gate::default() };
         let (outbox, gate) = (std::mem::take(&mut core.outbox), std::mem::replace(&mut core.gate, open));
@@ -49,7 +44,7 @@ impl<E: Environment> Runner<E> {
         result
     }
 
-    pub(in crate::node::swap) fn with_instance<T>(
+    pub fn with_instance<T>(
         &mut self,
         plugin: &Plugin,
         world: VirtualWorld,
@@ -66,13 +61,14 @@ impl<E: Environment> Runner<E> {
     }
 
     /// Passes `inspect` an instance of `plugin` that has started with `saved`, as a successor would.
-    pub(in crate::node::swap) fn with_reloaded<T>(
+    pub fn with_reloaded<T>(
         &mut self,
         plugin: &Plugin,
         saved: &Saved,
         world: VirtualWorld,
         mut inspect: impl FnMut(&mut Instance<E>) -> T,
     ) -> Option<T> {
+        self.core().state_bytes = saved.bytes.len();
         let mut reload = |with_init| {
             self.with_instance(plugin, world, |runner, instance| {
                 let mut startup = Startup::new(with_init);
@@ -85,7 +81,7 @@ impl<E: Environment> Runner<E> {
     }
 
     /// Passes `inspect` an instance of `plugin` that has run `init` on a new node.
-    pub(in crate::node::swap) fn with_fresh<T>(
+    pub fn with_fresh<T>(
         &mut self,
         plugin: &Plugin,
         inspect: impl FnOnce(&mut Instance<E>) -> Option<T>,
@@ -99,11 +95,7 @@ impl<E: Environment> Runner<E> {
 
     /// Starts a temporary instance of `plugin` from `saved`, or else with `init`, and returns the first state
     /// that it saves.
-    pub(in crate::node::swap) fn started_state(
-        &mut self,
-        plugin: &Plugin,
-        saved: Option<&Saved>,
-    ) -> Option<Saved> {
+    pub fn started_state(&mut self, plugin: &Plugin, saved: Option<&Saved>) -> Option<Saved> {
         let Some(saved) = saved else { return self.with_fresh(plugin, snapshot) };
         let world = self.core().present();
         self.with_reloaded(plugin, saved, world, |instance| {
@@ -118,12 +110,7 @@ impl<E: Environment> Runner<E> {
     }
 
     /// Loads `saved` into a temporary instance of `plugin`, and returns its state before the start hook runs.
-    pub(in crate::node::swap) fn restored_state(
-        &mut self,
-        plugin: &Plugin,
-        saved: &Saved,
-        with_init: bool,
-    ) -> Option<Saved> {
+    pub fn restored_state(&mut self, plugin: &Plugin, saved: &Saved, with_init: bool) -> Option<Saved> {
         let world = self.core().present();
         self.with_instance(plugin, world, |runner, instance| {
             runner
@@ -135,7 +122,7 @@ impl<E: Environment> Runner<E> {
 
     /// Runs `inspect` on a replica in isolation, lending it the node's host meanwhile. Returns the result and
     /// the replica.
-    pub(in crate::node::swap) fn with_replica<T>(
+    pub fn with_replica<T>(
         &mut self,
         replica: Instance<E>,
         world: VirtualWorld,
@@ -147,7 +134,7 @@ impl<E: Environment> Runner<E> {
         })
     }
 
-    pub(in crate::node::swap) fn state_of(&mut self, replica: Instance<E>) -> (Option<Saved>, Instance<E>) {
+    pub fn state_of(&mut self, replica: Instance<E>) -> (Option<Saved>, Instance<E>) {
         let world = self.core().present();
         self.with_replica(replica, world, snapshot)
     }
@@ -173,12 +160,13 @@ impl<E: Environment> Runner<E> {
         world: VirtualWorld,
     ) -> Option<Forecast> {
         let plugin = self.plugin.clone();
+        self.core().state_bytes = saved.bytes.len();
         self.with_running_copy(world, |copy| Forecast::of_running(&plugin, copy, saved))
     }
 
     /// Calls `run` with a copy of the running instance. Returns `None` if the node can neither fork nor
     /// replay.
-    pub(in crate::node::swap) fn with_running_copy<T: Serialize + DeserializeOwned>(
+    pub fn with_running_copy<T: Serialize + DeserializeOwned>(
         &mut self,
         world: VirtualWorld,
         run: impl Fn(&mut Instance<E>) -> T,

@@ -6,9 +6,8 @@
 
 use super::standby::Replica;
 use crate::guest::Plugin;
-use crate::node::Node;
-use crate::node::environment::Environment;
 use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Node};
 use crate::sandbox::Toolchain;
 
 /// The events that a node replays in new observers. After that, it inspects the running instance.

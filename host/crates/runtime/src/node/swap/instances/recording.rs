@@ -6,12 +6,11 @@ use std::sync::Arc;
 use super::saving::Protection;
 use super::standby::{Replica, Standby};
 use crate::guest::{Guest, Plugin, Saved};
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::outbox::Mark;
 use crate::node::recorder::{MAX_BYTES, Recorder, Tape};
 use crate::node::swap::handover::startup::Step;
 use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Event};
 
 /// Inspections do not count towards [`MAX_BYTES`], because a run must not depend on them. This limit includes
 /// them.
@@ -47,18 +46,18 @@ pub(in crate::node::swap) enum Capacity {
 }
 
 impl Recording {
-    pub(in crate::node::swap) fn new(start: Option<Arc<Saved>>, steps: Vec<Step>) -> Recording {
+    pub fn new(start: Option<Arc<Saved>>, steps: Vec<Step>) -> Recording {
         Recording { start, steps, ..Recording::default() }
     }
 
     /// The cost of a replay, in units of 1 s of guest time or 2 MiB of events. A degraded node tries to
     /// restart its recording whenever this number grows.
-    pub(in crate::node::swap) fn size(&self) -> u64 {
+    pub fn size(&self) -> u64 {
         (self.work_ns / 1_000_000_000).max(self.input_bytes as u64 / (2 << 20))
     }
 
     /// A copy of this recording and its tape, with only the events for which `is_kept` is true.
-    pub(in crate::node::swap) fn without(&self, tape: &Tape, is_kept: &[bool]) -> (Recording, Tape) {
+    pub fn without(&self, tape: &Tape, is_kept: &[bool]) -> (Recording, Tape) {
         let mut copy = Recording {
             start: self.start.clone(),
             steps: self.steps.clone(),
@@ -102,25 +101,25 @@ impl<E: Environment> Runner<E> {
     }
 
     /// Stops recording, unless the node needs the recording to survive a failed `save`.
-    pub(in crate::node::swap) fn release_recording(&mut self) {
+    pub fn release_recording(&mut self) {
         match self.protection {
             Protection::Replay => self.standby = Standby::default(),
             Protection::InProcess | Protection::Subprocess(_) => self.stop_recording(),
         }
     }
 
-    pub(in crate::node::swap) fn stop_recording(&mut self) {
+    pub fn stop_recording(&mut self) {
         self.standby = Standby::default();
         (self.recording, self.guest.host().tape) = (None, None);
     }
 
     /// See [`Recording::size`].
-    pub(in crate::node::swap) fn recording_size(&self) -> Option<u64> {
+    pub fn recording_size(&self) -> Option<u64> {
         self.recording.as_deref().map(Recording::size)
     }
 
     /// Undoes the effects of the event that began at `mark` and trapped.
-    pub(in crate::node::swap) fn undo_event(&mut self, mark: Mark) -> Result<(), String> {
+    pub fn undo_event(&mut self, mark: Mark) -> Result<(), String> {
         let host = self.guest.host();
         host.core.undo_messages(mark);
         let tape = host.tape.as_mut().ok_or("its events were not recorded")?;
@@ -128,18 +127,18 @@ impl<E: Environment> Runner<E> {
     }
 
     /// Replaces the instance that has trapped with one in the state before the event that began at `mark`.
-    pub(in crate::node::swap) fn restore_instance(&mut self, mark: Mark) -> Result<(), String> {
+    pub fn restore_instance(&mut self, mark: Mark) -> Result<(), String> {
         self.undo_event(mark)?;
         self.replay()
     }
 
     /// Replaces the instance with a new one that has repeated all recorded events.
-    pub(in crate::node::swap) fn replay(&mut self) -> Result<(), String> {
+    pub fn replay(&mut self) -> Result<(), String> {
         self.replica().map(|replica| self.guest.replace_instance(replica))
     }
 
     /// Returns a new instance that has replayed all recorded events. The host stays with the running guest.
-    pub(in crate::node::swap) fn replica(&mut self) -> Result<Guest<Recorder<E>>, String> {
+    pub fn replica(&mut self) -> Result<Guest<Recorder<E>>, String> {
         let recorded = self.recording.as_ref().map_or(0, |recording| recording.events.len());
         let Replica { mut guest, position, .. } = self.replay_until(recorded)?;
         let is_complete = guest.host().tape.as_ref().is_some_and(|tape| tape.ends_at(position));
@@ -149,10 +148,7 @@ impl<E: Environment> Runner<E> {
 
     /// Like [`Runner::replica`], but replays in another version. Fails unless that version calls the same
     /// imports.
-    pub(in crate::node::swap) fn replica_in(
-        &mut self,
-        plugin: &Plugin,
-    ) -> Result<Guest<Recorder<E>>, String> {
+    pub fn replica_in(&mut self, plugin: &Plugin) -> Result<Guest<Recorder<E>>, String> {
         let running = std::mem::replace(&mut self.plugin, plugin.clone());
         let replica = self.replica();
         self.plugin = running;

@@ -6,11 +6,8 @@
 use std::time::Duration;
 
 use crate::guest::{Guest, Saved, Trap, Work};
-use crate::node::Node;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
-use crate::node::recorder::Recorder;
 use crate::node::swap::recovery::probation;
+use crate::node::{Environment, Event, Node, Recorder};
 
 /// Runs a task in a copy of the process, for at most the given CPU time. Returns the task's output, or why
 /// there is none. The task gets a function that sets a second limit, or removes it for zero.
@@ -61,7 +58,7 @@ impl From<SaveResult> for Transfer {
 
 /// Asks the guest for its state by calling `save`. `event` stands for that call in the recording. An error
 /// means that the node has ended.
-pub(in crate::node::swap) fn save_with<E: Environment>(
+pub fn save_with<E: Environment>(
     node: &mut Node<E>,
     event: Event<'_>,
     save: Query<E, SaveResult>,
@@ -78,13 +75,13 @@ pub(in crate::node::swap) fn save_with<E: Environment>(
 }
 
 /// Lists the running guest's unfinished handlers and background tasks.
-pub(in crate::node::swap) fn list_work<E: Environment>(node: &mut Node<E>) -> Result<Vec<Work>, Trap> {
+pub fn list_work<E: Environment>(node: &mut Node<E>) -> Result<Vec<Work>, Trap> {
     list(node, Event::ListWork, Guest::work)
 }
 
 /// Calls an export that lists tasks. Returns an empty list if the guest lacks the export, or crashes in it
 /// and is rebuilt.
-pub(in crate::node::swap) fn list<E: Environment, T>(
+pub fn list<E: Environment, T>(
     node: &mut Node<E>,
     event: Event<'_>,
     list: Query<E, Vec<T>>,

@@ -8,9 +8,8 @@
 use std::collections::VecDeque;
 
 use crate::guest::Guest;
-use crate::node::environment::Environment;
-use crate::node::recorder::Recorder;
 use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Recorder};
 
 /// The time in the guest after which a standby is worth its memory and its `load`.
 const FIRST_STEP_NS: u64 = 100_000_000;
@@ -108,7 +107,7 @@ impl Backlog {
 
 impl<E: Environment> Runner<E> {
     /// Lets the standby take a step, if one is due.
-    pub(in crate::node::swap) fn advance_standby(&mut self) {
+    pub fn advance_standby(&mut self) {
         let Some(recording) = self.recording.as_ref() else { return };
         let now = Mark { work_ns: recording.work_ns, events: recording.events.len() };
         if now.work_ns < self.standby.backlog.stepped_ns + STEP_NS || self.standby.has_failed {

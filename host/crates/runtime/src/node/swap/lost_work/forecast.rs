@@ -2,19 +2,17 @@
 //! calls time out unless their replies are known.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::traffic::Traffic;
 use crate::guest::{Plugin, Saved, Trap, Work};
 use crate::node::calls::Due;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::swap::handover::comparison::losses;
 use crate::node::swap::handover::verification::is_permutation;
 use crate::node::swap::instances::copies::{Instance, snapshot};
 use crate::node::swap::wait::obstacle::summarize;
+use crate::node::{Environment, Event};
 
 /// The number of time steps for which the running copy is simulated. Each is four times as long as the last,
 /// up to an hour, so that both short deadlines and long leases expire.
@@ -29,10 +27,6 @@ const SHORT_STEPS: u32 = 2;
 /// four times as much.
 const MAX_EVENTS: usize = 2048;
 const MAX_BYTES: usize = 2 << 20;
-
-/// The CPU time of one event, because a loop may spin when its call times out. It grows with the copy's memory.
-const EVENT_NS: u64 = 250_000_000;
-const EVENT_NS_PER_BYTE: u64 = 20;
 
 /// A timer ID that is never assigned. It is small enough for JavaScript's numbers.
 const UNKNOWN_TIMER: u64 = 1 << 52;
@@ -138,9 +132,8 @@ impl Forecast {
     pub fn advance<E: Environment>(&mut self, instance: &mut Instance<E>) -> Result<(), Trap> {
         let step_ns = FIRST_STEP_NS.saturating_mul(4u64.saturating_pow(self.step)).min(MAX_STEP_NS);
         self.step += 1;
-        let timeout_ns = EVENT_NS + EVENT_NS_PER_BYTE * instance.memory_bytes() as u64;
         let core = &mut instance.host().core;
-        let timeout = if core.limits_copies { Duration::from_nanos(timeout_ns) } else { Duration::MAX };
+        let timeout = core.copy_timeout();
         (core.now_ns, core.world) =
             (core.now_ns.saturating_add(step_ns), core.world.map(|it| it.after(step_ns)));
         let mut poll = self.polls_timers.then_some(Event::Timer(UNKNOWN_TIMER));
@@ -192,23 +185,23 @@ impl Forecast {
     }
 }
 
-pub(in crate::node::swap) fn count<'a>(names: impl Iterator<Item = &'a str>) -> Counts {
+pub fn count<'a>(names: impl Iterator<Item = &'a str>) -> Counts {
     let mut counts = Counts::new();
     names.for_each(|name| *counts.entry(name.to_owned()).or_default() += 1);
     counts
 }
 
-pub(in crate::node::swap) fn count_tasks(work: &[Work]) -> Counts {
+pub fn count_tasks(work: &[Work]) -> Counts {
     count(work.iter().map(|work| &*work.name))
 }
 
-pub(in crate::node::swap) fn count_of(counts: &Counts, name: &str) -> usize {
+pub fn count_of(counts: &Counts, name: &str) -> usize {
     counts.get(name).copied().unwrap_or(0)
 }
 
 /// Returns the differences between two states, by path. A change inside an array counts as a change of the
 /// array, and a new entry as a change of its map.
-pub(in crate::node::swap) fn changes(before: &Saved, after: &Saved) -> Changes {
+pub fn changes(before: &Saved, after: &Saved) -> Changes {
     let (before, after, mut changes) = (&before.bytes, &after.bytes, Changes::new());
     if before == after {
         return changes;
@@ -231,6 +224,6 @@ pub(in crate::node::swap) fn changes(before: &Saved, after: &Saved) -> Changes {
 }
 
 /// Cuts a path off before its first array index: `.log[3].id` becomes `.log`.
-pub(in crate::node::swap) fn container(path: &str) -> &str {
+pub fn container(path: &str) -> &str {
     path.split_once('[').map_or(path, |(array, _)| array)
 }

@@ -122,7 +122,7 @@ impl Traffic {
 }
 
 /// Removes the `msg_id` that the host added to the body of a call.
-pub(in crate::node::swap) fn without_id(body: &str) -> String {
+pub fn without_id(body: &str) -> String {
     body.strip_suffix(CALL_END)
         .map_or_else(|| body.to_owned(), |start| format!("{}}}", start.trim_end_matches(',')))
 }

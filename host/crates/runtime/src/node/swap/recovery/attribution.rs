@@ -5,9 +5,6 @@ use std::collections::BTreeMap;
 
 use super::probation;
 use crate::guest::{Plugin, Saved, Trap};
-use crate::node::Node;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::swap::handover::recorded_outcomes::RecordedOutcomes;
 use crate::node::swap::instances::copies::Instance;
 use crate::node::swap::instances::saving::Transfer;
@@ -15,6 +12,7 @@ use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
 use crate::node::swap::runner::Runner;
 use crate::node::swap::state::Health;
 use crate::node::swap::{dispatch, reports};
+use crate::node::{Environment, Event, Node};
 
 /// The limit on exceptions that the previous version raises too, each of which costs a replay. After this
 /// many, the guest handles exceptions as it does outside a probation.
@@ -55,7 +53,7 @@ struct Reproduction<'a> {
 
 /// Tests whether the earlier versions also fail on the event that crashed the new one. The event's effects
 /// must have been undone.
-pub(in crate::node::swap) fn attribute<E: Environment>(
+pub fn attribute<E: Environment>(
     node: &mut Node<E>,
     trap: &Trap,
     event: &Event<'_>,

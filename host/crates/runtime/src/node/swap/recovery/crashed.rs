@@ -9,8 +9,6 @@ use glomers_protocol::{ErrorCode, is_client};
 
 use crate::guest::{Plugin, Work};
 use crate::node::calls::{Calls, Wakeup};
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::recorder::{Import, Kind, Recorder};
 use crate::node::swap::instances::copies::snapshot;
 use crate::node::swap::instances::recording::Recording;
@@ -18,6 +16,7 @@ use crate::node::swap::instances::standby::{Replica, Standby};
 use crate::node::swap::lost_work::forecast::changes;
 use crate::node::swap::model::Rules;
 use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Event};
 
 /// The duration of the timer that older Go SDKs set to let the Go runtime check its own timers. Newer SDKs
 /// use [`Kind::WAKEUP_MARK`].

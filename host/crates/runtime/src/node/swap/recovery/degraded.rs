@@ -5,19 +5,17 @@ use std::sync::Arc;
 use super::crashed::Risk;
 use super::probation;
 use crate::guest::{Level, Plugin, Saved, Trap};
-use crate::node::Node;
-use crate::node::environment::Environment;
 use crate::node::swap::attempt::Attempt;
 use crate::node::swap::handover::restart::Change;
 use crate::node::swap::handover::{Direction, InitialState, OnLoss};
-use crate::node::swap::instances::saving;
-use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::instances::saving::{self, Transfer};
 use crate::node::swap::state::{Contact, Health, Retry};
 use crate::node::swap::wait::drain::Occasion;
 use crate::node::swap::wait::obstacle::Obstacle;
 use crate::node::swap::wait::readiness::Assessment;
 use crate::node::swap::wait::{hold, readiness};
 use crate::node::swap::{dispatch, recovery, reports};
+use crate::node::{Environment, Node};
 
 const KEEP_THE_FILE: &str =
     ". Do not restore the old file, because it would not recover the data on the disk";
@@ -42,7 +40,7 @@ fn choose_contact(background_crashes: usize, loops: Loops) -> Contact {
 
 /// Gives up the rollback, marks the node as degraded and resumes serving. If a swap has been requested, the
 /// node attempts that next.
-pub(in crate::node::swap) fn begin<E: Environment>(
+pub fn begin<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
     reason: &str,
@@ -60,7 +58,7 @@ pub(in crate::node::swap) fn begin<E: Environment>(
 }
 
 /// Marks the node as degraded, and reports that unless it was degraded already.
-pub(in crate::node::swap) fn declare<E: Environment>(node: &mut Node<E>, reason: &str, retry: Retry) {
+pub fn declare<E: Environment>(node: &mut Node<E>, reason: &str, retry: Retry) {
     let trap = node.swapper.recovery_mut().failure(reason);
     if let Health::RollingBack(recovery) = node.swapper.health() {
         reports::degradation(node, trap.clone(), recovery.cause);
@@ -69,7 +67,7 @@ pub(in crate::node::swap) fn declare<E: Environment>(node: &mut Node<E>, reason:
 }
 
 /// Fails the requests that crashed, and stops talking to the peers if the background work is broken.
-pub(in crate::node::swap) fn limit_damage<E: Environment>(node: &mut Node<E>) -> Result<(), Trap> {
+pub fn limit_damage<E: Environment>(node: &mut Node<E>) -> Result<(), Trap> {
     let loops = loops(node)?;
     let recovery = node.swapper.recovery_mut();
     for request in recovery.deferred.drain(..).filter_map(|event| event.request()) {
@@ -108,7 +106,7 @@ fn loops<E: Environment>(node: &mut Node<E>) -> Result<Loops, Trap> {
 /// A reload drops harmless crashed tasks, which releases their locks. It also restarts the recording.
 /// Otherwise each further crash would replay more events, and a crash after the recording is full would end
 /// the node.
-pub(in crate::node::swap) fn needs_reload<E: Environment>(node: &Node<E>) -> bool {
+pub fn needs_reload<E: Environment>(node: &Node<E>) -> bool {
     let (Some(degradation), Some(size)) = (node.swapper.degradation(), node.runner.recording_size()) else {
         return false;
     };
@@ -125,7 +123,7 @@ pub(in crate::node::swap) fn needs_reload<E: Environment>(node: &Node<E>) -> boo
 }
 
 /// Attempts a reload. If an obstacle outlasts one hold, gives up until [`needs_reload`] is true again.
-pub(in crate::node::swap) fn attempt_reload<E: Environment>(
+pub fn attempt_reload<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
     occasion: Occasion,

@@ -19,15 +19,12 @@ use self::attribution::{Attribution, attribute};
 use self::crashed::{CrashedTask, Risk};
 use super::handover::comparison::losses;
 use super::instances::copies::Instance;
-use super::instances::saving;
-use super::instances::saving::Transfer;
+use super::instances::saving::{self, Transfer};
 use super::state::{Health, Recovery, Retry};
 use super::{attempt, dispatch, reports};
 use crate::guest::{Plugin, Saved, Trap};
-use crate::node::Node;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::outbox::Mark;
+use crate::node::{Environment, Event, Node};
 
 /// A rollback replays the recording in the previous version only if that takes less than this.
 const MAX_REPLAY_NS: u64 = 1_000_000_000;

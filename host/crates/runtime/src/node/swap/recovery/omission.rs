@@ -12,11 +12,10 @@ use glomers_protocol::is_client;
 use super::crashed::CrashedTask;
 use crate::guest::Saved;
 use crate::node::calls::Wakeup;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::recorder::{Kind, Tape};
 use crate::node::swap::instances::recording::Recording;
 use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Event};
 
 type Recorded = (Option<Box<Recording>>, Option<Box<Tape>>);
 

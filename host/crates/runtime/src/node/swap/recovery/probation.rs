@@ -2,12 +2,10 @@
 
 use super::attribution::MAX_OLD_EXCEPTIONS;
 use crate::guest::{Level, Plugin, Trap};
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::swap::instances::recording::Capacity;
 use crate::node::swap::model::Procedure;
 use crate::node::swap::recovery;
-use crate::node::{Node, Phase};
+use crate::node::{Environment, Event, Node, Phase};
 
 /// A probation lasts for at least this time and this many events, unless its recording is full earlier. The
 /// second condition protects an idle node, whose first message can come much later.
@@ -15,14 +13,14 @@ const PROBATION_NS: u64 = 60_000_000_000;
 const PROBATION_EVENTS: usize = 1000;
 
 /// Starts the probation of the requested version, which has just replaced `previous`.
-pub(in crate::node::swap) fn begin<E: Environment>(node: &mut Node<E>, previous: Plugin) {
+pub fn begin<E: Environment>(node: &mut Node<E>, previous: Plugin) {
     node.swapper.swap_in(node.runner.core().now_ns, previous);
     apply_to_guest(node);
 }
 
 /// Updates the guest and the recording after a change of version. The probation ends if no rollback is
 /// possible, and the recording is released if there is no probation.
-pub(in crate::node::swap) fn apply_to_guest<E: Environment>(node: &mut Node<E>) {
+pub fn apply_to_guest<E: Environment>(node: &mut Node<E>) {
     if !node.runner.is_recording() || matches!(node.phase, Phase::Waiting(_)) {
         node.swapper.end_probation();
     }
@@ -33,7 +31,7 @@ pub(in crate::node::swap) fn apply_to_guest<E: Environment>(node: &mut Node<E>) 
 }
 
 /// Tells the guest whether it is on probation.
-pub(in crate::node::swap) fn update_guest_flag<E: Environment>(node: &mut Node<E>) {
+pub fn update_guest_flag<E: Environment>(node: &mut Node<E>) {
     if node.runner.rules.procedure != Procedure::Current || matches!(node.phase, Phase::Waiting(_)) {
         return;
     }
@@ -42,7 +40,7 @@ pub(in crate::node::swap) fn update_guest_flag<E: Environment>(node: &mut Node<E
 
 /// Sets the guest's probation flag. While it is set, the guest traps on uncaught exceptions that it would
 /// otherwise survive.
-pub(in crate::node::swap) fn set_guest_flag<E: Environment>(node: &mut Node<E>, is_on_probation: bool) {
+pub fn set_guest_flag<E: Environment>(node: &mut Node<E>, is_on_probation: bool) {
     let event = Event::Probation(is_on_probation);
     // A trap can be ignored here: the next event then traps too, and the node handles that.
     if event.deliver(&mut node.runner.guest).is_ok() {

@@ -6,21 +6,17 @@ use std::sync::Arc;
 use super::crashed::Risk;
 use super::{degraded, probation};
 use crate::guest::{Saved, Trap};
-use crate::node::Node;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::swap::attempt::Attempt;
 use crate::node::swap::handover::{Direction, InitialState, OnLoss, hash};
-use crate::node::swap::instances::saving;
-use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::instances::saving::{self, Transfer};
 use crate::node::swap::outcome::Otherwise;
 use crate::node::swap::request::upgrade;
 use crate::node::swap::state::Retry;
 use crate::node::swap::wait::drain::Occasion;
 use crate::node::swap::wait::obstacle::Obstacle;
-use crate::node::swap::wait::readiness;
-use crate::node::swap::wait::readiness::Assessment;
+use crate::node::swap::wait::readiness::{self, Assessment};
 use crate::node::swap::{dispatch, recovery, reports};
+use crate::node::{Environment, Event, Node};
 
 const UNFINISHED: &str =
     "the task that crashed may hold unsent data, or have made a call that the old version would repeat";
@@ -88,11 +84,7 @@ fn choose_response(obstacle: &Obstacle, occasion: Occasion, crashed_tasks: usize
 }
 
 /// Attempts the rollback: completes it, degrades the node, or returns the obstacle to wait for.
-pub(in crate::node::swap) fn attempt<E: Environment>(
-    node: &mut Node<E>,
-    now_ns: u64,
-    occasion: Occasion,
-) -> Result<Attempt, Trap> {
+pub fn attempt<E: Environment>(node: &mut Node<E>, now_ns: u64, occasion: Occasion) -> Result<Attempt, Trap> {
     let risk = Risk::of(node.swapper.crashed_tasks());
     let previous = match choose_version(risk, node.swapper.previous_version()) {
         Ok(previous) => previous,
@@ -138,11 +130,7 @@ fn give_up<E: Environment>(
 
 /// After a replay has failed for this reason, rolls back if the state at the swap is still current.
 /// Otherwise the node ends.
-pub(in crate::node::swap) fn without_replay<E: Environment>(
-    node: &mut Node<E>,
-    now_ns: u64,
-    reason: String,
-) -> Result<(), Trap> {
+pub fn without_replay<E: Environment>(node: &mut Node<E>, now_ns: u64, reason: String) -> Result<(), Trap> {
     let state = match state_for_previous(node, Transfer::Busy) {
         CurrentState::Unsaved => CurrentState::Lost(reason),
         state => state,
@@ -153,10 +141,7 @@ pub(in crate::node::swap) fn without_replay<E: Environment>(
 
 /// The state for the previous version, given what the version that crashed has saved. If nothing has changed
 /// since the swap, it is the state that the previous version saved itself.
-pub(in crate::node::swap) fn state_for_previous<E: Environment>(
-    node: &mut Node<E>,
-    transfer: Transfer,
-) -> CurrentState {
+pub fn state_for_previous<E: Environment>(node: &mut Node<E>, transfer: Transfer) -> CurrentState {
     let runner = &mut node.runner;
     let (Some(recording), Some(probation)) = (&runner.recording, node.swapper.probation()) else {
         return CurrentState::Lost("its events were not recorded".to_owned());
@@ -178,10 +163,7 @@ pub(in crate::node::swap) fn state_for_previous<E: Environment>(
 
 /// Replaces the guest with the previous version, or returns why that cannot take over. With
 /// [`Otherwise::StartCold`], it needs no state.
-pub(in crate::node::swap) fn install_previous<E: Environment>(
-    node: &mut Node<E>,
-    state: CurrentState,
-) -> Result<Restored, String> {
+pub fn install_previous<E: Environment>(node: &mut Node<E>, state: CurrentState) -> Result<Restored, String> {
     let previous = node.swapper.previous_version().ok_or("its probation is over")?;
     let (failed, before) = (node.runner.plugin.digest, node.core().outbox.mark());
     let installed = match state {
@@ -204,9 +186,7 @@ pub(in crate::node::swap) fn install_previous<E: Environment>(
 
 /// Tries to install the previous version by replaying the recording in it, so that it can finish the crashed
 /// tasks.
-pub(in crate::node::swap) fn install_by_replay<E: Environment>(
-    node: &mut Node<E>,
-) -> Result<Option<Restored>, Trap> {
+pub fn install_by_replay<E: Environment>(node: &mut Node<E>) -> Result<Option<Restored>, Trap> {
     let Some(previous) = node.swapper.previous_version() else { return Ok(None) };
     let Some(replayed) = recovery::replay_in(node, &previous)? else { return Ok(None) };
     let Ok(warning) = node.runner.check_restart(&previous, node.swapper.change()) else { return Ok(None) };
@@ -215,11 +195,7 @@ pub(in crate::node::swap) fn install_by_replay<E: Environment>(
 }
 
 /// Completes a rollback: the previous version gets the events that crashed, and then the held requests.
-pub(in crate::node::swap) fn finish<E: Environment>(
-    node: &mut Node<E>,
-    now_ns: u64,
-    restored: Restored,
-) -> Result<(), Trap> {
+pub fn finish<E: Environment>(node: &mut Node<E>, now_ns: u64, restored: Restored) -> Result<(), Trap> {
     let events = end_recovery(node, now_ns, restored);
     node.swapper.restart_wait(now_ns);
     let held = node.swapper.release_held();
@@ -232,7 +208,7 @@ pub(in crate::node::swap) fn finish<E: Environment>(
 
 /// Records the rollback in the swapper, and reports it. Returns the events to deliver to the previous
 /// version.
-pub(in crate::node::swap) fn end_recovery<E: Environment>(
+pub fn end_recovery<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
     restored: Restored,
@@ -248,7 +224,7 @@ pub(in crate::node::swap) fn end_recovery<E: Environment>(
 }
 
 /// Ends the node with the first crash, and the reason why it can neither roll back nor keep serving.
-pub(in crate::node::swap) fn end_node<E: Environment>(node: &mut Node<E>, reason: &str) -> Trap {
+pub fn end_node<E: Environment>(node: &mut Node<E>, reason: &str) -> Trap {
     let (trap, mark) = (node.swapper.recovery_mut().failure(reason), node.core().begin_event());
     node.die(mark, trap)
 }

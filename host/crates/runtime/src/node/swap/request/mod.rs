@@ -6,8 +6,7 @@ pub(super) mod upgrade;
 use self::overdue::{Abandoned, Resolution};
 use super::attempt::Attempt;
 use super::handover::{Installation, Refusal, join, variables};
-use super::instances::saving;
-use super::instances::saving::Transfer;
+use super::instances::saving::{self, Transfer};
 use super::outcome::Otherwise;
 use super::recovery::crashed::Risk;
 use super::state::Request;
@@ -17,8 +16,7 @@ use super::wait::readiness::Assessment;
 use super::wait::{hold, readiness};
 use super::{dispatch, recovery, reports};
 use crate::guest::{Level, Trap};
-use crate::node::Node;
-use crate::node::environment::Environment;
+use crate::node::{Environment, Node};
 
 /// What a swap does about an obstacle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,16 +5,14 @@
 use std::sync::Arc;
 
 use crate::guest::Trap;
-use crate::node::Node;
-use crate::node::environment::Environment;
 use crate::node::swap::handover::{Direction, Harm, InitialState, OnLoss, Refusal, variables};
-use crate::node::swap::instances::saving;
-use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::instances::saving::{self, Transfer};
 use crate::node::swap::outcome::{Otherwise, SwapOptions};
 use crate::node::swap::state::{Contact, Request};
 use crate::node::swap::wait::obstacle::{LostWork, Obstacle};
 use crate::node::swap::wait::readiness;
 use crate::node::swap::{dispatch, recovery};
+use crate::node::{Environment, Node};
 
 pub(in crate::node::swap) enum Resolution {
     Install(Transfer, Abandoned),
@@ -103,7 +101,7 @@ fn choose_resolution(
     }
 }
 
-pub(in crate::node::swap) fn resolve<E: Environment>(
+pub fn resolve<E: Environment>(
     node: &mut Node<E>,
     request: &Request,
     obstacle: &Obstacle,

@@ -3,18 +3,17 @@
 use std::sync::Arc;
 
 use crate::guest::{Level, Plugin, Trap};
-use crate::node::environment::Environment;
 use crate::node::swap::handover::{Direction, Harm, InitialState, Installation, OnLoss, Refusal, migrated};
 use crate::node::swap::instances::saving::Transfer;
 use crate::node::swap::outcome::{Handover, Otherwise};
 use crate::node::swap::recovery::probation;
 use crate::node::swap::state::Request;
 use crate::node::swap::{dispatch, recovery};
-use crate::node::{Node, Phase};
+use crate::node::{Environment, Node, Phase};
 
 /// Installs the requested version and starts its probation. If the request is a check, only tests whether
 /// that would succeed.
-pub(in crate::node::swap) fn install<E: Environment>(
+pub fn install<E: Environment>(
     node: &mut Node<E>,
     request: &Request,
     transfer: Transfer,
@@ -65,7 +64,7 @@ fn replace_guest<E: Environment>(
 }
 
 /// Installs a plugin without the state, which cannot be handed over for this reason.
-pub(in crate::node::swap) fn start_cold<E: Environment>(
+pub fn start_cold<E: Environment>(
     node: &mut Node<E>,
     plugin: &Plugin,
     reason: &str,
@@ -79,7 +78,7 @@ pub(in crate::node::swap) fn start_cold<E: Environment>(
 
 /// Tries to install the requested version by replaying the recording in it, so that it can finish the crashed
 /// tasks. Each request gets one try.
-pub(in crate::node::swap) fn install_by_replay<E: Environment>(
+pub fn install_by_replay<E: Environment>(
     node: &mut Node<E>,
     request: &Request,
 ) -> Result<Option<Installation>, Trap> {

@@ -11,11 +11,10 @@ use super::drain::{HOLD_NS, MAX_WAIT_NS, Occasion};
 use super::obstacle::Obstacle;
 use super::readiness;
 use crate::guest::Trap;
-use crate::node::Node;
 use crate::node::core::Barrier;
-use crate::node::environment::Environment;
 use crate::node::swap::instances::saving;
 use crate::node::swap::lost_work::finding::Prospect;
+use crate::node::{Environment, Node};
 
 /// How long a handler may stay open without a job or a call before the node admits the jobs that it may be
 /// waiting for.

@@ -7,14 +7,13 @@ use super::drain::{Drain, HoldKind, Occasion, Peers};
 use super::obstacle::Obstacle;
 use super::{admission, own_timers, readiness};
 use crate::guest::Trap;
-use crate::node::Node;
-use crate::node::environment::Environment;
 use crate::node::inbox::QueuedMessage;
 use crate::node::swap::attempt::Next;
 use crate::node::swap::instances::saving;
 use crate::node::swap::lost_work::finding::Prospect;
 use crate::node::swap::model::Withholding;
 use crate::node::swap::state::{Health, Wait};
+use crate::node::{Environment, Node};
 
 /// What the node does after an attempt has met an obstacle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +72,7 @@ fn job_prospect(drain: &Drain, occasion: Occasion, needs_hold: bool) -> Prospect
 }
 
 /// Starts, continues or ends a hold, after an attempt has met `obstacle`.
-pub(in crate::node::swap) fn wait_for<E: Environment>(
+pub fn wait_for<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
     obstacle: &Obstacle,
@@ -185,7 +184,7 @@ fn withhold<E: Environment>(node: &mut Node<E>) {
 
 /// Ends the current hold, if any, and delivers the queued requests. Also ends the wait if no swap or recovery
 /// is pending.
-pub(in crate::node::swap) fn end<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
+pub fn end<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     if !node.swapper.has_wait() {
         return Ok(());
     }
@@ -217,7 +216,7 @@ pub(in crate::node) fn intercept<E: Environment>(node: &mut Node<E>, message: &E
 }
 
 /// Delivers the held requests of peers.
-pub(in crate::node::swap) fn release_peers<E: Environment>(node: &mut Node<E>) -> Result<(), Trap> {
+pub fn release_peers<E: Environment>(node: &mut Node<E>) -> Result<(), Trap> {
     if !node.swapper.has_wait() {
         return Ok(());
     }

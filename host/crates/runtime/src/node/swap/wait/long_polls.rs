@@ -6,9 +6,8 @@
 
 use super::drain::Occasion;
 use crate::guest::{Plugin, Saved};
-use crate::node::environment::Environment;
 use crate::node::swap::state::{Goal, Recheck, Wait};
-use crate::node::{Node, Phase};
+use crate::node::{Environment, Node, Phase};
 
 /// A call that has been open for this long may be a long poll.
 const SLOW_NS: u64 = 100_000_000;

@@ -122,7 +122,7 @@ impl fmt::Display for Obstacle {
 }
 
 /// Lists the first few names, if there are any.
-pub(in crate::node::swap) fn summarize<'a>(names: impl Iterator<Item = &'a str>) -> Option<String> {
+pub fn summarize<'a>(names: impl Iterator<Item = &'a str>) -> Option<String> {
     let counts = count(names);
     let describe = |(name, count): (&String, &usize)| match count {
         1 => quote(name),

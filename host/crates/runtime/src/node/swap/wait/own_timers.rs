@@ -5,11 +5,9 @@ use glomers_protocol::HOST;
 
 use super::drain::MAX_WINDOW_NS;
 use crate::guest::Level;
-use crate::node::Node;
 use crate::node::core::{Deferral, StoppedClock};
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::swap::recovery::probation;
+use crate::node::{Environment, Event, Node};
 
 /// Starts to defer the timers, if the guest has any of its own.
 pub(super) fn defer<E: Environment>(node: &mut Node<E>) {
@@ -37,7 +35,7 @@ pub(in crate::node) fn announce_deferral<E: Environment>(node: &mut Node<E>) {
 }
 
 /// Advises a rebuild if a swap may have to stop the running guest's clock.
-pub(in crate::node::swap) fn warn_of_stopped_clock<E: Environment>(node: &mut Node<E>) {
+pub fn warn_of_stopped_clock<E: Environment>(node: &mut Node<E>) {
     let plugin = &node.runner.plugin;
     if node.runner.rules.asks_to_defer
         && plugin.polls_timers()

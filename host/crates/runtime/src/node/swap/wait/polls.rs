@@ -6,13 +6,12 @@
 
 use super::obstacle::Obstacle;
 use crate::guest::Failure;
-use crate::node::Node;
 use crate::node::calls::Replies;
 use crate::node::core::Deferral;
-use crate::node::environment::Environment;
 use crate::node::outbox::Mark;
 use crate::node::swap::instances::copies::{Instance, snapshot};
 use crate::node::swap::model::Withholding;
+use crate::node::{Environment, Node};
 
 /// How many times a copy must repeat the same calls before they count as polling.
 const ROUNDS: usize = 32;
@@ -50,12 +49,7 @@ impl Polls {
 /// Withholds the calls that an event has just made, if they look like polls. `answered` is the hash of the
 /// call whose reply it handled. `newest` and `mark` are the last call ID and the outbox position before the
 /// event.
-pub(in crate::node::swap) fn withhold<E: Environment>(
-    node: &mut Node<E>,
-    answered: u64,
-    newest: u64,
-    mark: Mark,
-) {
+pub fn withhold<E: Environment>(node: &mut Node<E>, answered: u64, newest: u64, mark: Mark) {
     let core = node.runner.core();
     if core.gate.withheld.is_none() {
         return;
@@ -70,7 +64,7 @@ pub(in crate::node::swap) fn withhold<E: Environment>(
 
 /// Checks in a copy that all withheld calls are polls. If they are not, sends them and returns them as an
 /// obstacle.
-pub(in crate::node::swap) fn confirm<E: Environment>(node: &mut Node<E>) -> Option<Obstacle> {
+pub fn confirm<E: Environment>(node: &mut Node<E>) -> Option<Obstacle> {
     let Node { swapper, runner, .. } = node;
     if runner.rules.withholding != Withholding::Polls {
         return None;

@@ -4,16 +4,12 @@ use super::drain::Occasion;
 use super::obstacle::{Obstacle, summarize};
 use super::{long_polls, polls};
 use crate::guest::{Guest, Level, Plugin, Saved, Trap, Work};
-use crate::node::core::Core;
-use crate::node::environment::Environment;
-use crate::node::event::Event;
 use crate::node::swap::dispatch;
 use crate::node::swap::instances::copies::Instance;
-use crate::node::swap::instances::saving;
-use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::instances::saving::{self, Transfer};
 use crate::node::swap::lost_work::finding::{Finding, Validity};
 use crate::node::swap::lost_work::forecast::{Forecast, STEPS, count_tasks};
-use crate::node::{Node, Phase};
+use crate::node::{Core, Environment, Event, Node, Phase};
 
 /// How long an open request blocks a swap. A limit is needed because a peer's request never expires. After
 /// it, the handler is treated like any other task.
@@ -32,7 +28,7 @@ pub(in crate::node::swap) enum Assessment {
 }
 
 /// Whether `plugin` can take over without losing work.
-pub(in crate::node::swap) fn assess<E: Environment>(
+pub fn assess<E: Environment>(
     node: &mut Node<E>,
     plugin: &Plugin,
     occasion: Occasion,
@@ -70,10 +66,7 @@ pub(in crate::node::swap) fn assess<E: Environment>(
 }
 
 /// Returns the guest's state for `plugin`, or why there is none, without checking for unfinished work.
-pub(in crate::node::swap) fn ignoring_work<E: Environment>(
-    node: &mut Node<E>,
-    plugin: &Plugin,
-) -> Result<Transfer, Trap> {
+pub fn ignoring_work<E: Environment>(node: &mut Node<E>, plugin: &Plugin) -> Result<Transfer, Trap> {
     without_saving(node, plugin).map_or_else(|| dispatch::save(node), Ok)
 }
 
@@ -129,7 +122,7 @@ fn listed_obstacle<E: Environment>(
 }
 
 /// Names the handlers whose replies are awaited.
-pub(in crate::node::swap) fn open_handlers<E>(core: &Core<E>, work: &[Work]) -> Option<String> {
+pub fn open_handlers<E>(core: &Core<E>, work: &[Work]) -> Option<String> {
     summarize(work.iter().filter(|it| it.request.is_some_and(|it| is_awaited(core, it))).map(|it| &*it.name))
 }
 

@@ -1,0 +1,133 @@
+//! Simulates a restart in a temporary instance, and notes what it loads from the disk.
+
+use std::collections::BTreeSet;
+
+use super::recorded_outcomes::RecordedOutcomes;
+use crate::guest::{Plugin, Saved, Trap};
+use crate::node::core::{Core, VirtualWorld};
+use crate::node::swap::instances::copies::Instance;
+use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Event, with_context};
+
+/// A copy with a periodic timer never becomes idle, so a trial has limits. It always delivers this many events.
+const MIN_EVENTS: usize = 64;
+
+/// After [`MIN_EVENTS`], a trial ends when it has paused the node for this long, or has reached [`HORIZON_NS`].
+const MAX_PAUSE_NS: u64 = 100_000_000;
+
+/// The virtual time after which a copy counts as started.
+const HORIZON_NS: u64 = 30_000_000_000;
+
+/// A copy has loaded its data when it has read no new key for this many events, or for this virtual time. Its state
+/// is taken then, so that it does not depend on how far the trial gets.
+const QUIET_EVENTS: usize = MIN_EVENTS / 2;
+const QUIET_NS: u64 = 1_000_000_000;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    Start,
+    Recover,
+    /// Repeat a failure that came after this many events, on the node's disk or on an empty one.
+    Repeat(usize),
+    RepeatEmpty(usize),
+}
+
+#[derive(Default)]
+pub struct Trial {
+    pub failure: Option<FailedStart>,
+    /// For [`Purpose::Recover`], the keys that the copy has read, and its state afterwards.
+    pub keys: BTreeSet<Vec<u8>>,
+    pub state: Option<Saved>,
+    /// Whether the copy has read keys since it saved that state.
+    pub is_loading: bool,
+}
+
+pub struct FailedStart {
+    pub reason: String,
+    /// Whether a real restart would certainly fail too. It is false after a timer or a recorded reply,
+    /// because a real node might have received other messages by then.
+    pub is_certain: bool,
+    /// The number of events that the copy received after `init`.
+    pub events: usize,
+}
+
+impl<E: Environment> Runner<E> {
+    pub(super) fn trial(&mut self, plugin: &Plugin, world: VirtualWorld, purpose: Purpose) -> Trial {
+        let staged = self.core().staged.take();
+        let mut run = |end| {
+            // Staged writes meet the real disk's limits. The copy adds its own to those of the successor.
+            self.core().staged = Some(staged.clone().unwrap_or_default());
+            self.with_instance(plugin, world, |it, copy| it.run_trial(copy, purpose, end)).unwrap_or_default()
+        };
+        let mut trial = run(usize::MAX);
+        // A copy that has crashed cannot save its state, so stop another one before that event.
+        if let (Some(FailedStart { events: end @ 2.., .. }), true) = (&trial.failure, trial.is_loading) {
+            let earlier = run(*end);
+            trial = Trial { failure: trial.failure, ..earlier };
+        }
+        self.core().staged = staged;
+        trial
+    }
+
+    fn run_trial(&self, copy: &mut Instance<E>, purpose: Purpose, end: usize) -> Option<Trial> {
+        let (host, ids) = (copy.host(), serde_json::from_str(&self.node_ids).ok()?);
+        let (tape, id) = (host.tape.as_mut()?, host.core.id.clone());
+        let mut trial = Trial { is_loading: purpose == Purpose::Recover, ..Trial::default() };
+        let extra = if let Purpose::Repeat(it) | Purpose::RepeatEmpty(it) = purpose { it } else { 0 };
+        tape.hides_disk = matches!(purpose, Purpose::RepeatEmpty(_));
+        tape.keys_read = trial.is_loading.then(BTreeSet::new);
+        host.core.scratch_disk.take_if(|_| !tape.hides_disk);
+        host.core.take_outstanding();
+        let started = with_context(&id, &ids, &self.settings, |context| copy.init(context));
+        if let Err(reason) = started.unwrap_or_else(|trap| Err(trap.reason)) {
+            return Some(Trial {
+                failure: Some(FailedStart { reason, is_certain: true, events: 0 }),
+                ..trial
+            });
+        }
+        let core = &mut copy.host().core;
+        let (horizon_ns, deadline_ns) = (core.now_ns + HORIZON_NS, core.environment.now_ns() + MAX_PAUSE_NS);
+        let (mut replies, mut is_certain) = (self.init_calls.outcomes.clone(), true);
+        // Put the instance on probation, so that an uncaught exception traps.
+        let (mut next, mut events, mut last_read) = (Some(Event::Probation(true)), 1, (1, core.now_ns));
+        while let Some(event) = next {
+            if let Err(Trap { reason, .. }) = event.deliver(copy) {
+                return Some(Trial { failure: Some(FailedStart { reason, is_certain, events }), ..trial });
+            }
+            let known = trial.keys.len();
+            trial.keys.extend(copy.host().tape.as_mut()?.keys_read.iter_mut().flat_map(std::mem::take));
+            let core = &mut copy.host().core;
+            if trial.keys.len() > known {
+                (trial.is_loading, last_read) = (true, (events, core.now_ns));
+            }
+            let is_late = core.now_ns >= horizon_ns || core.environment.now_ns() >= deadline_ns;
+            core.outbox.clear();
+            core.begin_event();
+            events += 1;
+            next = next_event(core, &mut replies).filter(|_| events < end);
+            is_certain &= matches!(next, Some(Event::Synced(_)));
+            let is_quiet = events > last_read.0 + QUIET_EVENTS || core.now_ns > last_read.1 + QUIET_NS;
+            if trial.is_loading && (is_quiet || next.is_none()) {
+                let Ok(state) = copy.snapshot() else { break };
+                (trial.state, trial.is_loading) = (state.ok().flatten(), false);
+            }
+            next.take_if(|_| is_late && events > MIN_EVENTS + extra);
+        }
+        Some(trial)
+    }
+}
+
+/// Chooses the next event of a trial restart: a completed sync or a recorded reply, or else the earliest
+/// timer. Returns `None` if the instance is idle, or waits for a reply that was not recorded.
+fn next_event<E>(core: &mut Core<E>, replies: &mut RecordedOutcomes) -> Option<Event<'static>> {
+    let mut open = core.calls.open_calls().into_iter();
+    if let Some(event) = open.find_map(|(call, _)| replies.answer_or_sync(&mut core.calls, call)) {
+        return Some(event);
+    }
+    let timer = *core.calls.timer_ids().first().filter(|_| core.calls.open_calls().is_empty())?;
+    let due_ns = core.calls.timer_deadline_ns(timer)?;
+    core.calls.cancel_timer(timer);
+    core.world = core.world.map(|world| world.after(due_ns.saturating_sub(core.now_ns)));
+    core.now_ns = due_ns;
+    Some(Event::Timer(timer))
+}
