@@ -6,7 +6,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::*;
 
-/// Each node relays requests to one node, whose new version fails those of some senders.
+/// Each node relays requests to one node, whose new version fails a share of those of some senders.
 fn assert_generated_upgrade(program: Found, seed: u64) {
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
     let broken = NODES.choose(random).unwrap();
@@ -15,16 +15,27 @@ fn assert_generated_upgrade(program: Found, seed: u64) {
     let after_ms = [0, 300, 1000].choose(random).unwrap();
     let mut order = NODES;
     order.shuffle(random);
-    let flags = format!("--set victims={victims} --set code={code} --set after-ms={after_ms}");
+    // The one client would send too few requests if it waited for each timeout.
+    let percent = if seed < 21 || code == 0 { 100 } else { [20, 20, 50, 90][seed as usize % 4] };
+    let flags = format!(
+        "--set victims={victims} --set code={code} --set after-ms={after_ms} --set percent={percent}"
+    );
     let words: Vec<_> = flags.split(' ').collect();
     let cluster = Cluster::start(Servers::start(program, 1), &unstable::version('A'), &words);
     let requests =
         [json!({"type": "relay", "to": broken}), json!({"type": "read"}), json!({"type": "relay"})];
     cluster.under_load(&requests, || {
+        let client = Client::connect(&cluster.servers);
+        for node in NODES.repeat(if percent < 100 { 100 } else { 0 }) {
+            drop(client.call(node, requests[0].clone()));
+        }
         cluster.distribute(&unstable::version('K'));
         let text = cluster.upgrade(&format!("--watch-for 5s {}", order.join(" ")), 1);
         let (_, problem) = text.split_once("the upgrade failed: ").unwrap();
-        let is_named = victims.contains(&problem[..2]) && problem.contains(r#"requests of type "relay""#);
+        // A partial failure can show first in the sum of all nodes.
+        let is_of_cluster = percent < 100 && problem.starts_with("requests");
+        let is_named = (is_of_cluster || victims.contains(&problem[..2]))
+            && problem.contains(r#"requests of type "relay""#);
         assert!(is_named && text.contains(&format!("{broken} runs")), "{flags}, {broken}: {text}");
         if seed < 7 {
             assert!(cluster.upgrade("--watch-for 5s", 1).contains(r#"requests of type "relay""#), "{flags}");
@@ -37,7 +48,7 @@ fn assert_generated_upgrade(program: Found, seed: u64) {
 fn every_generated_bad_upgrade_fails_and_names_a_node_that_it_broke() {
     tools::with_nats(|program| {
         // The clusters mostly wait, so several run at a time.
-        for first in [0, 7, 14] {
+        for first in [0, 7, 14, 21] {
             thread::scope(|scope| {
                 for seed in first..first + 7 {
                     let program = program.clone();
@@ -45,6 +56,25 @@ fn every_generated_bad_upgrade_fails_and_names_a_node_that_it_broke() {
                 }
             });
         }
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn forty_good_upgrades_pass_under_contention() {
+    tools::with_nats(|program| {
+        let wasm = component("lin-kv");
+        let cluster = Cluster::start(Servers::start(program, 1), &wasm, &["--set", "deadline-ms=4400"]);
+        for node in NODES {
+            eventually("a write", || cluster.servers.call(node, r#"{"type":"write","key":1,"value":0}"#).1);
+        }
+        let [up, down] = [0, 1].map(|from| [json!({"type": "cas", "key": 1, "from": from, "to": 1 - from})]);
+        let upgrade = |number: u8| {
+            cluster.distribute(&edition(&wasm, number % 2));
+            let text = cluster.upgrade("--watch-for 200ms", 0);
+            assert!(text.contains(r#""cas" before: "#) && text.contains("with error 22"), "{text}");
+        };
+        cluster.under_load(&up, || cluster.under_load(&down, || (0..40).for_each(upgrade)));
     });
 }
 

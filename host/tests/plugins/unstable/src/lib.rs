@@ -14,7 +14,7 @@
 //! | `H` | panics on a message to itself after each `generate`, while a task delays its rollback |
 //! | `I` | replies to `generate` with the error of the setting `code` |
 //! | `J` | cannot start on a disk with data; the setting `start` has the variants of [`start_from_disk`] |
-//! | `K` | `after-ms` after its start, fails what the nodes in `victims` relay to it, with `code`; 0 means no reply |
+//! | `K` | `after-ms` after its start, fails `percent` of what the nodes in `victims` relay to it, with `code`; 0 means no reply |
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -148,6 +148,9 @@ async fn start_from_disk(node: Node<Unstable>) {
 
 async fn fail_victims(node: &Node<Unstable>, sender: &str) -> Result<()> {
     if !node.state().is_broken || !node.settings().get_or("victims", String::new())?.contains(sender) {
+        return Ok(());
+    }
+    if node.random() % 100 >= node.settings().get_or("percent", 100)? {
         return Ok(());
     }
     match node.settings().get_or("code", 13_u32)? {

@@ -1,0 +1,60 @@
+// See waiting_swaps.rs. The setting `design` chooses the background work.
+import { node, sleep } from 'glomers';
+
+const HAS_BUG = false;
+
+node.state({});
+const waiters = []; // glomers:cache
+const report = (type) => node.send('n2', { type });
+
+async function reported(body) {
+  report('begin');
+  await body();
+  report('end');
+}
+
+async function repeat(pauseMs, job) {
+  for (;;) await sleep(pauseMs).then(() => node.uninterrupted(job));
+}
+
+function batch(flushMs) {
+  repeat(1, () => reported(() => new Promise((resolve) => { waiters.push(resolve); })));
+  repeat(200, () => sleep(flushMs).then(() => waiters.shift()?.()));
+}
+
+const designs = {
+  none() {},
+  batch: () => batch(10),
+  ticking() {
+    setInterval(() => {}, 100);
+    batch(Number(node.settings.get('ms')));
+    repeat(1, () => reported(() => new Promise((resolve) => { waiters.push(resolve); })));
+  },
+  overlap: () => setInterval(() => node.uninterrupted(() => reported(() => sleep(Number(node.settings.get('ms'))))), 700),
+  async spin() {
+    await sleep(60_000);
+    for (;;);
+  },
+};
+
+node.onStart(() => { designs[node.settings.get('design')](); });
+
+async function beat() {
+  report(HAS_BUG ? 'new' : 'old');
+  await sleep(100);
+  if (HAS_BUG) throw new TypeError('a bug');
+}
+
+node.on('beat', ({ body }) => {
+  if (body.job) node.uninterrupted(beat);
+  else beat();
+  return { type: 'beat_ok' };
+});
+node.on('transfer', () => {
+  node.uninterrupted(() => reported(() => sleep(9000)));
+  return { type: 'transfer_ok' };
+});
+node.on('hang', () => new Promise((resolve) => { waiters.push(resolve); }));
+node.on('retry', async () => {
+  for (;;) await node.call('n2', { type: 'ping' }, { timeoutMs: 0 }).catch(() => {});
+});
