@@ -101,6 +101,14 @@ fn a_lost_value_is_a_violation_unless_another_request_may_explain_it() {
 }
 
 #[test]
+fn a_value_that_one_node_lacks_is_a_violation_whichever_node_is_read_last() {
+    for node in ["n1", "n2", "n3"] {
+        let input = format!("call n1 broadcast message=7; wait 1; wipe {node}");
+        Place::new().shell("-w broadcast --plugin broadcast-flood", &input, 1, &["INVALID"]);
+    }
+}
+
+#[test]
 fn unusual_requests_give_no_false_violation() {
     let place = Place::new();
     place.shell(COUNTER, "kill n1; call n1 add delta=1", 0, &["no reply", "unproven"]);

@@ -35,6 +35,7 @@ const WORKLOAD_HELP: &str = "Workload for `load` and the verdict; by default, th
 #[derive(Args)]
 #[command(mut_arg("workload", |flag| flag.value_parser(WorkloadName).hide_default_value(true).help(WORKLOAD_HELP).long_help(None)))]
 #[command(mut_arg("rate", |flag| flag.hide_default_value(true).help("Start with this `load`").long_help(None)))]
+#[command(mut_arg("node_count", |flag| flag.help("Number of nodes, from n0 on; by default, n1 to n3").long_help(None)))]
 pub(super) struct Arguments {
     /// Plugin to run: a name, a directory or a component.
     #[arg(long, value_name = "FILE", default_value = ".")]

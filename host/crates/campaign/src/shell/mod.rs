@@ -13,8 +13,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use glomers_runtime::guest::{Limits, Plugin};
+use glomers_simulator::Strict;
 use glomers_simulator::live::{Live, MAX_TIME_NS};
 use glomers_simulator::nemesis::Fault;
 use glomers_simulator::random::Seed;
@@ -130,9 +131,12 @@ impl Shell {
             spec.nodes = ["n1", "n2", "n3"].map(str::to_owned).into();
         }
         if !spec.is_set("workload") {
+            ensure!(!spec.is_set("rate"), "--rate needs a workload; pass -w, as in `-w broadcast`");
             workload::none::NAME.clone_into(&mut spec.workload);
         }
         (spec.shell, spec.start_timers, spec.build) = (true, true, Vec::new());
+        // With few operations, Maelstrom's checks let the order of the final reads decide whether a value is lost.
+        spec.strict.get_or_insert(Strict::Answers);
         spec.protocol_violations.get_or_insert_default();
         let workload = loader.workload(&spec.workload, spec.setup().limits)?;
         let nodes = spec.test(workload.clone(), Seed(0))?.options.nodes;

@@ -28,6 +28,8 @@ pub(super) struct Session<'s, 't> {
     live: Live<'t>,
     /// The last build that was meant for all nodes.
     latest: &'s mut Version,
+    /// Whether some nodes have had a later swap.
+    is_mixed: bool,
     /// The last build of `--plugin`.
     own: &'s mut Option<Version>,
     console: &'s mut dyn Console,
@@ -49,7 +51,19 @@ impl<'s, 't> Session<'s, 't> {
         let rate = if plan.spec.is_set("rate") { plan.spec.rate } else { 0.0 };
         live.set_rate(rate);
         let (reporter, clock) = (Reporter::default(), Instant::now());
-        Session { shell, plan, live, latest, own, console, reporter, rate, clock, sequel: None }
+        Session {
+            shell,
+            plan,
+            live,
+            latest,
+            is_mixed: false,
+            own,
+            console,
+            reporter,
+            rate,
+            clock,
+            sequel: None,
+        }
     }
 
     pub fn run(mut self) -> Result<Sequel> {
@@ -85,6 +99,11 @@ impl<'s, 't> Session<'s, 't> {
         self.sequel.is_none() && !self.live.is_over()
     }
 
+    /// Whether the last swap gave this build to all nodes, and none has crashed since.
+    fn is_current(&self, build: &Version) -> bool {
+        build == self.latest && !self.is_mixed && self.crashed().is_empty()
+    }
+
     fn has_workload(&self) -> bool {
         self.shell.workload.name() != none::NAME
     }
@@ -97,7 +116,7 @@ impl<'s, 't> Session<'s, 't> {
                 self.console.print(&[format!("{error:#}")]);
                 self.console.inform("the old version keeps running until the next save");
             }
-            Some(Input::Built(Ok(build))) if build == *self.latest && self.crashed().is_empty() => {
+            Some(Input::Built(Ok(build))) if self.is_current(&build) => {
                 self.console.inform("the build has not changed the plugin");
             }
             Some(Input::Built(Ok(build))) => {
@@ -149,7 +168,11 @@ impl<'s, 't> Session<'s, 't> {
                 )?;
                 self.console.inform(&format!("replay: {HOST} test --schedule {}", quoted_path(&file)));
             }
-            Command::Fresh => self.sequel = Some(Sequel::Fresh),
+            Command::Fresh => {
+                self.console
+                    .inform("the new nodes start with the latest build, even if a swap to it was refused");
+                self.sequel = Some(Sequel::Fresh);
+            }
             Command::Help => self.console.print(&[HELP.to_owned()]),
             Command::Quit => self.sequel = Some(Sequel::Quit),
         }
@@ -202,7 +225,8 @@ impl<'s, 't> Session<'s, 't> {
 
     fn swap(&mut self, build: Version, nodes: Vec<usize>, is_forced: bool) {
         self.reporter.report_swaps(self.console);
-        if nodes.len() == self.shell.nodes.len() {
+        self.is_mixed = nodes.len() < self.shell.nodes.len();
+        if !self.is_mixed {
             self.latest.clone_from(&build);
         }
         for &node in nodes.iter().filter(|node| !self.live.is_running(**node)) {

@@ -120,6 +120,8 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         skew(node: usize, skew: Option<Skew>, now_ns: u64);
         swap(node: usize, again: bool, now_ns: u64);
         swap_back(node: usize, now_ns: u64);
+        swap_to(node: usize, build: usize, is_forced: bool, now_ns: u64);
+        log(node: usize) -> &[glomers_simulator::log::Line];
         deliver(node: usize, now_ns: u64, message: Delivery<'_>);
         expect_more(node: usize);
         fire(node: usize, now_ns: u64);

@@ -27,9 +27,11 @@ pub(super) fn outside_influence(test: &Test, run: &Run) -> Option<String> {
     Some(format!("a `{kind}` request to {node} is not in the history, and may explain that"))
 }
 
-/// Withdraws the violations that the user's choice of requests can explain. A crash always counts.
+/// Withdraws the violations that the user's choice of requests can explain. A crash or a failed assertion
+/// always counts.
 pub(super) fn qualify(results: &mut Results, test: &Test, run: &Run) {
-    if !test.variation.is_shell || !run.crashes.is_empty() {
+    let has_broken_assertion = || results.violations.iter().any(|it| it.kind == Anomaly::BrokenAssertion);
+    if !test.variation.is_shell || !run.crashes.is_empty() || has_broken_assertion() {
         return;
     }
     if results.valid != Valid::True && lacks_only_successes(results, run) {
