@@ -41,7 +41,7 @@ pub(super) fn advice_after_failure(before: &[Report], after: &[Report]) -> Optio
         }
     }));
     let advice = "Unless you finish this upgrade, restore the previous file on these nodes, and run this \
-        command again if any node has swapped. But keep the new file on a node whose disk it has converted";
+        command again if any node has swapped. But do not restore a file that cannot read its node's disk";
     (!groups.is_empty()).then(|| format!("a restart would run {}. {advice}", groups.join(", and ")))
 }
 

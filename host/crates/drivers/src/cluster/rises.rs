@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::regressions::{GRACE, Period, age_of_upgrade_ms};
-use super::shares::{DATA_CODES, SIGNIFICANCE, Tally, chance};
+use super::shares::{ANY_FAILURE, DATA_CODES, SIGNIFICANCE, Tally, chance};
 use super::status::Report;
 
 /// The command waits for further requests while a result is less likely than this, for at most this time.
@@ -43,11 +43,14 @@ struct Series {
 }
 
 /// The course of one error since the latest swap, or since it last stopped.
+#[derive(Default)]
 struct Trend {
     tolerated_share: f64,
     start: Tally,
     /// When the error last occurred, and the tally then.
     last: (Duration, Tally),
+    /// An error that returns after it has stopped may come in bursts, so it cannot stop again.
+    has_stopped: bool,
     doubted_since: Option<Duration>,
     /// The tally at the end of that doubt's grace period.
     after_grace: Option<Tally>,
@@ -105,6 +108,7 @@ impl Rises {
             let added = now.since(&self.series.entry(key.clone()).or_default().now);
             let codes =
                 added.errors.keys().filter(|it| !(self.accepts_data_errors && DATA_CODES.contains(it)));
+            let codes = codes.chain((added.count(ANY_FAILURE) > 0).then_some(&ANY_FAILURE));
             let occurred = codes.map(|code| (*code, self.tolerated_share(&key, *code))).collect();
             self.series.entry(key).or_default().update(now, occurred, time, period);
         }
@@ -132,8 +136,9 @@ impl Rises {
             let [before, after] = [&series.baselines[0], &series.now.since(&trend.start)]
                 .map(|it| format!("{} of {}", it.count(*code), it.requests));
             let advice = if DATA_CODES.contains(code) { ". If the clients cause that, pass --force" } else { "" };
+            let outcome = if *code == ANY_FAILURE { "fail".to_owned() } else { format!("get error {code}") };
             let text = format!(
-                "requests of type {name:?} get error {code} more often: {before} before the upgrade, and now {after}{advice}"
+                "requests of type {name:?} {outcome} more often: {before} before the upgrade, and now {after}{advice}"
             );
             Some(Rise { node: node.as_ref(), text })
         });
@@ -159,8 +164,7 @@ impl Series {
             (self.now, self.active) = (now, time);
         }
         for (code, tolerated_share) in occurred {
-            let (start, last) = (self.at_swap.clone(), Default::default());
-            let new = Trend { tolerated_share, start, last, doubted_since: None, after_grace: None };
+            let new = Trend { tolerated_share, start: self.at_swap.clone(), ..Trend::default() };
             self.errors.entry(code).or_insert(new).last = (time, self.now.clone());
         }
         self.errors.iter_mut().for_each(|(code, trend)| trend.update(*code, &self.now, time, period));
@@ -170,7 +174,7 @@ impl Series {
         let Some(after_grace) = &trend.after_grace else { return false };
         let (before, after) = (&self.baselines[0], self.now.since(&trend.start));
         // An error that replaces another one, as a refusal may replace a timeout, is no harm.
-        let is_added = after.share_of_errors() - before.share_of_errors()
+        let is_added = after.share_as_bad_as(code) - before.share_as_bad_as(code)
             > (after.share(code) - before.share(code)) / 2.0;
         let lasts =
             time >= self.active + GRACE || trend.chance(code, &self.now.since(after_grace)) < SIGNIFICANCE;
@@ -186,8 +190,10 @@ impl Trend {
     fn update(&mut self, code: u32, now: &Tally, time: Duration, period: Period) {
         let (spared, share) = (now.since(&self.last.1).requests, self.last.1.since(&self.start).share(code));
         let has_stopped = time >= self.last.0 + QUIET && (1.0 - share).powf(spared as f64) < SIGNIFICANCE;
-        if has_stopped || self.doubted_since.is_some_and(|since| time >= since + PATIENCE) {
-            self.start = now.clone();
+        if has_stopped && !self.has_stopped
+            || self.doubted_since.is_some_and(|since| time >= since + PATIENCE)
+        {
+            (self.start, self.has_stopped) = (now.clone(), true);
         }
         let since = self.doubted_since.or((period == Period::Running).then_some(time));
         self.doubted_since = since.filter(|_| self.chance(code, &now.since(&self.start)) < DOUBTFUL);

@@ -11,11 +11,18 @@ use serde::{Deserialize, Serialize};
 /// The errors that describe the data: a missing or existing key, a failed comparison and a conflict.
 pub(super) const DATA_CODES: [u32; 4] = [20, 21, 22, 30];
 
+/// Stands for all other errors together, because a rise can be spread over several codes.
+pub(super) const ANY_FAILURE: u32 = u32::MAX;
+
 /// The errors that a working plugin does not give: a timeout, an unknown type and a crash.
 const FAULT_CODES: [u32; 3] = [0, 10, 13];
 
 /// The most that is tolerated of such an error if it is new, however few requests preceded the upgrade.
 const MAX_NEW_FAULT_SHARE: f64 = 0.05;
+
+/// The same for any other new failure, after at least this many requests.
+const MAX_NEW_SHARE: f64 = 0.08;
+const MIN_REQUESTS: u64 = 15;
 
 /// The least that is tolerated of any error.
 pub(super) const MIN_SHARE: f64 = 0.009;
@@ -37,15 +44,18 @@ pub(super) struct Tally {
 
 impl Tally {
     pub fn count(&self, code: u32) -> u64 {
-        self.errors.get(&code).copied().unwrap_or(0)
+        let matches = |other: &u32| *other == code || code == ANY_FAILURE && !DATA_CODES.contains(other);
+        self.errors.iter().filter(|(other, _)| matches(other)).map(|(_, count)| count).sum()
     }
 
     pub fn share(&self, code: u32) -> f64 {
         self.count(code) as f64 / self.requests.max(1) as f64
     }
 
-    pub fn share_of_errors(&self) -> f64 {
-        self.errors.keys().map(|code| self.share(*code)).sum()
+    /// The share of the errors that are at least as bad as this one.
+    pub fn share_as_bad_as(&self, code: u32) -> f64 {
+        let of_data = DATA_CODES.iter().filter(|_| DATA_CODES.contains(&code));
+        of_data.chain([&ANY_FAILURE]).map(|code| self.share(*code)).sum()
     }
 
     /// The outcomes that have been added to `earlier`.
@@ -67,7 +77,11 @@ impl Tally {
         // Two standard deviations, and the rule of three for an error that has not occurred.
         let highest = ((count + 2.0 * count.sqrt() + 3.0) / (self.requests as f64 + 3.0)).min(1.0);
         let factor = if count > 0.0 && DATA_CODES.contains(&code) { DATA_ODDS_FACTOR } else { ODDS_FACTOR };
-        let limit = if count == 0.0 && FAULT_CODES.contains(&code) { MAX_NEW_FAULT_SHARE } else { 1.0 };
+        let limit = match self.count(code) {
+            0 if FAULT_CODES.contains(&code) => MAX_NEW_FAULT_SHARE,
+            0 if self.requests >= MIN_REQUESTS && !DATA_CODES.contains(&code) => MAX_NEW_SHARE,
+            _ => 1.0,
+        };
         (factor * highest / (1.0 + (factor - 1.0) * highest)).clamp(MIN_SHARE, limit)
     }
 }

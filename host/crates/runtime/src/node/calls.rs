@@ -111,6 +111,8 @@ pub(super) struct Calls {
     timers: HashMap<u64, u64, FxBuildHasher>,
     alarms: BTreeSet<(u64, Alarm)>,
     pub jobs: Jobs,
+    /// Whether a key-value write succeeds at its deadline, with the same outcome as a sync. Only a copy sets it.
+    pub completes_writes: bool,
     last_call_id: u64,
     last_timer_id: u64,
 }
@@ -388,6 +390,9 @@ impl Calls {
         Some(match alarm {
             Alarm::Call(call) => {
                 let open = self.calls.remove(&call)?;
+                if self.completes_writes && matches!(open.kind, CallKind::KvWrite | CallKind::KvCas) {
+                    return Some(Due::Synced(call));
+                }
                 if let Some(link) = self.links.get_mut(open.dest as usize) {
                     link.note_timeout(now_ns);
                 }

@@ -110,6 +110,15 @@ fn neither_an_old_outage_nor_healthy_nodes_nor_usual_errors_hide_a_rise() {
 }
 
 #[test]
+fn bursts_several_codes_and_a_crash_in_place_of_a_missing_key_are_found() {
+    for seed in 0..6 {
+        assert!(Cluster::new(seed).serve(0..10, HEALTHY).fails(&|_, second| (11, f64::from(second % 9 < 3))));
+        assert!(Cluster::new(seed).serve(0..10, HEALTHY).fails(&|_, second| (1000 + second as u32 % 9, 0.2)));
+        assert!(Cluster::new(seed).serve(0..10, &|_, _| (20, 0.4)).fails(&|_, _| (13, 0.4)), "seed {seed}");
+    }
+}
+
+#[test]
 fn contention_elections_and_a_new_leader_are_no_rise() {
     for seed in 0..40 {
         let (code, usual) =

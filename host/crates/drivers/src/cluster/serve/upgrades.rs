@@ -45,6 +45,7 @@ impl Server {
         let reply = format!("{inbox}.outcome");
         let receipt = serde_json::to_vec(&Receipt { heartbeats: true }).expect("it is JSON");
         let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.client.publish(inbox.clone(), receipt.into())).await;
+        let is_new = self.last_outcome.as_ref().is_none_or(|(subject, _)| *subject != reply);
         if let Some(OpenUpgrade { reply: subject, pending: Some((text, asked)), .. }) =
             &mut self.upgrade_request
         {
@@ -54,9 +55,8 @@ impl Server {
                 self.send_outcome(reply, pending).await;
                 return Ok(());
             }
-            // Another command replaces a pending request, so that an operator can force the swap.
-            let is_stale = self.last_outcome.as_ref().is_some_and(|(subject, _)| *subject == reply);
-            if !is_stale {
+            // A new upgrade replaces a pending one, whose command the operator may have interrupted.
+            if *subject == reply || matches!(request.upgrade, Action::Force | Action::Swap) && is_new {
                 self.withdraw_upgrade()?;
             }
         }

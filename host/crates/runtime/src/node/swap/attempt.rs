@@ -46,11 +46,14 @@ fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Nex
     let is_other = |request: &Request| !node.runner.runs(&request.plugin);
     let is_cure = node.swapper.degradation().is_some() && node.swapper.request().is_some_and(is_other);
     let crashed = node.swapper.crashed_tasks().iter().filter(|_| is_cure);
-    node.runner.core().calls.jobs.abandoned = crashed.flat_map(|task| task.jobs.clone()).collect();
+    node.runner.core().calls.jobs.abandoned = crashed.filter_map(|task| task.job).collect();
     let awaits_jobs = node.swapper.request().is_some_and(|request| request.awaits_jobs);
     if awaits_jobs && node.core().calls.jobs.oldest().is_none() {
         node.swapper.request_mut().awaits_jobs = false;
+        // Lost work admits new jobs, so overrule it at once.
+        let deadline_ns = node.swapper.finding().map_or(u64::MAX, |_| now_ns);
         node.swapper.restart_wait(now_ns);
+        node.swapper.give_up_at(deadline_ns);
     }
     let Some(goal) = active_goal(node) else {
         node.core().remove_barrier();

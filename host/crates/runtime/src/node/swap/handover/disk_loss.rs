@@ -5,11 +5,10 @@ use rustc_hash::FxHashMap;
 
 use super::comparison::Loss;
 use super::start_checks::lost;
-use super::trial::Trial;
+use super::trial::{Purpose, Trial};
 use super::verification::{Difference, difference, list};
 use crate::guest::{Host, Plugin, Saved};
 use crate::node::environment::Environment;
-use crate::node::swap::instances::copies::snapshot;
 use crate::node::swap::runner::Runner;
 
 pub(super) struct DiskLoss {
@@ -28,11 +27,11 @@ impl<E: Environment> Runner<E> {
         }
         // A key that the start hook has removed counts as converted.
         let is_stored = |key: &&Vec<u8>| matches!(self.core().disk_read(key), Ok(Ok(Some(_))));
-        let unread = old.keys.difference(&new.keys).filter(is_stored);
+        let unread = old.keys.keys().filter(|key| !new.keys.contains_key(*key)).filter(is_stored);
         let unread: Vec<_> =
             unread.map(|key| format!("{:?}", quote(&String::from_utf8_lossy(key)))).collect();
         let states = old.state.as_ref().zip(new.state.as_ref()).filter(|(before, after)| before != after);
-        let values = states.and_then(|states| self.missing_values(incoming, states, !unread.is_empty()));
+        let values = states.and_then(|states| self.missing(incoming, states, !unread.is_empty()));
         let keys = format!("would not read {} of the stored keys ({})", unread.len(), list(&unread));
         let (text, is_likely) = match (unread.is_empty(), values) {
             (true, values) => (format!("would lose data from the disk: {}", values?), false),
@@ -42,12 +41,7 @@ impl<E: Environment> Runner<E> {
         Some(DiskLoss { text, is_likely })
     }
 
-    fn missing_values(
-        &mut self,
-        incoming: &Plugin,
-        states: (&Saved, &Saved),
-        has_unread: bool,
-    ) -> Option<String> {
+    fn missing(&mut self, incoming: &Plugin, states: (&Saved, &Saved), has_unread: bool) -> Option<String> {
         // The incoming version loads the other's state, so that both states have one format.
         let converted = self.restored_state(incoming, states.0, false);
         let (expected, after) = (converted.as_ref().unwrap_or(states.0), states.1);
@@ -56,7 +50,9 @@ impl<E: Environment> Runner<E> {
             return is_shorter.then(|| "the state is shorter".to_owned());
         };
         // The values that a start on an empty disk lacks, and whether each belongs to a collection.
-        let stored = self.with_fresh(incoming, snapshot).map(|it| lost(expected, &it)).unwrap_or_default();
+        let world = self.core().present();
+        let empty = self.trial(incoming, world, Purpose::RepeatEmpty(0)).state;
+        let stored = empty.map(|it| lost(expected, &it)).unwrap_or_default();
         let stored = stored.iter().filter(|it| it.is_erasure);
         let stored: FxHashMap<_, _> = stored.map(|it| (&*it.path, it.is_dropped || it.was_list)).collect();
         // A single value may differ because it counts the starts, so that needs the second sign.

@@ -1,13 +1,13 @@
 //! Simulates a restart in a temporary instance, and notes what it loads from the disk.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::recorded_outcomes::RecordedOutcomes;
 use crate::guest::{Plugin, Saved, Trap};
 use crate::node::core::{Core, VirtualWorld};
 use crate::node::swap::instances::copies::Instance;
 use crate::node::swap::runner::Runner;
-use crate::node::{Environment, Event, with_context};
+use crate::node::{Environment, Event, Recorder, with_context};
 
 /// A copy with a periodic timer never becomes idle, so a trial has limits. It always delivers this many events.
 const MIN_EVENTS: usize = 64;
@@ -18,7 +18,7 @@ const MAX_PAUSE_NS: u64 = 100_000_000;
 /// The virtual time after which a copy counts as started.
 const HORIZON_NS: u64 = 30_000_000_000;
 
-/// A copy has loaded its data when it has read no new key for this many events, or for this virtual time. Its state
+/// A copy has loaded its data when it has read nothing for this many events, or for this virtual time. Its state
 /// is taken then, so that it does not depend on how far the trial gets.
 const QUIET_EVENTS: usize = MIN_EVENTS / 2;
 const QUIET_NS: u64 = 1_000_000_000;
@@ -35,8 +35,8 @@ pub enum Purpose {
 #[derive(Default)]
 pub struct Trial {
     pub failure: Option<FailedStart>,
-    /// For [`Purpose::Recover`], the keys that the copy has read, and its state afterwards.
-    pub keys: BTreeSet<Vec<u8>>,
+    /// Except for [`Purpose::Start`], the number of events that have read each key, and the state afterwards.
+    pub keys: BTreeMap<Vec<u8>, usize>,
     pub state: Option<Saved>,
     /// Whether the copy has read keys since it saved that state.
     pub is_loading: bool,
@@ -72,7 +72,7 @@ impl<E: Environment> Runner<E> {
     fn run_trial(&self, copy: &mut Instance<E>, purpose: Purpose, end: usize) -> Option<Trial> {
         let (host, ids) = (copy.host(), serde_json::from_str(&self.node_ids).ok()?);
         let (tape, id) = (host.tape.as_mut()?, host.core.id.clone());
-        let mut trial = Trial { is_loading: purpose == Purpose::Recover, ..Trial::default() };
+        let mut trial = Trial { is_loading: purpose != Purpose::Start, ..Trial::default() };
         let extra = if let Purpose::Repeat(it) | Purpose::RepeatEmpty(it) = purpose { it } else { 0 };
         tape.hides_disk = matches!(purpose, Purpose::RepeatEmpty(_));
         tape.keys_read = trial.is_loading.then(BTreeSet::new);
@@ -94,11 +94,12 @@ impl<E: Environment> Runner<E> {
             if let Err(Trap { reason, .. }) = event.deliver(copy) {
                 return Some(Trial { failure: Some(FailedStart { reason, is_certain, events }), ..trial });
             }
-            let known = trial.keys.len();
-            trial.keys.extend(copy.host().tape.as_mut()?.keys_read.iter_mut().flat_map(std::mem::take));
-            let core = &mut copy.host().core;
-            if trial.keys.len() > known {
-                (trial.is_loading, last_read) = (true, (events, core.now_ns));
+            let Recorder { core, tape } = copy.host();
+            for key in tape.as_mut()?.keys_read.iter_mut().flat_map(std::mem::take) {
+                // A plugin may load a key after it has converted it, but further reads are a periodic check.
+                if *trial.keys.entry(key).and_modify(|count| *count += 1).or_insert(1) <= 3 {
+                    (trial.is_loading, last_read) = (true, (events, core.now_ns));
+                }
             }
             let is_late = core.now_ns >= horizon_ns || core.environment.now_ns() >= deadline_ns;
             core.outbox.clear();

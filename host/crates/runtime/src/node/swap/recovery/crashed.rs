@@ -92,8 +92,8 @@ pub(in crate::node::swap) struct CrashedTask {
     /// Whether a client's message started the task.
     pub is_of_client: bool,
     pub risk: Risk,
-    /// The protected jobs that are known to be the task's own.
-    pub jobs: Vec<u64>,
+    /// The protected job that is known to be the task's own.
+    pub job: Option<u64>,
     has_changed: bool,
 }
 
@@ -254,9 +254,9 @@ impl<E: Environment> Runner<E> {
         if let Some(request) = request {
             self.core().abandon_request(request);
         }
-        let ([_, jobs], outcomes) =
-            (jobs.and_then(|it| self.lasting_jobs(&it)).unwrap_or_default(), Vec::new());
-        Some(CrashedTask { event, timers, calls, outcomes, request, is_of_client, risk, jobs, has_changed })
+        let [blocked, endless] = jobs.map(|jobs| self.lasting_jobs(&jobs)).unwrap_or_default();
+        let (job, outcomes) = (endless.or(blocked).filter(|it| it.len() == 1).map(|it| it[0]), Vec::new());
+        Some(CrashedTask { event, timers, calls, outcomes, request, is_of_client, risk, job, has_changed })
     }
 
     /// Whether dropping these tasks, and the handlers of these requests, could leave a half-finished update

@@ -28,6 +28,7 @@ pub(in crate::node::swap) struct Admission {
     /// How long the barrier waits for open jobs. It doubles whenever longer jobs turn out to end, so that
     /// overlapping jobs of any length cannot starve a swap.
     patience_ns: u64,
+    has_doubled: bool,
 }
 
 enum Stage {
@@ -91,7 +92,7 @@ impl Closed {
 
 impl Admission {
     pub fn new() -> Admission {
-        Admission { stage: Stage::Open { until_ns: 0 }, patience_ns: MAX_WAIT_NS }
+        Admission { stage: Stage::Open { until_ns: 0 }, patience_ns: MAX_WAIT_NS, has_doubled: false }
     }
 
     /// Gives the open jobs a new period in which to end, from the next hold on. The patience does not grow here,
@@ -123,14 +124,15 @@ impl Admission {
         }
         if closed.is_suspended() {
             let needed_ns = now_ns.saturating_sub(closed.since_ns);
-            if facts.are_dependent || facts.is_bounded && needed_ns < self.patience_ns + QUICK_END_NS {
-                // Jobs that depend on each other would use up any patience.
-                self.patience_ns =
-                    if facts.are_dependent { MAX_WAIT_NS } else { needed_ns + QUICK_END_NS / 10 };
+            let is_quick = needed_ns < self.patience_ns + QUICK_END_NS && !self.has_doubled;
+            if facts.are_dependent || facts.is_bounded && is_quick {
+                let longer_ns = (needed_ns + QUICK_END_NS / 10).max(MAX_WAIT_NS + QUICK_END_NS);
+                self.patience_ns = if facts.are_dependent { MAX_WAIT_NS } else { longer_ns };
                 self.stage = Stage::Open { until_ns: now_ns + 3 * needed_ns };
                 return Decision::Open;
             }
             (*closed, self.patience_ns) = (Closed::new(facts), self.patience_ns.saturating_mul(2));
+            self.has_doubled = true;
         }
         let closed_for_ns = now_ns.saturating_sub(closed.since_ns);
         if oldest_job.is_some() && closed_for_ns >= self.patience_ns {
