@@ -101,10 +101,15 @@ fn a_lost_value_is_a_violation_unless_another_request_may_explain_it() {
 }
 
 #[test]
-fn a_value_that_one_node_lacks_is_a_violation_whichever_node_is_read_last() {
+fn a_value_that_only_one_node_has_is_a_violation_whichever_node_is_read_last() {
     for node in ["n1", "n2", "n3"] {
-        let input = format!("call n1 broadcast message=7; wait 1; wipe {node}");
-        Place::new().shell("-w broadcast --plugin broadcast-flood", &input, 1, &["INVALID"]);
+        let input = format!("cut {node}; call {node} broadcast message=7; wait 2");
+        Place::new().shell(
+            "-w broadcast --plugin broadcast --set interval-ms=600000",
+            &input,
+            1,
+            &["INVALID"],
+        );
     }
 }
 
