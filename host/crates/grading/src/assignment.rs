@@ -6,7 +6,7 @@ use std::cell::{OnceCell, RefCell};
 use super::discovery::{Candidate, Standing};
 use super::list::Challenge;
 use super::pins::Pinned;
-use super::probe::{Probes, exits_silently};
+use super::probe::{Probes, exits_silently, share_read};
 use super::slots::Slots;
 use super::solution::{BuildError, Solution};
 use crate::Frontend;
@@ -299,6 +299,10 @@ impl<'s> Assignment<'s> {
             let is_named = fallbacks.iter().all(|contender| contender.candidate.hint.names(challenge));
             return (if is_named { Claim::Stated } else { inferred }, fallbacks);
         }
+        let extended = || usable().find(|contender| self.has_outgrown_name(contender, challenge));
+        if let Some(contender) = (is_first && pins.clone().next().is_none()).then(extended).flatten() {
+            return (inferred, vec![contender]);
+        }
         // A solution to a later part also solves the earlier parts. A solution to an earlier part is tried
         // only if the user named this challenge.
         let (parts, wanted) =
@@ -332,6 +336,17 @@ impl<'s> Assignment<'s> {
         };
         let handled = self.probes(contender, challenge).map(Probes::handled).unwrap_or_default();
         !handled.is_empty() && !handled.contains(&number)
+    }
+
+    /// Whether a program that is named after another workload has handlers for this one. If it is named after
+    /// a later workload, they must work, because its nodes may use the same types among themselves.
+    fn has_outgrown_name(&self, contender: &Contender, challenge: &'static Challenge) -> bool {
+        let (Candidate { hint, mentions, solution, .. }, number) = (&contender.candidate, challenge.number());
+        let Some(named) = hint.number.filter(|_| !solution.is_native()) else { return false };
+        self.probes(contender, challenge).is_some_and(|probes| match named < number {
+            true => probes.attempted(mentions).contains(&number),
+            false => probes.handled().contains(&number) && !share_read(named, number),
+        })
     }
 
     /// Leaves out programs such as `broadcast-plot` if a real solution remains.

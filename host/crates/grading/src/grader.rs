@@ -103,6 +103,7 @@ impl Grader<'_> {
             return skipped();
         }
         let row = self.run_challenge(challenge, solution)?;
+        let row = if has_passed { row.with_known_start() } else { row };
         let is_unclaimed = row.verdict != Grade::Pass
             && match claim {
                 Claim::Stated => false,
@@ -170,21 +171,23 @@ impl Grader<'_> {
         on_head_start: &(dyn Fn() + Sync),
     ) -> Result<Row> {
         let (exact, role) = (challenge.exact_spec(), Role::Main(on_head_start));
-        let runs = self.run_main(challenge, solution, spec, role)?;
+        let runs = self.run_main(challenge, challenge.pattern, solution, spec, role)?;
         let mut row = Row::of(challenge, solution, &runs, self.frontend);
-        let mut failures = runs.iter().filter(|run| run.verdict > Grade::Missed).peekable();
-        if *spec != exact && failures.peek().is_some() && failures.all(|run| run.has_only_slow_polls()) {
-            let again = Row::of(
-                challenge,
-                solution,
-                &self.run_main(challenge, solution, &exact, role)?,
-                self.frontend,
-            );
-            row = if again.verdict == Grade::Pass {
-                again.despite("with 1 ms of latency, polls time out", &row)
-            } else {
-                row
-            };
+        let failures = || runs.iter().filter(|run| run.verdict > Grade::Missed);
+        // Some failures come from conditions that only some runs of Maelstrom have.
+        let milder = match row.verdict > Grade::Missed {
+            true if *spec != exact && failures().all(|run| run.has_only_slow_polls()) => {
+                Some((challenge.pattern, &exact, "with 1 ms of latency, polls time out"))
+            }
+            true if failures().all(|run| run.has_only_recovered_late()) => {
+                Some((Pattern::None, spec, "it serves requests again only long after a partition"))
+            }
+            _ => None,
+        };
+        if let Some((pattern, spec, warning)) = milder {
+            let runs = self.run_main(challenge, pattern, solution, spec, role)?;
+            let again = Row::of(challenge, solution, &runs, self.frontend);
+            row = if again.verdict == Grade::Pass { again.despite(warning, &row) } else { row };
         }
         if self.seeds == 1 && row.is_near_miss() {
             row = self.with_other_seeds(row, spec, solution, role)?;
@@ -277,11 +280,12 @@ impl Grader<'_> {
     fn run_main(
         &self,
         challenge: &Challenge,
+        pattern: Pattern,
         solution: &Solution,
         spec: &TestSpec,
         role: Role<'_>,
     ) -> Result<Vec<Arc<Run>>> {
-        let main = Series { pattern: challenge.pattern, ..MAIN };
+        let main = Series { pattern, ..MAIN };
         let pattern = if main.pattern == Pattern::None { Pattern::None } else { Pattern::Any };
         let more = (self.seeds > 1).then_some(Series { pattern, seeds: self.seeds, ..MAIN });
         let mut jobs =

@@ -56,7 +56,7 @@ pub(super) struct Series {
 pub(super) enum Demand {
     /// The run must be valid, and not unproven.
     Proof,
-    /// The run must have no wrong result, and no node may stop replying permanently. Operations may fail,
+    /// The run must have no wrong result, and no node may stop serving permanently. Operations may fail,
     /// because the run is too short or too harsh for some correct designs.
     NoAnomaly,
     /// Like `NoAnomaly`, but native solutions also run every seed instead of a fraction.
@@ -113,8 +113,15 @@ pub(super) const MAIN: Series = Series {
 pub(super) const BUSY: Series =
     Series { circumstances: " on a busy machine", flags: "--scheduling-jitter 50", ..MAIN };
 
-const PARTITIONED: Series =
-    Series { circumstances: " under partitions", pattern: Pattern::Long, has_targets: false, ..MAIN };
+/// A series with a partition. It demands no success, because all of its few writes may fall inside the
+/// partition or the back-off that follows it.
+const PARTITIONED: Series = Series {
+    circumstances: " under partitions",
+    pattern: Pattern::Long,
+    has_targets: false,
+    demand: Demand::NoAnomalyInAllSeeds,
+    ..MAIN
+};
 
 /// A series with the longest partition, which exposes a node that stops retrying. Its load is longer, so that
 /// an exponential back-off has time to recover.
@@ -136,7 +143,8 @@ const LATE_PARTITION: Series = Series {
 };
 
 /// A series with one-way partitions, which lose replies and so expose retries that are not idempotent.
-const LOST_REPLIES: Series = Series { flags: "--time-limit 8", pattern: Pattern::OneWay, ..MAIN };
+const LOST_REPLIES: Series =
+    Series { flags: "--time-limit 8", pattern: Pattern::OneWay, demand: Demand::NoAnomalyInAllSeeds, ..MAIN };
 
 /// A series of many short runs, which exposes stale final reads. It needs many because only the final reads
 /// are checked, and staleness is random.

@@ -112,10 +112,13 @@ impl Probes {
     pub fn attempted(&self, mentioned: &[u8]) -> Vec<u8> {
         let (handled, failed) = (self.handled(), self.failed_or_died());
         if !handled.is_empty() {
-            return handled
-                .into_iter()
-                .chain(failed.into_iter().filter(|number| mentioned.contains(number)))
-                .collect();
+            // A node that refuses unknown requests has a handler for those that it does not refuse.
+            let is_selective = self.with(Response::Refuses).len() > 1;
+            let is_meant = |number: &u8| {
+                mentioned.contains(number)
+                    || is_selective && !handled.iter().any(|it| share_read(*it, *number))
+            };
+            return handled.iter().copied().chain(failed.into_iter().filter(is_meant)).collect();
         }
         match mentioned {
             // Failures identify the intended workloads only if the node refuses most of the others.
@@ -126,6 +129,11 @@ impl Probes {
             _ => Vec::new(),
         }
     }
+}
+
+/// Whether two workloads both send `read`, so that a solution of one can fail in the probe of the other.
+pub(super) fn share_read(one: u8, other: u8) -> bool {
+    matches!((one, other), (3, 4) | (4, 3))
 }
 
 /// Whether a solution exits before `init` without any output, like a module with only declarations.

@@ -247,7 +247,7 @@ impl Row {
     pub(crate) fn with_further(mut self, runs: &[Arc<Run>], frontend: &dyn Frontend) -> Row {
         self.wall_seconds += wall_seconds(runs);
         if let Some(failed) = runs.iter().find(|run| run.verdict > Grade::Missed) {
-            return Row { verdict: failed.verdict, ..self }.showing(failed, frontend);
+            return Row { verdict: failed.verdict, ..self }.showing(failed, frontend).with_known_start();
         }
         // Most warnings of further runs are omitted, because short and dense runs provoke errors and late
         // replies. A transaction that contradicts itself is always worth reporting.
@@ -257,7 +257,7 @@ impl Row {
                 .find(|warning| matches!(warning.kind, Anomaly::Internal | Anomaly::FutureRead))
                 .map(|warning| warning.text.clone())
         };
-        for warning in [contradiction, Run::clock_ids, Run::scattered_values] {
+        for warning in [contradiction, Run::clock_ids, Run::scattered_values, Run::fatal_output] {
             let is_new = self.shown.as_ref().is_none_or(|run| warning(run).is_none());
             if let Some((text, run)) =
                 runs.iter().find_map(|run| Some((warning(run)?, run))).filter(|_| is_new)
@@ -277,12 +277,24 @@ impl Row {
         self
     }
 
+    /// Makes a crash during the start invalid, for a solution that has started in another run.
+    pub(crate) fn with_known_start(self) -> Row {
+        let crashed = self.shown.as_ref().filter(|run| run.has_early_crash);
+        match crashed.and_then(|run| run.results.aborted.as_ref()) {
+            Some(aborted) => Row { verdict: Grade::Invalid, reason: Some(aborted.reason()), ..self },
+            None => self,
+        }
+    }
+
     /// Takes the reason and the replay command from a run that has this row's verdict.
     fn showing(mut self, run: &Arc<Run>, frontend: &dyn Frontend) -> Row {
         (self.reason, self.evidence) = match (self.verdict, run.misses.get(self.challenge)) {
             (Grade::Pass, _) => (None, Vec::new()),
             (Grade::Missed, Some(lines)) => {
                 (lines.first().cloned(), indented(lines.iter().skip(1).map(String::as_str)))
+            }
+            (Grade::Invalid, _) if let Some(aborted) = &run.results.aborted => {
+                (Some(aborted.reason()), run.evidence.clone())
             }
             _ => (Some(run.results.reason()), run.evidence.clone()),
         };
@@ -309,7 +321,7 @@ impl Row {
     /// Adds a warning about `failed`, an earlier attempt at the same challenge.
     pub(crate) fn despite(mut self, warning: &str, failed: &Row) -> Row {
         self.wall_seconds += failed.wall_seconds;
-        self.warnings.push(format!("{warning}; replay: {}", failed.replay));
+        self.warnings.push(format!("{warning}, so it can fail under Maelstrom; replay: {}", failed.replay));
         self
     }
 

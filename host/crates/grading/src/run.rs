@@ -14,7 +14,7 @@ use glomers_simulator::readiness::Failure;
 use glomers_simulator::rejection::{ProtocolViolations, is_protocol_violation};
 use glomers_simulator::results::{Results, unresponsive_node};
 use glomers_simulator::strategies::{Budget, MessageLoops};
-use glomers_simulator::{Progress, Strict, Test, log};
+use glomers_simulator::{Progress, Strict, Test, failed_start, log};
 
 use super::list::{Challenge, Demand, Series};
 use super::row::Grade;
@@ -23,8 +23,7 @@ use crate::Invocation;
 /// A run has stalled if it completes less than `1 / STALLED_SHARE` of the requested operations.
 const STALLED_SHARE: f64 = 10.0;
 
-/// The number of events after which a run that exceeds its message budget is stopped. Flooding 3d's grid
-/// takes fewer, but a node that repeats its messages forever would run for minutes.
+/// The number of events within which the messages of a few operations must end.
 const PATIENCE_EVENTS: u64 = 300_000;
 
 /// The duration of a minimal load. At the rate of 3d, it has about five broadcasts.
@@ -53,7 +52,9 @@ pub(super) struct Run {
     /// Whether the cluster had several nodes that ran without failing, but never tried to contact each other
     /// or a service. That suggests a single-node solution.
     pub is_solitary: bool,
-    /// Whether a node stopped answering for good. That fails a challenge in every series.
+    /// Whether a node crashed before it was ready.
+    pub has_early_crash: bool,
+    /// Whether a node stopped serving for good. That fails a challenge in every series.
     pub has_unresponsive_node: bool,
     /// Whether duplicate IDs were excused, because a real client could not have sent its requests that fast.
     has_instant_duplicates: bool,
@@ -69,14 +70,13 @@ impl Run {
         challenges: &[&Challenge],
         progress: &mut dyn FnMut(Progress),
     ) -> Run {
-        let (mut outcome, mut is_cut_short) =
-            run_within_budget(plan, test, challenges, PATIENCE_EVENTS, progress);
+        let (mut outcome, mut is_cut_short) = run_within_budget(plan, test, challenges, progress);
         let mut arguments = arguments.clone();
         let has_budget = challenges.iter().flat_map(|challenge| challenge.targets).any(is_cost);
         if has_budget && is_storm(&outcome) && has_finite_traffic(plan, test) {
             let mut patient = test.clone();
             patient.variation.message_loops = Some(MessageLoops::Allow);
-            let (again, is_over_budget) = run_within_budget(plan, &patient, challenges, 0, progress);
+            let (again, is_over_budget) = run_within_budget(plan, &patient, challenges, progress);
             if !is_storm(&again) {
                 (outcome, is_cut_short, arguments.spec.message_loops) =
                     (again, is_over_budget, Some(MessageLoops::Allow));
@@ -93,9 +93,13 @@ impl Run {
         let is_cut_short = is_cut_short && !breaks_protocol;
         let has_instant_duplicates =
             plan.trial.subject.is_deterministic() && has_only_instant_duplicates(&outcome);
+        let has_early_crash = failed_start::has_early_crash(run);
         let verdict = match Grade::of(results) {
             _ if is_cut_short => Grade::Missed,
             _ if has_instant_duplicates || series.demand == Demand::Nothing => Grade::Pass,
+            _ if has_early_crash && run.journal.types().all().iter().any(|kind| kind == "init_ok") => {
+                Grade::Invalid
+            }
             grade => grade,
         };
         let explain = |challenge: &&Challenge| {
@@ -125,6 +129,7 @@ impl Run {
             misses: misses.filter(|(_, lines)| !lines.is_empty()).collect(),
             is_solitary,
             has_unresponsive_node: unresponsive_node(run).is_some(),
+            has_early_crash,
             has_instant_duplicates,
             wall_seconds: outcome.wall.as_secs_f64(),
             results: outcome.results,
@@ -151,6 +156,24 @@ impl Run {
             && results.violations.iter().all(is_unseen)
             && has_timeouts("poll")
             && !has_timeouts("send")
+    }
+
+    /// Whether the run failed only because requests did, and every node served them again afterwards.
+    pub fn has_only_recovered_late(&self) -> bool {
+        let Results { aborted, stats, violations, .. } = &self.results;
+        let is_temporary = |it: &Finding| it.kind.is_mere_unavailability() || it.kind == Anomaly::TooLate;
+        self.test.spec.nemesis.is_some()
+            && self.test.spec.availability.is_none()
+            && aborted.is_none()
+            && !self.has_unresponsive_node
+            && stats.total.ok_count < stats.total.count
+            && violations.iter().all(is_temporary)
+    }
+
+    /// The first warning about output after which Maelstrom would stop reading a node.
+    pub fn fatal_output(&self) -> Option<String> {
+        let offence = self.results.nodes.offences.iter().find(|offence| offence.is_fatal)?;
+        self.results.warnings.iter().find(|warning| warning.kind == offence.kind).map(|it| it.text.clone())
     }
 
     /// Whether the workload's checker found a violation, although the nodes ran and served every kind of
@@ -189,8 +212,12 @@ impl Run {
             && errors.have_any(&[ErrorCode::CRASH, ErrorCode::MALFORMED_REQUEST]);
         let is_wrong = is_rejected || self.has_unresponsive_node || self.series.is_failed_by(&self.results);
         (self.series.demand == Demand::Nothing && is_wrong).then(|| {
+            let mistake = match self.results.violations.iter().any(|it| it.kind == Anomaly::UnwrittenRead) {
+                true => "use positions as values",
+                false => "rely on small or ascending values",
+            };
             format!(
-                "it fails a run whose values are not Maelstrom's 0, 1, 2 and so on, so check that it does not use positions as values: {}",
+                "it fails a run whose values are not Maelstrom's 0, 1, 2 and so on, so check that it does not {mistake}: {}",
                 self.results.reason()
             )
         })
@@ -255,12 +282,11 @@ fn is_cost(target: &Target) -> bool {
 }
 
 /// Runs a test, and returns whether it was stopped early for exceeding the message targets of all
-/// `challenges`. A run is never stopped before it has taken `events` events.
+/// `challenges`.
 fn run_within_budget(
     plan: &Plan,
     test: &Test,
     challenges: &[&Challenge],
-    events: u64,
     progress: &mut dyn FnMut(Progress),
 ) -> (Outcome, bool) {
     let limits = challenges.iter().flat_map(|challenge| challenge.targets).filter(|target| is_cost(target));
@@ -268,7 +294,7 @@ fn run_within_budget(
         limits.map(|target| target.below).reduce(f64::max).filter(|_| plan.trial.subject.is_deterministic());
     // Add a margin, because the actual number of operations varies by a few percent.
     let operations = 1.1 * test.rate * test.time_limit_ns as f64 / 1e9;
-    let budget = per_op.map(|per_op| Budget { events, messages: (per_op * operations) as usize });
+    let budget = per_op.map(|per_op| Budget { events: 0, messages: (per_op * operations) as usize });
     let mut test = test.clone();
     test.variation.budget = budget;
     test.variation.protocol_violations = Some(ProtocolViolations::Fail);

@@ -22,12 +22,12 @@ use self::order::Order;
 pub use self::shard::Shard;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Problem, Valid};
-use glomers_simulator::Test;
 use glomers_simulator::inspection::assertions::Assertions;
 use glomers_simulator::inspection::visits::Visit;
 use glomers_simulator::random::Seed;
 use glomers_simulator::results::Verdict;
 use glomers_simulator::strategies::{Branch, Strategy};
+use glomers_simulator::{Test, failed_start};
 
 use self::volume::Volume;
 use super::shrink::{Candidate, Size};
@@ -160,6 +160,8 @@ struct RunSummary {
     warnings: Vec<Finding>,
     /// The run's problems, the most severe first.
     problems: Vec<Problem>,
+    /// Whether the run was aborted. Its problems then count only if the nodes start in another run.
+    is_aborted: bool,
     /// The reason, if the run proves nothing.
     futile: Option<String>,
     candidate: Option<Candidate>,
@@ -231,7 +233,8 @@ impl<'a> Hunt<'a> {
                 &is_wanted,
             )?;
             let is_new = |problem: &Problem| !known.contains_key(&problem.to_string());
-            if is_first_enough && summary.events < MAX_EVENTS && summary.problems.iter().any(is_new) {
+            let is_whole = summary.events < MAX_EVENTS && !summary.is_aborted;
+            if is_first_enough && is_whole && summary.problems.iter().any(is_new) {
                 last_needed.fetch_min(place, Relaxed);
             }
             Some(summary)
@@ -240,7 +243,13 @@ impl<'a> Hunt<'a> {
         let mut found = Vec::new();
         // Discard the results after a skipped run, so that seeds are counted in order. A later batch repeats
         // them.
-        for (summary, attempt) in summaries.into_iter().map_while(|summary| summary).zip(&attempts) {
+        let summaries: Vec<_> = summaries.into_iter().map_while(|summary| summary).collect();
+        let can_start = self.tally.operations > 0 || summaries.iter().any(|summary| !summary.is_aborted);
+        for (mut summary, attempt) in summaries.into_iter().zip(&attempts) {
+            if !can_start {
+                summary.problems.clear();
+            }
+            summary.futile.take_if(|_| !summary.problems.is_empty());
             // A warning is reported with its seed, which is not enough to replay a continuation.
             let warnings = if attempt.branches.is_empty() { &summary.warnings[..] } else { &[] };
             each(attempt.seed, &summary.assertions, warnings);
@@ -348,7 +357,13 @@ impl RunSummary {
             return None;
         }
         observer(&test, &outcome);
-        let problems = problems(&outcome);
+        // In real time, a busy machine can make a start time out.
+        let has_failed_start = match runner.is_deterministic() {
+            true => failed_start::is_own_fault(&test, &outcome.run),
+            false => failed_start::has_early_crash(&outcome.run),
+        };
+        let is_failure = has_failed_start || Verdict::of(&outcome.results) == Verdict::Invalid;
+        let problems = if is_failure { problems(&outcome) } else { Vec::new() };
         let candidate = problems.iter().any(is_wanted).then(|| Candidate::of(&original(), &outcome));
         let Outcome { run, results, .. } = outcome;
         // Ignore the warnings that a hunt causes itself, with runs that are very short or reach the event
@@ -360,8 +375,7 @@ impl RunSummary {
             |doubt: &&Finding| test.variation.rounds.is_some() && doubt.kind.is_mere_unavailability();
         let doubts = results.doubts().filter(is_relevant).filter(|doubt| !is_sparse(doubt));
         let has_invariants_judged = run.breaches.iter().all(|breach| breach.undecided.is_none());
-        let futile = (problems.is_empty() && !(results.is_telling() && has_invariants_judged))
-            .then(|| results.reason());
+        let futile = (!(results.is_telling() && has_invariants_judged)).then(|| results.reason());
         Some(RunSummary {
             events: run.events,
             operations: run.history.requests().count() as u64,
@@ -375,18 +389,16 @@ impl RunSummary {
             assertions: run.assertions,
             warnings: doubts.cloned().collect(),
             problems,
+            is_aborted: results.aborted.is_some(),
             futile,
             candidate,
         })
     }
 }
 
-/// A run's problems, the most severe first. Operations that fail under faults are not a problem, unless
-/// `--availability` requires them to succeed.
+/// A failed run's problems, the most severe first. Operations that fail under faults are not a problem,
+/// unless `--availability` requires them to succeed.
 fn problems(outcome: &Outcome) -> Vec<Problem> {
-    if Verdict::of(&outcome.results) != Verdict::Invalid {
-        return Vec::new();
-    }
     let gravest = outcome.results.gravest().map(|finding| finding.problem());
     let others = outcome.results.problems().into_iter().filter(|problem| Some(problem) != gravest.as_ref());
     let all = gravest.iter().cloned().chain(others);

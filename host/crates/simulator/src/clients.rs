@@ -227,6 +227,8 @@ pub(super) struct PendingOperation {
     pub is_final: bool,
     /// How many requests the operation has sent so far.
     pub requests: u32,
+    /// The latest request, and when it was sent, on the run's clock.
+    pub last_request: Option<(MessageId, u64)>,
 }
 
 /// How an operation ended.

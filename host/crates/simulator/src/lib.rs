@@ -10,6 +10,7 @@ pub mod cluster;
 pub mod compat;
 pub mod decisions;
 pub mod disks;
+pub mod failed_start;
 pub mod inspection;
 pub mod journal;
 pub mod livelock;
@@ -428,7 +429,8 @@ pub fn run_while(
 ) -> Run {
     // Liveness probes use a separate workload instance, so that they are identical in a seeded run and in its
     // replay.
-    let mut prober = test.liveness.scope.and_then(|_| workload::of_test(test).ok());
+    let may_probe = test.liveness.scope.is_some() || test.workload.descriptor().is_some();
+    let mut prober = may_probe.then(|| workload::of_test(test).ok()).flatten();
     let prober = prober.as_mut().map(|prober| &mut **prober as &mut dyn workload::Workload);
     run::Loop::new(test, workload, cluster, progress).probing_with(prober).run()
 }

@@ -109,7 +109,7 @@ pub(crate) fn lateness(run: &Run) -> Option<Finding> {
         (run.history.op(repetition.first_final)?, run.history.outline(run.history.len() - 1)?);
     let text = format!(
         "values were late, but not lost: the final reads at {} were out of date, and the replicas had converged \
-         by {}; without --liveness, this run fails",
+         by {}; without --liveness, this run fails, as it would under Maelstrom",
         seconds(first.time_ns),
         seconds(last.time_ns)
     );

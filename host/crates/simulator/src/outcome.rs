@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use glomers_protocol::interface::TrapCause;
-use smol_str::SmolStr;
 
 use crate::inspection::visits::Visit;
 use crate::journal::{MessageId, Note};
@@ -54,7 +53,11 @@ pub(crate) struct Observations {
     pub timer_advice: Option<String>,
     /// The final state of each live node. It is empty unless a request to a running node timed out.
     pub waiting: BTreeMap<String, Waiting>,
-    pub stopped: Option<StoppedNode>,
+    pub stalls: Vec<Stall>,
+    /// Whether the liveness check ended early, because the history had a certain violation.
+    pub is_recovery_skipped: bool,
+    /// Whether the nodes start with another seed, although one crashed during this run's start.
+    pub starts_in_other_run: bool,
     /// The number of messages that were delayed because they belonged to a long chain.
     pub delayed: u64,
     /// The number of service calls that the `service` fault made fail.
@@ -120,13 +123,21 @@ pub(crate) struct Waiting {
     pub tasks: Vec<(String, Vec<String>)>,
 }
 
-/// A node that left its last requests of one type unanswered, and two more after the run.
+/// A type of request that a node did not serve even when the liveness probe repeated it.
 #[derive(Debug)]
-pub(crate) struct StoppedNode {
+pub(crate) struct Stall {
     pub node: String,
-    pub kind: SmolStr,
-    /// When the first unanswered request was sent, on the run's clock.
+    pub kind: String,
+    /// The name of the operation that sends the request.
+    pub f: String,
+    /// When the first unserved request was sent, on the run's clock.
     pub since_ns: u64,
-    /// How long the simulator waited for a reply after the run.
+    /// The node's last error. `None` if it did not reply.
+    pub error: Option<String>,
+    /// False if the node may only be slow.
+    pub has_stopped: bool,
+    /// Whether the stall makes a valid run unproven.
+    pub is_doubt: bool,
+    /// How long the probe lasted.
     pub waited_ns: u64,
 }

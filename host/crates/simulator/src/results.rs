@@ -30,6 +30,7 @@ use glomers_protocol::{ErrorCode, is_client, quote, without_numbers};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 
+use super::failed_start::is_crash;
 use super::journal::NetStats;
 use super::liveness::LivenessResult;
 use super::{Aborted, Run, Test};
@@ -128,6 +129,7 @@ impl Results {
     pub fn of(test: &Test, workload: &dyn Workload, run: &Run) -> Results {
         let judged = checks::check(test, workload, run);
         let results = match &run.aborted {
+            Some(aborted) if is_crash(run) => judged.into_crashed(aborted),
             Some(aborted) => judged.into_aborted(aborted),
             None => causes::explain(judged, &test.options.nodes, run)
                 .with_failed_calls(run.observed().failed_calls),
@@ -172,6 +174,25 @@ impl Results {
         (self.workload, self.aborted) = (Checked::unknown(), Some(aborted.clone()));
         self.doubt = None;
         self
+    }
+
+    /// Reports a crash during the start as the only violation. No checker has seen an operation.
+    fn into_crashed(self, aborted: &Aborted) -> Results {
+        let mut violations = self.nodes.deaths();
+        for death in &mut violations {
+            death
+                .details
+                .push("the node crashed before the load; the cluster starts in other runs".to_owned());
+        }
+        let (unjudged, warnings) = Default::default();
+        Results {
+            valid: Valid::False,
+            aborted: None,
+            violations,
+            unjudged,
+            warnings,
+            ..self.into_aborted(aborted)
+        }
     }
 
     /// A one-line reason why the run is not valid, or is unproven. If the only problem is that operations

@@ -7,12 +7,34 @@
 pub enum RunModel {
     /// The original model, which applies to stored schedules that specify no model.
     First,
+    /// The model of release 0.1.1.
+    Second,
     /// The model of new runs.
     #[default]
-    Second,
+    Third,
 }
 
 impl RunModel {
+    /// Whether the liveness probe repeats every type of request that a node has refused, with new values.
+    pub(crate) fn probes_refusals(self) -> bool {
+        self == RunModel::Third
+    }
+
+    /// Whether the liveness check counts bytes, and ends once the verdict is certain.
+    pub(crate) fn ends_waits_early(self) -> bool {
+        self == RunModel::Third
+    }
+
+    /// Whether a crash during the start is a violation, if the nodes start in another run.
+    pub(crate) fn counts_early_crashes(self) -> bool {
+        self == RunModel::Third
+    }
+
+    /// Whether the strategy `requests` writes recent values again.
+    pub(crate) fn reuses_values(self) -> bool {
+        self == RunModel::Third
+    }
+
     /// Whether plugins that read a clock at the same virtual time get different values.
     #[cfg(feature = "wasm")]
     pub(crate) fn has_distinct_clocks(self) -> bool {

@@ -36,7 +36,7 @@ pub(super) struct Doubts {
     first: Option<(u64, String)>,
     /// The first that neither a short load nor heavy faults explain, which a hunt has in many runs.
     first_unexplained: Option<(u64, String)>,
-    /// The first that a message loop or the limit on events has ended.
+    /// The first that did not start, or that a message loop or the limit on events has ended.
     first_unfinished: Option<(u64, String)>,
     has_valid_run: bool,
 }
@@ -46,7 +46,8 @@ impl Doubts {
     const MIN_AVAILABILITY: f64 = 0.9;
 
     fn add(&mut self, test: &Test, Outcome { run, results, .. }: &Outcome) {
-        if let Some(reason) = livelock::why_unfinished(test, run) {
+        let not_started = || results.aborted.as_ref().map(|aborted| aborted.sentence());
+        if let Some(reason) = livelock::why_unfinished(test, run).or_else(not_started) {
             let branches = test.variation.branches.iter();
             let flags: String =
                 branches.map(|branch| format!(" --branch {}={}", branch.at_ns, branch.seed)).collect();

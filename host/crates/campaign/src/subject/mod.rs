@@ -30,7 +30,7 @@ use glomers_simulator::readiness::{Aborted, Failure};
 use glomers_simulator::results::Results;
 use glomers_simulator::server_profile::measure_refusals;
 use glomers_simulator::workload::Workload;
-use glomers_simulator::{Progress, Run, Test};
+use glomers_simulator::{Progress, Run, Test, failed_start};
 use glomers_toolchains::coverage::Probes;
 
 use crate::trial::scenario::PluginName;
@@ -173,6 +173,10 @@ impl dyn Subject {
             if let Some(reason) = shortage.refusal().filter(|_| run.aborted.is_none()) {
                 let failure = Failure::Workload { reason };
                 run.aborted = Some(Aborted { node: String::new(), time_ns: 0, failure, details: Vec::new() });
+            }
+            if self.is_deterministic() {
+                let starts = |other: &Test| failed_start::starts(other, &mut *self.cluster(other));
+                failed_start::try_other_seeds(test, &mut run, starts);
             }
             Ok::<_, String>((workload, run))
         };

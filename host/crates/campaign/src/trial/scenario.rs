@@ -81,9 +81,11 @@ impl Header {
 
     /// Adds the run model to the flags, and the liveness model if a replay can depend on it.
     pub(crate) fn record_models(&mut self, test: &Test, workload: &dyn Workload) {
-        if test.variation.model == RunModel::Second {
-            self.test.push_str(" --run-model 2");
-        }
+        self.test.push_str(match test.variation.model {
+            RunModel::First => "",
+            RunModel::Second => " --run-model 2",
+            _ => " --run-model 3",
+        });
         if awaits_late_values(&test.liveness) && workload.has_final_phase() {
             self.test.push_str(" --liveness-model 2");
         }

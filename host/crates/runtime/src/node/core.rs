@@ -50,6 +50,8 @@ pub(super) struct Core<E> {
     expired: BTreeSet<u64>,
     /// The number of dropped replies for each cause.
     pub dropped: BTreeMap<DropCause, u64>,
+    /// How many of the replies that came too late were not errors.
+    pub late_successes: u64,
     pub(super) last_dropped: Option<DroppedReply>,
     event: Mark,
     /// The requests that the current event has replied to. If the event traps, they are reopened.
@@ -112,6 +114,7 @@ impl<E: Environment> Core<E> {
             request_timeout_ns: Some(nanos(request_timeout)).filter(|&timeout_ns| timeout_ns > 0),
             expired: BTreeSet::new(),
             dropped: BTreeMap::new(),
+            late_successes: 0,
             last_dropped: None,
             event_log_bytes: 0,
             event_assertion_bytes: 0,

@@ -495,7 +495,7 @@ impl<E: Environment> Node<E> {
     }
 }
 
-/// The number of replies that a node has dropped because their requests had timed out.
+/// The number of successful replies that a node has dropped because their requests had timed out.
 pub fn late_replies<E: Environment>(node: &mut Node<E>) -> u64 {
-    node.core().dropped.get(&DropCause::TooLate).copied().unwrap_or(0)
+    node.core().late_successes
 }

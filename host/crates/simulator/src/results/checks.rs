@@ -208,6 +208,10 @@ fn check_workload(test: &Test, workload: &dyn Workload, run: &Run) -> Checked {
         let check = || if checks_replies { workload.check_ignored_replies(history) } else { Vec::new() };
         workload::apply_strict_checks(&mut checked, check);
     }
+    if run.observed().is_recovery_skipped && run.observed().repetition.is_none() {
+        let reason = "the run did not wait for late values, because it has another violation";
+        checked.withdraw(|finding| liveness::may_be_late(finding.kind).then(|| reason.to_owned()));
+    }
     if let Some(doubt) = shell::outside_influence(test, run) {
         checked.withdraw(|finding| (!finding.kind.is_mere_unavailability()).then(|| doubt.clone()));
     }

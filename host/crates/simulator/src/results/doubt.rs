@@ -1,25 +1,20 @@
 //! Decides whether a valid run is unproven: there was nothing to check, the nodes refused most requests, one
 //! of them served none, or their replies do not depend on the writes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::stats::StatsResult;
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::history::Kind;
+use glomers_protocol::quote;
 
 use super::{checker_doubt, replication};
 use crate::liveness::has_timed_out;
 use crate::nemesis::Span;
-use crate::outcome::StoppedNode;
+use crate::outcome::Stall;
 use crate::workload::{Errors, Workload, must_succeed};
 use crate::{Run, Test};
-
-/// A node is reported once this many operations of a kind have failed at it, and none has succeeded.
-const MIN_FAILURES: usize = 10;
-
-/// Like `MIN_FAILURES`, for timeouts. It is lower because a waiting client sends few requests.
-const MIN_TIMEOUTS: usize = 3;
 
 /// Identical read results are suspicious if this many values were added after the first read.
 const MIN_ADDITIONS: usize = 10;
@@ -44,7 +39,7 @@ pub(super) fn of(
         return Some(format!("most `{refused}` operations did not succeed"));
     }
     let descriptor = test.workload.descriptor()?;
-    let has_idle_node = || idle_nodes(run, workload).or_else(|| unanswered_final_reads(run));
+    let has_idle_node = || idle_nodes(run).or_else(|| unanswered_final_reads(run));
     let forgets_commits =
         |warning: &&Finding| warning.kind == Anomaly::ImpossibleCommit && warning.which.is_some();
     (descriptor.is_served_by_every_node.then(has_idle_node).flatten())
@@ -54,13 +49,20 @@ pub(super) fn of(
         .or_else(|| descriptor.expects_replication.then(|| replication::doubt(run))?)
 }
 
-/// Describes the first node that stopped answering for good, as words that follow "no anomalies found, but".
+/// Describes the first node that stopped serving for good, as words that follow "no anomalies found, but".
 pub fn unresponsive_node(run: &Run) -> Option<String> {
-    let StoppedNode { node, kind, since_ns, waited_ns } = run.observed().stopped.as_ref()?;
+    let stalls = run.observed().stalls.iter().filter(|stall| stall.is_doubt);
+    let Stall { node, kind, since_ns, waited_ns, error, .. } = stalls.min_by_key(|stall| stall.since_ns)?;
     let (time, waited_s) = (seconds(since_ns.saturating_sub(run.load_began_ns)), waited_ns / 1_000_000_000);
-    Some(format!(
-        "{node} stopped answering `{kind}` requests at {time}, and did not answer two more in the {waited_s} s after the run"
-    ))
+    Some(match error {
+        None => format!(
+            "{node} stopped answering `{kind}` requests at {time}, and answered none in the {waited_s} s after the run"
+        ),
+        Some(error) => format!(
+            "{node} stopped serving `{kind}` requests at {time}, and still refused them {waited_s} s after the run, with {}",
+            quote(error)
+        ),
+    })
 }
 
 /// Whether a fault was in effect at some time of this period.
@@ -89,35 +91,16 @@ fn is_excused(run: &Run, f: &str) -> bool {
     ok * 2 >= all
 }
 
-/// The outcomes of one kind of operation at one node.
-#[derive(Default)]
-struct Outcomes {
-    has_succeeded: bool,
-    has_failed_outside_faults: bool,
-    failures: usize,
-    timeouts: usize,
-}
-
-/// Names the nodes at which a kind of operation never succeeded. The other nodes take over the load, so the
-/// totals hide them.
-fn idle_nodes(run: &Run, workload: &dyn Workload) -> Option<String> {
-    let mut all: BTreeMap<(&str, &str), Outcomes> = BTreeMap::new();
-    for (begin, end) in run.history.completed() {
-        let Some(node) = run.history.node_of(end.process) else { continue };
-        let outcomes = all.entry((end.f, node)).or_default();
-        outcomes.has_succeeded |= end.kind == Kind::Ok;
-        if !outcomes.has_succeeded {
-            outcomes.has_failed_outside_faults |= !is_disturbed(run, begin.time_ns, end.time_ns);
-            outcomes.failures += 1;
-            outcomes.timeouts += usize::from(has_timed_out(&begin, &end));
-        }
-    }
-    all.retain(|(f, _), outcomes| {
-        let is_tried = outcomes.failures >= MIN_FAILURES || outcomes.timeouts >= MIN_TIMEOUTS;
-        must_succeed(workload, f) && is_tried && !outcomes.has_succeeded && outcomes.has_failed_outside_faults
-    });
-    let (f, _) = all.keys().next()?;
-    let nodes = and_others(all.keys().filter(|(other, _)| other == f).map(|(_, node)| *node))?;
+/// Names the nodes at which a kind of operation succeeded neither in the run nor in its probe. The other
+/// nodes take over the load, so the totals hide them.
+fn idle_nodes(run: &Run) -> Option<String> {
+    let is_idle = |stall: &&Stall| {
+        let mut succeeded = run.history.completed().filter(|(_, end)| end.kind == Kind::Ok);
+        !succeeded.any(|(_, end)| end.f == stall.f && run.history.node_of(end.process) == Some(&stall.node))
+    };
+    let idle: Vec<&Stall> = run.observed().stalls.iter().filter(is_idle).collect();
+    let f = &idle.first()?.f;
+    let nodes = and_others(idle.iter().filter(|stall| stall.f == *f).map(|stall| &*stall.node))?;
     Some(format!("no `{f}` succeeded at {nodes}"))
 }
 

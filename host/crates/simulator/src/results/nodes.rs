@@ -209,7 +209,8 @@ impl OffenceReport {
             text += &format!(": {quote}");
         }
         if self.is_fatal {
-            text += &format!("; {MUTED}");
+            let outcome = if self.is_violation { "" } else { ", and can then fail the test" };
+            text += &format!("; {MUTED}{outcome}");
         }
         if self.count > 1 {
             text += &format!(" ({} times)", self.count);

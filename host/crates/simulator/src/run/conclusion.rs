@@ -44,7 +44,7 @@ impl Loop<'_> {
         if self.world.observed.crash_loop.is_none() {
             (0..self.nodes.len()).for_each(|node| self.report_if_unready(node));
             self.record_waiting();
-            self.world.observed.stopped = self.find_stopped_node();
+            self.follow_up();
             // This must come last, because the check for unflushed output terminates a node.
             self.report_unresponsive_nodes();
         }

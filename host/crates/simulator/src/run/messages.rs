@@ -166,6 +166,7 @@ impl Outgoing<'_> {
             && let Some((kind, note)) = match self.find(src) {
                 Ok(()) if self.is_forwarding(src, body) => None,
                 Ok(()) => Some((Offending::FalseSource, "; Maelstrom would accept it")),
+                Err(Offending::TooEarly) => Some((Offending::UnknownSource, ", which had not started yet")),
                 Err(_) => Some((Offending::UnknownSource, ", which does not exist")),
             }
         {
@@ -186,7 +187,7 @@ impl Outgoing<'_> {
             kind == Offending::TooLate && Body::scan(body).is_ok_and(|fields| fields.in_reply_to.is_some());
         if is_answer {
             // A late reply shows that the node is slow, but still responsive.
-            self.nodes[self.node].answers.answered(self.world.now_ns);
+            self.nodes[self.node].note_late_reply(self.world.now_ns, body);
         }
         let is_offence = match kind {
             // A node is not to blame if the client closed before the node resumed from a pause.

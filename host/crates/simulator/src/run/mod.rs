@@ -38,6 +38,7 @@ use self::loops::Watch;
 use self::loops::throttle::{LOAD_ALLOWANCE, RECOVERY_ALLOWANCE};
 use self::nodes::{Life, Nodes};
 use self::operations::Operations;
+use self::recovery::{Stage, UnservedRequests};
 use self::supervisor::Supervisor;
 use self::world::World;
 use crate::clients::{self, Clients, Owner};
@@ -166,6 +167,8 @@ pub(super) struct Loop<'t> {
     prober: Option<&'t mut dyn Workload>,
     /// The load's operations, which are set aside here while liveness probes use `operations`.
     checked: Option<Operations<'t>>,
+    unserved: UnservedRequests,
+    stage: Option<Stage>,
     support: Support,
     incidents: Incidents,
     inside: Inside<'t>,
@@ -203,6 +206,8 @@ impl<'t> Loop<'t> {
             operations: Operations::new(workload, test.options.concurrency),
             prober: None,
             checked: None,
+            unserved: UnservedRequests::new(),
+            stage: None,
             support: Support::default(),
             incidents: Incidents::default(),
             inside: Inside::new(test),
@@ -244,6 +249,14 @@ impl<'t> Loop<'t> {
             self.world.has_clients.then(|| ServerProfile { lacking: self.support.lacking(), refusals });
         self.record_final_state();
         self.into_run(start, recovery)
+    }
+
+    /// Whether all nodes become ready.
+    pub fn starts(mut self) -> bool {
+        self.prepare();
+        let is_ready = self.nodes.all.iter().all(|node| node.is_ready);
+        self.nodes.cluster.stop();
+        is_ready && self.incidents.aborted.is_none()
     }
 
     fn outcome_of_start(&self) -> Start {
@@ -452,6 +465,7 @@ impl<'t> Loop<'t> {
         let (events, messages) = (self.world.planned(), self.world.journal.server_messages());
         events >= self.test.max_events
             || self.test.variation.budget.is_some_and(|budget| budget.is_spent(events, messages))
+                && self.recorded.is_none()
             || self.test.ends_at_crash && !self.incidents.crashes.is_empty()
             || self.world.observed.crash_loop.is_some()
             || self.test.given_up.load(Relaxed)
@@ -475,6 +489,7 @@ impl<'t> Loop<'t> {
             ops: self.operations.completed,
             faults: self.incidents.faults.active(),
         });
+        self.show_stage();
     }
 
     fn happen(&mut self, event: Event) {

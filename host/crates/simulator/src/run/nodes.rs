@@ -36,6 +36,11 @@ impl<'t> Nodes<'t> {
         self.names.len()
     }
 
+    /// How many requests a node has served after their timeouts. The host of a plugin drops such replies.
+    pub fn late_successes(&mut self, node: usize) -> u64 {
+        self.all[node].late_successes + self.cluster.late_replies(node)
+    }
+
     /// A node's state as JSON: the result of `inspect`, or else the state that the node last declared.
     pub fn state(&mut self, node: usize, now_ns: u64) -> Option<String> {
         self.cluster.inspect(node, now_ns).or_else(|| self.all[node].declared_state.clone())
@@ -89,6 +94,8 @@ pub(super) struct Node {
     /// When the node's current scheduling delay ends, if it has one (`--scheduling-jitter`).
     pub turn_ns: Option<u64>,
     pub answers: Answers,
+    /// How many replies other than errors the node has sent to clients that had given up.
+    pub late_successes: u64,
     /// Whether Maelstrom would have stopped reading the output of this incarnation.
     pub is_muted: bool,
     /// How often the workload's set-up has been repeated.
@@ -115,6 +122,12 @@ impl Node {
             damages,
             ..Node::default()
         };
+    }
+
+    /// Records a reply to a client that has given up.
+    pub fn note_late_reply(&mut self, now_ns: u64, body: &str) {
+        self.answers.answered(now_ns);
+        self.late_successes += u64::from(glomers_protocol::kind(body).is_some_and(|kind| kind != "error"));
     }
 
     /// Whether the node has run without a pause or a restart since `time_ns`.

@@ -11,6 +11,7 @@ use super::{Event, Loop, NS_PER_MS, Phase};
 use crate::clients::{Outcome, Owner, PendingOperation, Worker};
 use crate::decisions::planner::Observation;
 use crate::journal::MessageId;
+use crate::workload::probes::Data;
 use crate::workload::{Draws, Final, Invocation, Step, Workload};
 
 /// The workload, its workers, and the history recorded so far.
@@ -125,8 +126,8 @@ impl<'t> Operations<'t> {
     }
 
     /// Records the completion of a worker's pending operation, and returns the record.
-    fn complete(&mut self, worker: usize, time_ns: u64, pending: PendingOperation, outcome: Outcome) -> Op {
-        let invoked = self.record(worker, time_ns, pending.invocation, pending.is_final);
+    fn complete(&mut self, worker: usize, time_ns: u64, pending: &PendingOperation, outcome: Outcome) -> Op {
+        let invoked = self.record(worker, time_ns, pending.invocation.clone(), pending.is_final);
         let op = match outcome {
             Outcome::Ok(value) => Op { kind: Kind::Ok, value: self.sharing.share(value), ..invoked },
             Outcome::Fail(error) => Op { kind: Kind::Fail, error: Some(error.into()), ..invoked },
@@ -226,10 +227,20 @@ impl Loop<'_> {
             self.operations.workers[worker].client = Some(self.clients.open(Owner::Worker(worker)));
         }
         let index = self.operations.invoke(worker, self.world.since_load_ns(), &invocation, is_final);
-        let step = self.operations.workload.begin(worker, &invocation);
-        self.operations
-            .assign_operation(worker, PendingOperation { index, invocation, is_final, requests: 0 });
+        let step = match self.is_repeated_request(&invocation) {
+            true => Step::Request(invocation.value.to_string()),
+            false => self.operations.workload.begin(worker, &invocation),
+        };
+        self.operations.assign_operation(
+            worker,
+            PendingOperation { index, invocation, is_final, requests: 0, last_request: None },
+        );
         self.follow(worker, step);
+    }
+
+    /// Whether an operation is a probe that repeats one request, without the workload's client.
+    fn is_repeated_request(&self, invocation: &Invocation) -> bool {
+        self.operations.probed.is_some() && Data::of(self.test).is_request(invocation)
     }
 
     fn follow(&mut self, worker: usize, step: Step) {
@@ -249,6 +260,12 @@ impl Loop<'_> {
                 let timeout_ns =
                     self.operations.workload.clients().timeout_ms.max(self.operations.least_timeout_ms)
                         * NS_PER_MS;
+                let request = (self.world.journal.messages().end, self.world.now_ns);
+                let pending = self.operations.workers[worker].busy.as_mut();
+                if let Some((earlier, _)) = pending.and_then(|pending| pending.last_request.replace(request))
+                {
+                    self.note_served(self.node_of(worker), earlier);
+                }
                 self.request(client, self.node_of(worker), &body, timeout_ns);
             }
         }
@@ -267,6 +284,9 @@ impl Loop<'_> {
             return self.complete(worker, outcome);
         }
         let Some(pending) = &self.operations.workers[worker].busy else { return };
+        if self.is_repeated_request(&pending.invocation) {
+            return self.complete(worker, Outcome::Ok(Value::Null));
+        }
         match self.operations.workload.reply(worker, &pending.invocation, body) {
             Ok(step) => self.follow(worker, step),
             Err(malformed) => {
@@ -287,7 +307,8 @@ impl Loop<'_> {
         let Some(pending) = self.operations.release_worker(worker) else { return };
         let (is_final, is_planned) = (pending.is_final, matches!(outcome, Outcome::Crash));
         let invocation = pending.index;
-        let op = self.operations.complete(worker, self.world.since_load_ns(), pending, outcome);
+        let op = self.operations.complete(worker, self.world.since_load_ns(), &pending, outcome);
+        self.note_outcome(self.node_of(worker), pending, &op, is_served);
         // An unsupported operation does not count as served, because it shows nothing about the server's
         // progress.
         let is_served = !self.note_support(self.node_of(worker), &op, is_served) && is_served;

@@ -8,19 +8,25 @@ mod failover;
 mod final_reads;
 mod follow_up;
 mod late_values;
+mod probe;
 mod refusals;
+mod stage;
+mod unserved;
 
 use std::mem;
 
-use glomers_checker::history::{Kind, Op, Value, notation};
-use glomers_protocol::{ErrorCode, quote};
-use rand::RngExt;
+use glomers_checker::history::{Kind, Value, notation};
 use rand::seq::SliceRandom;
 
+use self::probe::{LONGEST_PAUSE_NS, Probe, pause_ns};
+pub(super) use self::probe::{Probed, is_refusal};
+use self::stage::Deadline;
+pub(super) use self::stage::{Growth, Stage};
+pub(super) use self::unserved::UnservedRequests;
 use super::operations::Operations;
-use super::{Life, Loop, NS_PER_MS};
+use super::{Life, Loop};
 use crate::journal::Note;
-use crate::liveness::{Failure, Recovery, Scope, StuckProbe};
+use crate::liveness::{Failure, Recovery, Scope};
 use crate::nemesis::{FaultAction, Storage, Targets, describe};
 use crate::network::{Links, majority};
 use crate::random::Stream;
@@ -28,68 +34,8 @@ use crate::server_profile::Refusals;
 use crate::workload::probes::{Data, latest, touch};
 use crate::workload::{Definition, Invocation};
 
-/// The pause before the first retry. It doubles up to `LONGEST_PAUSE_NS`.
-const FIRST_PAUSE_NS: u64 = 100 * NS_PER_MS;
-const LONGEST_PAUSE_NS: u64 = 10_000 * NS_PER_MS;
-
-/// After this many events, a stage of the liveness check gives up as soon as a tenth of the recovery time has
-/// passed. Nodes in a livelock would otherwise exceed a search's event limit, and the run would have no
-/// verdict. Events that throttling has avoided count too.
-const MAX_STAGE_EVENTS: u64 = 500_000;
-
 /// How many operations are generated for each node in search of a read and a write.
 const DRAWS: usize = 8;
-
-/// Errors which say that a request was not served. Any other error is a result, such as a failed `cas`.
-const REFUSALS: [ErrorCode; 6] = [
-    ErrorCode::TIMEOUT,
-    ErrorCode::NODE_NOT_FOUND,
-    ErrorCode::TEMPORARILY_UNAVAILABLE,
-    ErrorCode::CRASH,
-    ErrorCode::ABORT,
-    ErrorCode::TXN_CONFLICT,
-];
-
-/// The outcome of one attempt of a liveness probe.
-pub(super) struct Probed {
-    pub worker: usize,
-    /// The index of the attempt's invocation.
-    pub invocation: usize,
-    pub op: Op,
-    /// Whether the node served the last request: it replied in time, and not with a refusal.
-    pub is_served: bool,
-}
-
-/// Whether a reply says that its request was not served.
-pub(super) fn is_refusal(reply: &Value) -> bool {
-    let code = reply.get("code").and_then(Value::as_i64);
-    reply.get("type").and_then(Value::as_str) == Some("error")
-        && code.is_none_or(|code| REFUSALS.iter().any(|refusal| i64::from(refusal.0) == code))
-}
-
-/// The requests that one node has to complete, one after the other.
-struct Probe {
-    node: usize,
-    /// The remaining requests with their workers, in reverse order. `None` stands for any operation that a
-    /// workload component generates.
-    requests: Vec<(usize, Option<Invocation>)>,
-    /// When to send the next request. `None` while one is in flight, and once the probe has ended.
-    due_ns: Option<u64>,
-    attempts: u32,
-    last_failure: Option<Op>,
-    /// The results of the probe's completed requests.
-    results: Vec<Option<Value>>,
-}
-
-impl Probe {
-    fn new(node: usize, requests: Vec<(usize, Option<Invocation>)>) -> Probe {
-        Probe { node, requests, due_ns: Some(0), attempts: 0, last_failure: None, results: Vec::new() }
-    }
-
-    fn is_done(&self) -> bool {
-        self.requests.is_empty()
-    }
-}
 
 /// The state of one liveness check.
 struct Check {
@@ -105,8 +51,20 @@ struct Check {
     needs_all_readers: bool,
     /// Whether every node must serve writes. Otherwise one is enough.
     needs_all_writers: bool,
-    /// Whether probing continues after a node has exited because of a damaged file.
-    tolerates_dead_nodes: bool,
+    /// Whether every error counts as a refusal.
+    needs_success: bool,
+    tolerance: Tolerance,
+    /// The limits of a probe, if they are not those of a stage.
+    deadline: Option<Deadline>,
+}
+
+/// The deaths of nodes after which probing continues.
+enum Tolerance {
+    None,
+    /// A node may exit because of a damaged file.
+    DamagedNodes,
+    /// A node may crash, which is no reply either.
+    Crashes,
 }
 
 impl Check {
@@ -121,28 +79,17 @@ impl Check {
             writes: Vec::new(),
             needs_all_readers: refusals.reads.is_empty(),
             needs_all_writers: refusals.writes.is_empty(),
-            tolerates_dead_nodes: false,
+            needs_success: false,
+            tolerance: Tolerance::None,
+            deadline: None,
         }
     }
 }
 
-/// The limits on time and events for one stage of the liveness check.
-#[derive(Clone, Copy)]
-struct Deadline {
-    at_ns: u64,
-    /// The earliest time at which the limit on `events` applies.
-    least_ns: u64,
-    events: u64,
-}
-
-fn pause_ns(attempts: u32) -> u64 {
-    (FIRST_PAUSE_NS << attempts.saturating_sub(1).min(10)).min(LONGEST_PAUSE_NS)
-}
-
 impl Loop<'_> {
     /// Makes the final reads that need retries, and checks liveness if the test asks for it. `lasting` are
-    /// the faults that were active when the load ended. Returns `None` if the run was cut short, or if a node
-    /// has died or broken an assertion, which is a finding of its own.
+    /// the faults that were active when the load ended. Returns `None` if the run was cut short, or if it
+    /// already has a finding: a dead node, a broken assertion or a certain violation.
     pub(super) fn check_recovery(&mut self, lasting: &[FaultAction]) -> Option<Recovery> {
         let (data, load_ended_ns) = (Data::of(self.test), self.world.since_load_ns());
         let stuck = (data.has_final_reads() && !self.is_interrupted()).then(|| self.read_finally().err());
@@ -164,26 +111,14 @@ impl Loop<'_> {
         if failure.is_some() || self.is_cut_short() || self.inside.breaches.len() > breaches {
             self.world.measured.notes.append(&mut check.writes);
         }
-        if let Some(checked) = self.checked.take() {
-            self.operations = checked;
+        self.return_to_history();
+        if let Some(Failure::Stuck(probes)) = failure.as_ref().filter(|_| !self.is_cut_short()) {
+            let nodes = probes.iter().filter_map(|probe| self.world.network.node(&probe.node));
+            let healed_ns = self.world.load_began_ns + check.healed_ns;
+            self.world.observed.stalls = nodes.filter_map(|node| self.stall(node, healed_ns)).collect();
         }
         let recovery = Recovery { healed_ns: check.healed_ns, ended_ns: self.world.since_load_ns(), failure };
         (!self.is_cut_short()).then_some(recovery)
-    }
-
-    fn deadline(&self) -> Deadline {
-        let (now_ns, wait_ns) = (self.world.now_ns, self.test.liveness.recovery_time_ns);
-        Deadline {
-            at_ns: now_ns.saturating_add(wait_ns),
-            least_ns: now_ns.saturating_add(wait_ns / 10),
-            events: self.world.unthrottled_events() + MAX_STAGE_EVENTS,
-        }
-    }
-
-    fn has_passed(&self, deadline: Deadline) -> bool {
-        let now_ns = self.world.now_ns;
-        now_ns >= deadline.at_ns
-            || now_ns >= deadline.least_ns && self.world.unthrottled_events() >= deadline.events
     }
 
     fn is_cut_short(&self) -> bool {
@@ -194,9 +129,14 @@ impl Loop<'_> {
         self.nodes.all.iter().any(|node| node.life == Life::Dead)
     }
 
+    /// Whether the event loop no longer advances.
+    fn is_over(&self) -> bool {
+        self.is_ended() || self.incidents.aborted.is_some()
+    }
+
     fn is_interrupted(&self) -> bool {
-        self.is_ended()
-            || self.incidents.aborted.is_some()
+        self.is_over()
+            || self.world.observed.is_recovery_skipped
             || !self.incidents.crashes.is_empty()
             || !self.incidents.assertions.broken.is_empty()
     }
@@ -221,6 +161,7 @@ impl Loop<'_> {
                 // The reads below count towards availability, so let the cluster recover first.
                 self.stay_quiet();
             }
+            self.begin_stage("awaiting reads");
             let reads = check.data.reads(latest(&check.keys));
             self.read_everywhere(check, &reads)?;
         }
@@ -232,8 +173,17 @@ impl Loop<'_> {
             if !probes_majority {
                 self.await_late_values(check);
             }
+            self.begin_stage("probing nodes");
             self.probe_nodes(check)?;
             self.await_convergence(check)?;
+        }
+        // A server may lack an operation, and that of a workload component may block by design.
+        let needs_every_type = self.test.variation.model.probes_refusals()
+            && self.test.workload.descriptor().is_some()
+            && !self.world.has_clients;
+        if scope.is_some() && needs_every_type {
+            self.begin_stage("probing nodes");
+            self.probe_unserved(check).1?;
         }
         self.await_invariants()
     }
@@ -276,6 +226,12 @@ impl Loop<'_> {
         }
     }
 
+    fn return_to_history(&mut self) {
+        if let Some(checked) = self.checked.take() {
+            self.operations = checked;
+        }
+    }
+
     /// Confines the faults to a random minority. One node of the majority then has to complete its probes: a
     /// quorum system need not serve a node that cannot reach the leader.
     fn probe_majority(&mut self, check: &mut Check, lasting: &[FaultAction]) -> Result<(), Failure> {
@@ -291,6 +247,7 @@ impl Loop<'_> {
         self.world.decisions.end_adversary();
         check.healed_ns = self.world.since_load_ns();
         self.leave_history();
+        self.begin_stage("probing a majority");
         core.retain(|node| self.served_nodes().contains(node));
         let mut probes: Vec<Probe> = core.into_iter().map(|node| self.draw_probe(check, node)).collect();
         self.complete_any(check, &mut probes).map_err(|_| Failure::StuckMajority(self.stuck(&probes)))
@@ -343,107 +300,6 @@ impl Loop<'_> {
         })
     }
 
-    fn complete_any(&mut self, check: &mut Check, probes: &mut [Probe]) -> Result<(), Failure> {
-        let is_enough = |probes: &[Probe]| probes.is_empty() || probes.iter().any(Probe::is_done);
-        self.retry(check, probes, is_enough);
-        if is_enough(probes) { Ok(()) } else { Err(Failure::Stuck(self.stuck(probes))) }
-    }
-
-    fn complete_all(&mut self, check: &mut Check, probes: &mut [Probe]) -> Result<(), Failure> {
-        let are_done = |probes: &[Probe]| probes.iter().all(Probe::is_done);
-        self.retry(check, probes, are_done);
-        if are_done(probes) { Ok(()) } else { Err(Failure::Stuck(self.stuck(probes))) }
-    }
-
-    /// Sends the probes' requests, each until it is served, and stops when `is_enough` or after the recovery
-    /// time.
-    fn retry(&mut self, check: &mut Check, probes: &mut [Probe], is_enough: impl Fn(&[Probe]) -> bool) {
-        let deadline = self.deadline();
-        self.operations.probed = Some(Vec::new());
-        let must_stop = if check.tolerates_dead_nodes { Self::is_interrupted } else { Self::is_cut_short };
-        while !is_enough(probes) && !must_stop(self) {
-            let now_ns = self.world.now_ns;
-            for probe in probes.iter_mut().filter(|probe| probe.due_ns.is_some_and(|due_ns| due_ns <= now_ns))
-            {
-                self.attempt(check, probe);
-            }
-            let next_ns = probes.iter().filter_map(|probe| probe.due_ns).min();
-            let has_news =
-                |this: &Self| this.operations.probed.as_ref().is_some_and(|ended| !ended.is_empty());
-            if next_ns.is_none() && self.operations.are_done() && !has_news(self) {
-                break;
-            }
-            self.advance(next_ns.unwrap_or(u64::MAX), has_news);
-            for probed in self.operations.probed.replace(Vec::new()).unwrap_or_default() {
-                let node = self.node_of(probed.worker);
-                let probe = probes.iter_mut().find(|probe| probe.node == node).expect("a probe has sent it");
-                self.conclude(check, probe, probed, deadline);
-            }
-        }
-        self.advance(u64::MAX, |this| this.operations.are_done());
-        self.operations.probed = None;
-    }
-
-    fn attempt(&mut self, check: &mut Check, probe: &mut Probe) {
-        probe.due_ns = None;
-        let Some((worker, invocation)) = probe.requests.last().cloned() else { return };
-        let mut workers = (worker..self.test.options.concurrency).step_by(self.nodes.len());
-        let request = match invocation {
-            Some(invocation) => Some((worker, invocation)),
-            None => workers.find_map(|worker| Some((worker, self.generate(check, worker)?))),
-        };
-        match request {
-            Some((worker, invocation)) => {
-                probe.attempts += 1;
-                self.begin(worker, invocation, true);
-            }
-            // The workload generates no operation for this node, so the probe passes.
-            None => probe.requests.clear(),
-        }
-    }
-
-    fn conclude(&mut self, check: &mut Check, probe: &mut Probe, probed: Probed, deadline: Deadline) {
-        let now_ns = self.world.now_ns;
-        let is_write = self.checked.is_some() && check.data.is_write(&probed.op.f, &probed.op.value);
-        if is_write && (probed.is_served || probe.attempts == 1) {
-            check.writes.extend(self.describe_probe(probe.node, &probed));
-        }
-        if probed.is_served {
-            probe.requests.pop();
-            probe.results.push((probed.op.kind == Kind::Ok).then_some(probed.op.value));
-            (probe.attempts, probe.due_ns) = (0, (!probe.is_done()).then_some(now_ns));
-            return;
-        }
-        self.readmit_if_possible(probe.node);
-        // Add jitter, because retries in lockstep could conflict with each other forever.
-        let pause_ns = check.rng.random_range(pause_ns(probe.attempts) / 2..=pause_ns(probe.attempts));
-        probe.due_ns = (!self.has_passed(deadline)).then(|| deadline.at_ns.min(now_ns + pause_ns));
-        probe.last_failure = Some(probed.op);
-    }
-
-    fn describe_probe(&self, node: usize, probed: &Probed) -> Option<Note> {
-        let invocation = self.operations.records.op(probed.invocation)?;
-        let operation = quote(&notation::operation(&invocation, Some(&probed.op)));
-        let text = format!("{}: {operation} (liveness check)", self.nodes.names[node]);
-        Some(Note { time_ns: invocation.time_ns, text, message: None })
-    }
-
-    fn stuck(&self, probes: &[Probe]) -> Vec<StuckProbe> {
-        let stuck = |probe: &Probe| {
-            let op = probe.last_failure.as_ref()?;
-            let node = &self.nodes.names[probe.node];
-            let mut requests = self.operations.exchanges.iter().rev().map(|(message, _)| *message);
-            Some(StuckProbe {
-                node: node.clone(),
-                operation: notation::call(&op.f, &op.value),
-                attempts: probe.attempts,
-                error: op.error.as_ref().map(|error| error.to_string()).unwrap_or_default(),
-                message: requests.find(|message| self.world.journal.dest(*message) == node),
-            })
-        };
-        probes.iter().filter(|probe| !probe.is_done()).filter_map(stuck).collect()
-    }
-
     /// Repeats the workload's convergent read, if it has one, until all nodes return the same result.
     fn await_convergence(&mut self, check: &mut Check) -> Result<(), Failure> {
         let data = check.data;
@@ -453,6 +309,7 @@ impl Loop<'_> {
             Definition::Component(component) => component.convergent_read(&self.test.options.flags),
         };
         let Some(read) = read else { return Ok(()) };
+        self.begin_stage("awaiting convergence");
         self.eventually(|this| {
             let probes = this.read_everywhere(check, std::slice::from_ref(&read))?;
             let result = |probe: &Probe| {
@@ -471,6 +328,7 @@ impl Loop<'_> {
         if invariants.is_empty() {
             return Ok(());
         }
+        self.begin_stage("awaiting invariants");
         self.eventually(|this| this.first_breach(invariants).map(Failure::Invariant).map_or(Ok(()), Err))
     }
 
@@ -480,6 +338,7 @@ impl Loop<'_> {
         let mut attempts = 0;
         loop {
             let outcome = test(self);
+            self.end_long_stage_if_certain();
             if outcome.is_ok() || self.has_passed(deadline) || self.is_cut_short() {
                 return outcome;
             }

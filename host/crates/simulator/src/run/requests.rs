@@ -118,7 +118,7 @@ impl Loop<'_> {
     fn report_late_reply(&mut self, message: MessageId, since_ns: u64) {
         let (src, dest) = (self.world.journal.src(message), self.world.journal.dest(message));
         if let Some(node) = self.world.network.node(src) {
-            self.nodes.all[node].answers.answered(self.world.now_ns);
+            self.nodes.all[node].note_late_reply(self.world.now_ns, &self.world.journal.body(message));
             if self.nodes.all[node].resumed_ns >= Some(since_ns) {
                 return; // A pause delayed the reply, so the node is not to blame.
             }

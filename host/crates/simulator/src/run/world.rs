@@ -8,6 +8,7 @@ use smol_str::SmolStr;
 
 use super::Event;
 use super::loops::throttle::Throttle;
+use super::recovery::Growth;
 use super::rounds::Director;
 use super::services::Outages;
 use crate::Test;
@@ -29,6 +30,7 @@ pub(super) struct World {
     pub journal: Journal,
     pub observed: Observations,
     pub measured: Measurements,
+    pub growth: Growth,
     pub scheduler: Scheduler<Event>,
     /// Controls the load and the deferred messages while a hunt's rounds are in progress.
     pub director: Option<Director>,
@@ -81,6 +83,7 @@ impl World {
             journal: Journal::default(),
             observed: Observations::default(),
             measured: Measurements::default(),
+            growth: Growth::default(),
             scheduler: Scheduler::default(),
             forks: 0,
             has_adversary,
@@ -222,6 +225,7 @@ impl World {
             self.notice(Observation::Output { node, is_call });
         }
         self.on_throttle(|throttle| throttle.add_message(is_client(src)));
+        self.growth.add_message(body.len());
         self.journal.send(self.now_ns, src, dest, body)
     }
 

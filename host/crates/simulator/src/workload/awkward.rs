@@ -136,6 +136,8 @@ impl AwkwardWorkload {
             (one.zip(other).take_while(|(one, other)| one == other).count(), text)
         };
         let sent = self.originals.keys().filter(|(other, _)| *other == slot).map(|(_, sent)| sent);
+        // A scattered integer has no spelling that a node could have changed slightly.
+        let sent = sent.filter(|sent| !self.kinds.is_empty() && !sent.is_null());
         let closest =
             sent.max_by_key(similarity).map(|sent| format!("; the closest one sent is {}", sent.told()));
         let text = format!(
@@ -211,6 +213,14 @@ impl Workload for AwkwardWorkload {
 
     fn check(&self, history: &History) -> Checked {
         let mut checked = self.inner.check(history);
+        let findings = checked.violations.iter_mut().chain(&mut checked.warnings);
+        for finding in findings.filter(|finding| finding.kind == Anomaly::LostElement) {
+            let add = finding.involved.first().and_then(|part| history.op(part.op_index));
+            if let Some(number) = add.and_then(|add| number_of(&add.value)) {
+                let sent = self.awkward(Slot::Value, number);
+                finding.text += &format!(" (the nodes received element {number} as {})", sent.told());
+            }
+        }
         if let Some(violation) = &self.violation {
             checked.valid = Valid::False;
             checked.violations.insert(0, violation.clone());

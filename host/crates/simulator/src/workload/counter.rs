@@ -34,6 +34,10 @@ static READ_OK: Schema = Schema::with("read_ok", "value", Type::Integer);
 struct CounterProbes;
 
 impl Probes for CounterProbes {
+    fn with_same_value(&self, recent: &Invocation) -> Option<Invocation> {
+        Some(recent.clone())
+    }
+
     fn freshen(&self, write: &mut Invocation) {
         if write.value.as_i64() == Some(0) {
             write.value = Value::Int(1);

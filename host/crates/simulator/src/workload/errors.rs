@@ -19,6 +19,9 @@ const MAX_ERRORS: usize = 100;
 /// The maximum number of errors that a finding lists, and of nodes for each error.
 const MAX_LISTED: usize = 3;
 
+/// How many failures must share an argument before that is unlikely to be chance.
+const MIN_ALIKE: usize = 4;
+
 /// The error that Maelstrom's clients record for a timeout (spec §7.2).
 const NO_ANSWER: &str = "net-timeout";
 
@@ -209,7 +212,11 @@ impl Failures {
             told.push(format!("timed out ({})", times(self.no_answer_count)));
         }
         let how = if omitted > 0 { "had unexpected errors" } else { "did not succeed" };
-        let text = format!("`{f}`: {} of {} {how}: {}", self.all() - omitted, self.count, told.join(", "));
+        let mut text =
+            format!("`{f}`: {} of {} {how}: {}", self.all() - omitted, self.count, told.join(", "));
+        if let Some(value) = (self.all() >= MIN_ALIKE).then(|| failing_argument(f, history)).flatten() {
+            text += &format!("; all of them, and no others, had the argument {}", value.told());
+        }
         let kind = if self.error_count > omitted { Anomaly::ErrorReply } else { Anomaly::NetTimeout };
         let mut examples: Vec<(usize, String)> =
             answers.map(|answer| (answer.example, answer.name.clone())).collect();
@@ -236,6 +243,18 @@ impl Answer {
         let by = if nodes.is_empty() { String::new() } else { format!(", from {}{more}", nodes.join(", ")) };
         format!("{}{code}{text} ({}{by})", self.name, times(self.count))
     }
+}
+
+/// The argument with which the operation `f` always failed, if it succeeded with all others.
+fn failing_argument(f: &str, history: &History) -> Option<Value> {
+    let arguments = |is_ok: bool| {
+        let ops = history.completed().filter(move |(_, end)| end.f == f && (end.kind == Kind::Ok) == is_ok);
+        ops.filter_map(|(begin, _)| Some(history.op(begin.index)?.value.clone()))
+    };
+    let value = arguments(false).next()?;
+    arguments(true).next()?;
+    (arguments(false).all(|other| other == value) && arguments(true).all(|other| other != value))
+        .then_some(value)
 }
 
 fn note(nodes: &mut BTreeSet<String>, node: Option<&str>) {

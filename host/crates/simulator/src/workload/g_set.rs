@@ -31,6 +31,9 @@ pub(super) const DESCRIPTOR: Descriptor = Descriptor {
 /// The offset of the elements that liveness probes add. It is above any element of the load.
 const FRESH_ELEMENTS: i64 = 1_000_000_000;
 
+/// The distance between the elements of a probe's attempts. It keeps them within 32 bits.
+const RETRY_STEP: i64 = 100_003;
+
 static OPERATIONS: [OperationKind; 2] =
     [OperationKind::writing("add", Type::Any), OperationKind::writing("read", Type::Null)];
 
@@ -48,7 +51,8 @@ impl Probes for SetProbes {
 
     fn freshen(&self, write: &mut Invocation) {
         if let Some(element) = write.value.as_i64() {
-            write.value = Value::Int(FRESH_ELEMENTS + element);
+            let step = if element < FRESH_ELEMENTS { FRESH_ELEMENTS } else { RETRY_STEP };
+            write.value = Value::Int(element.wrapping_add(step));
         }
     }
 }

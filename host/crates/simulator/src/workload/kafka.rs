@@ -89,6 +89,19 @@ impl Probes for LogProbes {
         invocation.f != "crash"
     }
 
+    /// Polls and commits depend on the offsets of their client.
+    fn as_request(&self, invocation: &Invocation, body: &str) -> Option<Invocation> {
+        let body = Value::from_json(body).ok().filter(|_| invocation.f != "send")?;
+        let kind = body.get("type")?.as_str()?.to_owned();
+        let Value::Map(fields) = body else { return None };
+        let fields = fields.into_iter().filter(|(name, _)| name.as_str() != Some("msg_id"));
+        Some(Invocation::new(kind, Value::Map(fields.collect())))
+    }
+
+    fn is_request(&self, invocation: &Invocation) -> bool {
+        invocation.value.get("type").is_some()
+    }
+
     fn resumes_final_phase(&self) -> bool {
         true
     }

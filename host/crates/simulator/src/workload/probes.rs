@@ -72,6 +72,22 @@ pub(crate) trait Probes: Sync {
     /// Gives a probe's write a value that no node has yet, so that the value has to be replicated.
     fn freshen(&self, _write: &mut Invocation) {}
 
+    /// Turns the last request of an operation into a probe that sends just that body again. Returns `None` if
+    /// any client can repeat the operation itself.
+    fn as_request(&self, _invocation: &Invocation, _body: &str) -> Option<Invocation> {
+        None
+    }
+
+    /// Whether a probe is a result of [`as_request`](Probes::as_request).
+    fn is_request(&self, _invocation: &Invocation) -> bool {
+        false
+    }
+
+    /// A write that stores the same value as `recent`, unless the checker needs unique values.
+    fn with_same_value(&self, _recent: &Invocation) -> Option<Invocation> {
+        None
+    }
+
     /// Adapts a generated write to a sparse load. `last` keeps a value from one call to the next.
     fn sparse_write(&self, write: Invocation, _last: &mut Option<Value>) -> Option<Invocation> {
         Some(write)

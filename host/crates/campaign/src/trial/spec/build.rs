@@ -206,9 +206,11 @@ impl TestSpec {
             .extend(self.branch.iter().map(|&(at_ns, seed)| Branch { at_ns, seed: Seed(seed) }));
         variation.branches.sort_by_key(|branch| branch.at_ns);
         variation.varies_swaps = self.successor().is_some() && !matches!(self.swap_model, Some(1 | 2));
-        if self.run_model == Some(1) {
-            variation.model = RunModel::First;
-        }
+        variation.model = match self.run_model {
+            Some(1) => RunModel::First,
+            Some(2) => RunModel::Second,
+            _ => RunModel::default(),
+        };
         set_transient_delays(&mut variation, &self.transient_delays);
         set_shell(&mut variation, self.shell);
         variation.scatters_values = self.scattered_values;

@@ -398,7 +398,7 @@ pub struct TestOptions {
     pub(crate) liveness_model: Option<u8>,
 
     /// Version of the rules for clocks, inspection and verdicts. Schedules record it.
-    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=2))]
+    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=3))]
     pub(crate) run_model: Option<u8>,
 
     /// Marks a run of `host shell`, in which few operations are no failure.

@@ -314,6 +314,8 @@ impl<E: Environment> Core<E> {
     /// be thousands under load.
     fn drop_answer(&mut self, cause: DropCause, body: &str) {
         let reply = DroppedReply::new(cause, body);
+        let is_success = glomers_protocol::kind(body).is_some_and(|kind| kind != "error");
+        self.late_successes += u64::from(cause == DropCause::TooLate && is_success);
         let count = self.dropped.entry(cause).or_default();
         *count += 1;
         if count.is_power_of_two() {

@@ -1,16 +1,21 @@
 //! Names common mistakes that leave no trace in a log: rounded IDs, nodes that never communicate, timers
-//! without a unit, a livelock, and a slow server.
+//! without a unit, a livelock, a slow server, and a line that is too long for Go.
 
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
-use glomers_protocol::is_client;
+use glomers_protocol::{excerpt, is_client, services};
 
+use super::MAX_TYPE;
 use crate::Run;
+use crate::journal::Happening;
 use crate::liveness::{may_be_late, timed_out_final_reads};
 use crate::results::Results;
 
 /// The largest integer below which a double holds every integer.
 const MAX_EXACT: f64 = (1u64 << 53) as f64;
+
+/// The length of a line at which Go's `bufio.Scanner` fails by default.
+const MAX_SCANNED: usize = 64 << 10;
 
 /// The common mistakes that fit the run's evidence and may explain `finding`, its most serious violation.
 pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Vec<String> {
@@ -22,6 +27,7 @@ pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: 
         silence(results, finding, nodes, run),
         may_be_late(finding.kind).then(|| timed_out_final_reads(&run.history)).flatten(),
         timer,
+        long_line(finding, run),
         livelock,
         slow_server(results, finding),
     ]
@@ -69,6 +75,29 @@ fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) ->
     };
     (nodes.len() > 1 && is_wrong_result && !needs_no_messages && run.observed().server.is_none() && is_silent())
         .then(|| "no node sent a message to another node or to a service, so each knows only what its own clients told it".to_owned())
+}
+
+/// Names the first message that does not fit the default buffer of Go's `bufio.Scanner`, if a node has
+/// reported that error.
+fn long_line(finding: &Finding, run: &Run) -> Option<String> {
+    finding.details.iter().chain([&finding.text]).find(|line| line.contains("token too long"))?;
+    let journal = &run.journal;
+    let length = |message| {
+        let (src, dest) = journal.ends(message);
+        format!(r#"{{"id":{message},"src":"{src}","dest":"{dest}","body":}}"#).len()
+            + journal.body(message).len()
+    };
+    let received = journal.moments().filter(|moment| moment.happening == Happening::Received);
+    let mut messages = received.map(|moment| moment.message);
+    let is_to_node =
+        |message| !is_client(journal.dest(message)) && !services::NAMES.contains(&journal.dest(message));
+    let message = messages.find(|message| is_to_node(*message) && length(*message) >= MAX_SCANNED)?;
+    let ((src, dest), kind) = (journal.ends(message), excerpt(&journal.kind(message), MAX_TYPE));
+    Some(format!(
+        "the `{kind}` from {src} to {dest} had {} bytes, but a `bufio.Scanner`, as in Maelstrom's Go library, \
+         reads lines of at most 64 KiB; send smaller messages",
+        length(message)
+    ))
 }
 
 /// Suggests a longer timeout if an operation never succeeded and the built-in client timed out.

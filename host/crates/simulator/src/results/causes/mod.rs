@@ -3,6 +3,7 @@
 //! change a verdict.
 
 mod carriers;
+mod failed_cas;
 mod hang;
 mod logged;
 mod mistakes;
@@ -62,7 +63,9 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
         add_hang(&mut results, hang);
     }
     if let Some(finding) = results.violations.get(gravest) {
-        let causes = mistakes::find(&results, finding, nodes, run);
+        let mut causes = mistakes::find(&results, finding, nodes, run);
+        causes
+            .extend(failed_cas::may_explain(finding, run).then(|| failed_cas::first(&calls, run)).flatten());
         results.violations[gravest].details.extend(causes);
     }
     results

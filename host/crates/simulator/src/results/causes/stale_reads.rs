@@ -1,6 +1,6 @@
-//! Finds the stale read from `seq-kv` behind a violation. The service may serve old versions, so correct
-//! programs get stale reads all the time. One is blamed only if the node did not correct it and it fits the
-//! violation.
+//! Finds the stale read or the lost update in `seq-kv` behind a violation. The service may serve old
+//! versions, so correct programs get stale reads all the time. One is blamed only if the node did not correct
+//! it and it fits the violation.
 
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
@@ -27,7 +27,10 @@ const MAX_FINDINGS: usize = 16;
 struct Reply<'r> {
     node: &'r str,
     key: Value,
+    request: MessageId,
     message: MessageId,
+    /// The key's current value after the request.
+    held: Option<Value>,
     /// How many messages had been sent when the reply arrived. It orders events that have the same time.
     arrival: MessageId,
     /// When the reply arrived, in nanoseconds since the load began.
@@ -39,8 +42,10 @@ enum Content {
     Stale(Stale),
     /// The reply acknowledges a `write`, which replaced this value.
     Overwrote(Option<Value>),
-    /// The reply has a current value, or the outcome of a `cas`.
-    Other,
+    /// The reply has the current value.
+    Current,
+    /// The reply has the outcome of a `cas`.
+    Cas,
 }
 
 /// A read that did not return the current value. A value is `None` if the key did not exist.
@@ -52,13 +57,22 @@ struct Stale {
 
 type StaleReply<'a> = (&'a Reply<'a>, &'a Stale);
 
+/// A `write` that changed its key.
+#[derive(Clone, Copy)]
+struct Overwrite<'a> {
+    write: &'a Reply<'a>,
+    replaced: &'a Option<Value>,
+    /// The node's preceding read of the key, if that missed the replaced value.
+    read: Option<StaleReply<'a>>,
+}
+
 /// Adds to each finding the stale reads that explain it.
 pub(super) fn explain(findings: &mut [Finding], nodes: &[String], run: &Run) {
     let is_open =
         |finding: &&mut Finding| finding.op_index.is_some() && !finding.kind.is_mere_unavailability();
     let mut findings = findings.iter_mut().filter(is_open).take(MAX_FINDINGS).peekable();
     let replies = if findings.peek().is_some() { replay(nodes, run) } else { Vec::new() };
-    if !replies.iter().any(|reply| matches!(reply.content, Content::Stale(_))) {
+    if replies.is_empty() {
         return;
     }
     let overwrites = overwrites(&replies);
@@ -81,8 +95,8 @@ pub(super) fn explain(findings: &mut [Finding], nodes: &[String], run: &Run) {
     }
 }
 
-/// The stale read that a node relied on, and the stale read after which a node overwrote the current value.
-type Blamed<'a> = (Option<StaleReply<'a>>, Option<StaleReply<'a>>);
+/// The stale read that a node relied on, and the write that lost an update.
+type Blamed<'a> = (Option<StaleReply<'a>>, Option<Overwrite<'a>>);
 
 /// Finds the stale reads behind a counter's impossible sum. A read is blamed if the current value would have
 /// brought the result closer to an acceptable sum.
@@ -90,7 +104,7 @@ fn behind_sum<'a>(
     finding: &Finding,
     sums: &[counter::Interval],
     replies: &'a [Reply<'a>],
-    overwrites: &[StaleReply<'a>],
+    overwrites: &[Overwrite<'a>],
     run: &Run,
 ) -> Option<Blamed<'a>> {
     let read = run.history.op(finding.op_index?)?;
@@ -108,15 +122,46 @@ fn behind_sum<'a>(
     let own = uncorrected(replies, end).into_iter().filter(|(reply, _)| reply.node == node).rfind(fits);
     let blamed =
         own.or_else(|| same.filter(fits).max_by_key(|(reply, _)| (reply.node == node, reply.arrival)));
-    let is_too_low = sums.first().is_some_and(|(low, _)| result < *low);
-    let is_loss = |(_, stale): &&StaleReply<'_>| {
-        (total(stale.current.as_ref()) > total(stale.returned.as_ref())) == is_too_low
-    };
     // If the read accounts for the whole error, no update is missing from the store.
     let is_complete = blamed.is_some_and(|(_, stale)| {
         error(result + total(stale.current.as_ref()) - total(stale.returned.as_ref())) == Some(0)
     });
-    Some((blamed, overwrites.iter().find(is_loss).copied().filter(|_| !is_complete)))
+    let lost = || lost_update(result, sums, replies, overwrites, run);
+    Some((blamed, (!is_complete).then(lost).flatten()))
+}
+
+/// Finds the write that explains a counter's wrong `result`. It prefers one that lowered a count.
+fn lost_update<'a>(
+    result: i128,
+    sums: &[counter::Interval],
+    replies: &[Reply<'_>],
+    overwrites: &[Overwrite<'a>],
+    run: &Run,
+) -> Option<Overwrite<'a>> {
+    let (low, high) = (sums.first()?.0, sums.last()?.1);
+    let follows_stale_read = |it: &&Overwrite<'_>| {
+        it.read.is_some_and(|(_, stale)| {
+            (total(stale.current.as_ref()) > total(stale.returned.as_ref())) == (result < low)
+        })
+    };
+    let only_grows = run.history.invocations().all(|op| op.value.as_i64().is_none_or(|delta| delta >= 0));
+    if result >= low || !only_grows {
+        return overwrites.iter().find(follows_stale_read).copied();
+    }
+    // A barrier is never read or has an arbitrary value, and a lock ends as 0. Neither is a count.
+    let reads = replies.iter().filter(|reply| matches!(reply.content, Content::Stale(_) | Content::Current));
+    let mut last: FxHashMap<_, _> = reads.map(|reply| (&reply.key, reply)).collect();
+    for reply in replies {
+        last.entry(&reply.key).and_modify(|it| *it = if it.message < reply.message { reply } else { it });
+    }
+    let count = |key| Some(total(last.get(key)?.held.as_ref())).filter(|count| (1..=high).contains(count));
+    let lacks_updates = last.keys().filter_map(|key| count(*key)).sum::<i128>() < low;
+    let lowers = |it: &&Overwrite<'_>| {
+        total(it.write.held.as_ref()) < total(it.replaced.as_ref())
+            && last.keys().any(|key| **key == it.write.key && count(*key).is_some())
+    };
+    let lowering = overwrites.iter().filter(lowers).min_by_key(|it| !follows_stale_read(it));
+    lowering.or_else(|| overwrites.iter().find(follows_stale_read)).copied().filter(|_| lacks_updates)
 }
 
 /// Finds the stale reads behind a lost set element. A read is blamed if it lacks the element and the current
@@ -124,7 +169,7 @@ fn behind_sum<'a>(
 fn behind_lost_element<'a>(
     finding: &Finding,
     replies: &'a [Reply<'a>],
-    overwrites: &[StaleReply<'a>],
+    overwrites: &[Overwrite<'a>],
     run: &Run,
 ) -> Option<Blamed<'a>> {
     let element = scalars::only(&add_of(finding, &run.history)?.value.to_string())?;
@@ -134,7 +179,8 @@ fn behind_lost_element<'a>(
     };
     let hides = |(_, stale): &StaleReply<'_>| has(&stale.current) && !has(&stale.returned);
     let read = uncorrected(replies, MessageId::MAX).into_iter().rfind(hides);
-    Some((read, overwrites.iter().copied().rfind(hides).filter(|_| read.is_none())))
+    let removes = |it: &Overwrite<'_>| it.read.as_ref().is_some_and(hides) && !has(&it.write.held);
+    Some((read, overwrites.iter().copied().rfind(removes).filter(|_| read.is_none())))
 }
 
 /// Finds an uncorrected stale read that a node made while it served one of the finding's operations.
@@ -170,13 +216,14 @@ fn uncorrected<'a>(replies: impl IntoIterator<Item = &'a Reply<'a>>, end: Messag
     reads
 }
 
-/// The stale reads after which the node replaced the value that it had missed, by a `write` rather than a
-/// `cas`.
-fn overwrites<'a>(replies: &'a [Reply<'a>]) -> Vec<StaleReply<'a>> {
+/// The writes that changed their keys.
+fn overwrites<'a>(replies: &'a [Reply<'a>]) -> Vec<Overwrite<'a>> {
     let mut latest = FxHashMap::default();
-    let overwrite = |reply: &'a Reply<'a>| {
-        let read = stale(latest.insert((reply.node, &reply.key), reply)?)?;
-        matches!(&reply.content, Content::Overwrote(replaced) if *replaced == read.1.current).then_some(read)
+    let overwrite = |write: &'a Reply<'a>| {
+        let read = latest.insert((write.node, &write.key), write).and_then(stale);
+        let Content::Overwrote(replaced) = &write.content else { return None };
+        let read = read.filter(|(read, stale)| read.arrival <= write.request && stale.current == *replaced);
+        (write.held != *replaced).then_some(Overwrite { write, replaced, read })
     };
     replies.iter().filter_map(overwrite).collect()
 }
@@ -184,7 +231,7 @@ fn overwrites<'a>(replies: &'a [Reply<'a>]) -> Vec<StaleReply<'a>> {
 fn stale<'a>(reply: &'a Reply<'a>) -> Option<StaleReply<'a>> {
     match &reply.content {
         Content::Stale(stale) => Some((reply, stale)),
-        Content::Overwrote(_) | Content::Other => None,
+        Content::Overwrote(_) | Content::Current | Content::Cas => None,
     }
 }
 
@@ -209,8 +256,7 @@ impl Choices for Behind {
     }
 }
 
-/// Sends the run's requests to a new `seq-kv`, to learn what each key held at the time. Empty if no old
-/// version was served.
+/// Sends the run's requests to a new `seq-kv`, to learn what each key held at the time.
 fn replay<'r>(nodes: &'r [String], run: &'r Run) -> Vec<Reply<'r>> {
     let behind = run.decided.iter().filter_map(|entry| match entry {
         Entry::Message(message) if message.fate.versions_back > 0 => {
@@ -219,7 +265,7 @@ fn replay<'r>(nodes: &'r [String], run: &'r Run) -> Vec<Reply<'r>> {
         _ => None,
     });
     let behind: FxHashMap<(&str, u32), u64> = behind.collect();
-    if behind.is_empty() {
+    if !run.journal.names().iter().any(|name| name == SERVICE) {
         return Vec::new();
     }
     let (journal, mut services) = (&run.journal, Services::new(NonZeroUsize::MIN, false));
@@ -234,14 +280,14 @@ fn replay<'r>(nodes: &'r [String], run: &'r Run) -> Vec<Reply<'r>> {
             Happening::Sent if journal.src(message) == SERVICE => {
                 let nth = counts.entry(node).and_modify(|count| *count += 1).or_insert(1);
                 let versions = behind.get(&(node, *nth)).copied().unwrap_or(0);
-                let served = request
-                    .take()
-                    .and_then(|request| serve(&mut services, node, &journal.body(request), versions));
+                let served = request.take().and_then(|request| {
+                    Some((request, serve(&mut services, node, &journal.body(request), versions)?))
+                });
                 in_flight.extend(served.map(|served| (message, served)));
             }
-            Happening::Received if let Some((key, content)) = in_flight.remove(&message) => {
+            Happening::Received if let Some((request, (key, content, held))) = in_flight.remove(&message) => {
                 let time_ns = moment.time_ns.saturating_sub(run.load_began_ns);
-                replies.push(Reply { node, key, message, arrival: sent, time_ns, content });
+                replies.push(Reply { node, key, request, held, message, arrival: sent, time_ns, content });
             }
             _ => {}
         }
@@ -249,25 +295,34 @@ fn replay<'r>(nodes: &'r [String], run: &'r Run) -> Vec<Reply<'r>> {
     replies
 }
 
-/// Serves a request from the state that is `versions` versions old. Returns its key and the classified reply.
-fn serve(services: &mut Services, node: &str, body: &str, versions: u64) -> Option<(Value, Content)> {
+/// Serves a request from the state that is `versions` versions old. Returns its key, the classified reply
+/// and the key's value afterwards.
+fn serve(
+    services: &mut Services,
+    node: &str,
+    body: &str,
+    versions: u64,
+) -> Option<(Value, Content, Option<Value>)> {
     let kv::Request { key, operation } = kv::read(body).ok()?.1.ok()?;
     let mut value_in_reply = |src: &str, body: &str, versions| {
         let reply = services.handle(SERVICE, src, body, &mut Behind(versions))?.ok()?;
         Value::from_json(json::field(&reply, "value")?).ok()
     };
     // Read the current value under the service's own name, so that no node's view advances.
-    let current = value_in_reply(SERVICE, &format!(r#"{{"type":"read","key":{key}}}"#), 0);
+    let read = format!(r#"{{"type":"read","key":{key}}}"#);
+    let current = value_in_reply(SERVICE, &read, 0);
     let returned = value_in_reply(node, body, versions);
+    let held = value_in_reply(SERVICE, &read, 0);
     let content = match operation {
         Operation::Read if returned != current => Content::Stale(Stale { versions, returned, current }),
         Operation::Write(_) => Content::Overwrote(current),
         // A `cas` that changes nothing can succeed on an old version, so it says nothing about the current
         // one.
         Operation::Cas { from, to, .. } if from == to && current.as_ref() != Some(&from) => return None,
-        Operation::Read | Operation::Cas { .. } => Content::Other,
+        Operation::Read => Content::Current,
+        Operation::Cas { .. } => Content::Cas,
     };
-    Some((key, content))
+    Some((key, content, held))
 }
 
 fn describe_read((reply, stale): StaleReply<'_>) -> [String; 2] {
@@ -280,17 +335,27 @@ fn describe_read((reply, stale): StaleReply<'_>) -> [String; 2] {
     [text, format!("  {}", describe_values(reply, stale))]
 }
 
-fn describe_overwrite((reply, stale): StaleReply<'_>) -> String {
-    let (node, when, values) = (reply.node, seconds(reply.time_ns), describe_values(reply, stale));
+fn describe_overwrite(Overwrite { write, replaced, read }: Overwrite<'_>) -> String {
+    let (node, written) = (write.node, show(&write.held));
+    let Some((reply, stale)) = read else {
+        let (when, key, replaced) = (seconds(write.time_ns), write.key.told(), show(replaced));
+        return format!(
+            "{node} lowered a count in seq-kv at {when}: key {key} held {replaced}, and its `write` stored \
+             {written}; check the key, or use `cas`"
+        );
+    };
+    let (when, values) = (seconds(reply.time_ns), describe_values(reply, stale));
     format!(
-        "{node} overwrote an update after a stale read from seq-kv at {when}: {values}; use `cas` instead of `write`"
+        "{node} overwrote an update after a stale read from seq-kv at {when}: {values}, and its `write` then \
+         stored {written}; use `cas` instead of `write`"
     )
 }
 
+fn show(value: &Option<Value>) -> String {
+    value.as_ref().map_or_else(|| "no value".to_owned(), |value| value.told().to_string())
+}
+
 fn describe_values(reply: &Reply<'_>, stale: &Stale) -> String {
-    let show = |value: &Option<Value>| {
-        value.as_ref().map_or_else(|| "no value".to_owned(), |value| value.told().to_string())
-    };
     format!(
         "key {} held {}, but the read returned {}",
         reply.key.told(),

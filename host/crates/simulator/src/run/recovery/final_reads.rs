@@ -5,7 +5,7 @@ use std::slice;
 
 use glomers_checker::history::Value;
 
-use super::{Check, Deadline, LONGEST_PAUSE_NS, Loop, Probe};
+use super::{Check, Deadline, LONGEST_PAUSE_NS, Loop, Probe, Tolerance};
 use crate::liveness::Failure;
 use crate::run::NS_PER_MS;
 
@@ -17,10 +17,11 @@ const PAUSE_FACTOR: u64 = 4;
 impl Loop<'_> {
     /// Ends all faults and reads every written key. Fails if a node that must serve reads does not.
     pub(super) fn read_finally(&mut self) -> Result<(), Failure> {
-        let mut check = Check { tolerates_dead_nodes: true, ..Check::new(self, "final-reads") };
+        let mut check = Check { tolerance: Tolerance::DamagedNodes, ..Check::new(self, "final-reads") };
         self.calm_network();
         self.end_faults();
         self.stay_quiet();
+        self.begin_stage("awaiting reads");
         check.needs_all_readers &= !self.has_dead_node();
         let mut first_failure = None;
         let outcome = self.settle(&mut check, &mut first_failure);
@@ -57,8 +58,7 @@ impl Loop<'_> {
         let probe =
             |node| Some(Probe::new(node, vec![(node, Some(check.data.spare_write((first + node) as i64)?))]));
         let mut probes: Vec<Probe> = self.served_nodes().filter_map(probe).collect();
-        let is_tried = |probe: &Probe| probe.is_done() || probe.last_failure.is_some();
-        self.retry(check, &mut probes, |probes| probes.iter().all(is_tried));
+        self.try_once(check, &mut probes);
     }
 
     /// Reads each key at every node. If only some nodes are stuck, the others still show whether writes were

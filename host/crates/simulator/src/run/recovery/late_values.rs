@@ -54,6 +54,11 @@ impl Loop<'_> {
         if !has_late_finding(&self.check_reads(&history), self.test.strict.is_some()) {
             return None;
         }
+        self.begin_stage("awaiting late values");
+        self.end_if(self.has_certain_violation(&self.operations));
+        if self.is_cut_short() {
+            return None;
+        }
         self.end_faults();
         let mut repetition = Repetition { first_final, first_repeated: history.len(), accepted: None };
         let (deadline, mut pause_ns) = (self.deadline(), FIRST_PAUSE_NS);
@@ -128,7 +133,11 @@ impl Loop<'_> {
 
     /// The history so far, in which operations before the index `start` are not marked as final.
     pub(super) fn history_with_final_reads_from(&self, start: usize) -> History {
-        let history = History::new(final_from(&self.operations.records, start).collect());
+        self.history_of(&self.operations.records, start)
+    }
+
+    pub(super) fn history_of(&self, records: &Records, first_final: usize) -> History {
+        let history = History::new(final_from(records, first_final).collect());
         let contacts = Contacts { nodes: self.nodes.names.to_vec(), workers: self.test.options.concurrency };
         history.expect("the run loop records operations in pairs").between(contacts)
     }

@@ -44,7 +44,7 @@ impl Loop<'_> {
     }
 
     /// A write or a read for each node. Any operation of a workload component counts as a write.
-    fn draw_probes_of_kind(&mut self, check: &mut Check, is_write: bool) -> Vec<Probe> {
+    pub(super) fn draw_probes_of_kind(&mut self, check: &mut Check, is_write: bool) -> Vec<Probe> {
         let mut probes: Vec<Probe> = self.served_nodes().map(|node| self.draw_probe(check, node)).collect();
         for Probe { requests, .. } in &mut probes {
             requests.retain(|(_, request)| {

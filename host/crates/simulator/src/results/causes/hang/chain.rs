@@ -44,13 +44,9 @@ pub(super) enum Progress {
 }
 
 impl<'c> Chain<'c> {
-    /// Builds the chain behind the first unanswered client request since `since_ns`. `max_delay_ns` is the
-    /// longest scheduling delay of a node.
-    pub fn find(calls: &'c [Call<'c>], since_ns: u64, max_delay_ns: u64) -> Option<Chain<'c>> {
-        let root = calls
-            .iter()
-            .filter(|call| call.sent_ns >= since_ns)
-            .find(|call| is_client(call.src) && call.delivery.is_some() && call.reply.is_none())?;
+    /// Builds the chain behind an unanswered client request. `max_delay_ns` is the longest scheduling delay
+    /// of a node.
+    pub fn behind(root: &'c Call<'c>, calls: &'c [Call<'c>], max_delay_ns: u64) -> Chain<'c> {
         let reaction_ns = REACTION_NS + max_delay_ns;
         let search = Search::new(calls, root, reaction_ns);
         let mut chain = Chain {
@@ -80,7 +76,7 @@ impl<'c> Chain<'c> {
             chain.expects_replies &= search.usage[next.kind.as_str()].is_ever_answered;
             chain.links.push(next);
         }
-        Some(chain)
+        chain
     }
 
     pub fn last(&self) -> &'c Call<'c> {

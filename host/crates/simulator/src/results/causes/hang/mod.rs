@@ -33,8 +33,10 @@ pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
     let max_delay_ns = run.observed().waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
     // Start at the request after which a node stopped answering, because the nodes have recovered from any
     // earlier one.
-    let since_ns = run.observed().stopped.as_ref().map_or(0, |stopped| stopped.since_ns);
-    let chain = Chain::find(calls, since_ns, max_delay_ns)?;
+    let unanswered =
+        || calls.iter().filter(|call| is_client(call.src) && call.delivery.is_some() && call.reply.is_none());
+    let root = unanswered().find(|call| has_stopped(call, run)).or_else(|| unanswered().next())?;
+    let chain = Chain::behind(root, calls, max_delay_ns);
     let is_hang = is_blocked_by_dropped_call(&chain, calls, run)
         || !may_be_slow(&chain, calls, run) && !may_be_disturbed(&chain, calls, run);
     if !is_hang || has_bad_output(&chain, run) {
@@ -74,20 +76,19 @@ pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
     })
 }
 
-/// Whether the chain ends at a dropped call whose sender has stopped serving for good: it has no timer that
-/// could retry, or it also ignored a request after the network had healed.
+/// Whether the chain of a node that has stopped ends at a dropped call, and no repetition of that call got a
+/// reply.
 fn is_blocked_by_dropped_call(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     let last = chain.last();
-    let is_ignored = |call: &Call<'_>| {
-        let is_later = is_client(call.src) && call.dest == last.src && call.sent_ns > last.sent_ns;
-        is_later && call.reply.is_none() && is_calm(call, run)
+    let is_answered_retry = |call: &Call<'_>| {
+        (call.src, call.dest, &call.kind) == (last.src, last.dest, &last.kind)
+            && call.message > last.message
+            && call.reply_delivery.is_some()
     };
-    let is_silent = || {
-        chain.progress == Progress::Stopped
-            && (run.observed().waiting.get(last.src).is_some_and(|it| it.is_idle)
-                || calls.iter().any(is_ignored))
-    };
-    last.is_dropped && could_always_reply(run) && (has_stopped(chain, run) || is_silent())
+    last.is_dropped
+        && could_always_reply(run)
+        && has_stopped(chain.links[0], run)
+        && !calls.iter().any(is_answered_retry)
 }
 
 /// Whether no fault was active while the caller waited for its reply.
@@ -106,13 +107,13 @@ fn may_be_slow(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
         return false;
     }
     let waited_ns = run.ended_ns.saturating_sub(chain.links[0].sent_ns);
-    !has_stopped(chain, run) && waited_ns < 2 * calls::longest_latency_ns(calls).max(RPC_TIMEOUT_NS)
+    !has_stopped(chain.links[0], run) && waited_ns < 2 * calls::longest_latency_ns(calls).max(RPC_TIMEOUT_NS)
 }
 
-/// Whether the node never answered the type of the chain's first request again, even after the run.
-fn has_stopped(chain: &Chain<'_>, run: &Run) -> bool {
-    let (root, stopped) = (chain.links[0], run.observed().stopped.as_ref());
-    stopped.is_some_and(|stopped| stopped.node == root.dest && stopped.since_ns == root.sent_ns)
+/// Whether the node never served the type of this request again, even for the liveness probe.
+fn has_stopped(request: &Call<'_>, run: &Run) -> bool {
+    let mut stalls = run.observed().stalls.iter().filter(|stall| stall.has_stopped);
+    stalls.any(|it| it.node == request.dest && it.kind == request.kind && it.since_ns <= request.sent_ns)
 }
 
 /// Whether a lost message, a fault or a crash occurred early enough to explain the chain. A node can wait
