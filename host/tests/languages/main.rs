@@ -48,6 +48,7 @@ mod programs;
 mod projects;
 mod protocol;
 mod python;
+mod recoveries;
 mod releases;
 mod remembering;
 mod repeated_work;

@@ -1,7 +1,9 @@
 //! Tests the verdicts on small model nodes, each in a correct and a buggy version.
 
+mod recovery;
 mod replies;
 pub(super) mod ring;
+mod writes;
 
 use serde_json::json;
 

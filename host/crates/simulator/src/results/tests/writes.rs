@@ -1,0 +1,72 @@
+//! Tests that the causes of a counter's wrong sum agree with the journal.
+
+use super::*;
+
+fn explanation(nodes: usize, handler: Handler) -> String {
+    let mut test = Test { rate: 100.0, ..test_of("g-counter", nodes, 2) };
+    test.network.latency.mean_ms = 5;
+    let results = ring::run(&test, handler).1;
+    assert_eq!(results.valid, Valid::False);
+    results.explanation().join("\n")
+}
+
+/// Reads the sum and then sends the request that `update` builds from it and the delta. It ignores a failed
+/// `cas`, and its reads always return 0.
+fn stores(node: &mut Node, message: &Message, update: fn(i64, i64) -> serde_json::Value) {
+    match message.kind() {
+        "read" => node.reply_with(message, json!({"value": 0})),
+        "add" => {
+            node.open.push(message.clone());
+            node.state = message.body["delta"].clone();
+            node.call("seq-kv", json!({"type": "read", "key": "sum"}));
+        }
+        _ if let Some(delta) = node.state.take().as_i64() => {
+            node.call("seq-kv", update(message.body["value"].as_i64().unwrap_or(0), delta));
+        }
+        _ => std::mem::take(&mut node.open).iter().for_each(|add| node.reply_with(add, json!({}))),
+    }
+}
+
+fn write(key: &str, value: i64) -> serde_json::Value {
+    json!({"type": "write", "key": key, "value": value})
+}
+
+#[test]
+fn a_write_is_blamed_only_if_it_lost_a_count() {
+    let replaces: Handler = |node, message| stores(node, message, |_, delta| write("sum", delta + 1));
+    assert!(explanation(1, replaces).contains("lowered a count"));
+    let adds: Handler = |node, message| stores(node, message, |sum, delta| write("sum", sum + delta));
+    assert!(explanation(3, adds).contains("its `write`"));
+    let repeats: Handler = |node, message| stores(node, message, |_, _| write("sum", 6));
+    let has_barrier: Handler = |node, message| stores(node, message, |_, delta| write("barrier", delta + 1));
+    for (nodes, handler) in [(1, adds), (5, repeats), (3, has_barrier)] {
+        assert!(!explanation(nodes, handler).contains("`write`"), "{nodes} nodes");
+    }
+}
+
+#[test]
+fn an_acknowledgement_after_a_failed_cas_is_named() {
+    let tries_once: Handler = |node, message| {
+        stores(
+            node,
+            message,
+            |sum, delta| json!({"type": "cas", "key": "sum", "from": sum, "to": sum + delta, "create_if_not_exists": true}),
+        )
+    };
+    assert!(explanation(3, tries_once).contains("its `cas` had failed"));
+    assert!(!explanation(1, tries_once).contains("its `cas` had failed"), "one node has no conflicts");
+}
+
+#[test]
+fn the_message_that_overflows_a_scanner_is_named() {
+    fn sends<const LENGTH: usize>(node: &mut Node, message: &Message) {
+        match message.kind() {
+            "gossip" => {
+                node.death = Some(Death { reason: "bufio.Scanner: token too long".into(), ..death() })
+            }
+            _ => node.call(&node.next.clone(), json!({"type": "gossip", "text": "x".repeat(LENGTH)})),
+        }
+    }
+    assert!(explanation(2, sends::<70_000>).contains("the `gossip` from n"));
+    assert!(!explanation(2, sends::<60_000>).contains("64 KiB"));
+}
