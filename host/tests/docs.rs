@@ -158,6 +158,17 @@ fn the_table_of_contents_lists_every_page() {
 }
 
 #[test]
+fn the_help_opens_with_the_first_sentence_of_the_readme() {
+    let readme = fs::read_to_string(root().join("README.md")).unwrap();
+    let (sentence, _) = readme.lines().nth(2).unwrap().split_once(". ").unwrap();
+    for flag in [Some("--help"), Some("-h"), None] {
+        let output = Command::new(host_executable()).args(flag).output().unwrap();
+        let help = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(help.starts_with(sentence), "{help}");
+    }
+}
+
+#[test]
 fn documented_commands_use_flags_that_exist() {
     let mut helps = BTreeMap::new();
     let mut unknown = Vec::new();

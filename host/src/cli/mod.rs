@@ -58,11 +58,11 @@ use clap::error::ErrorKind;
 use clap::{Parser, Subcommand};
 use glomers_campaign::trial::spec::units;
 
-/// Deterministic simulator and WebAssembly plugin host for distributed-systems nodes.
+/// Glomers runs one node of a distributed system.
 ///
-/// Runs a cluster of your nodes in virtual time, injects faults, and checks the history for consistency
-/// violations. Nodes speak Maelstrom's protocol. A node is either a sandboxed WebAssembly plugin or an
-/// ordinary program.
+/// The host owns I/O, timers and RPC. A sandboxed WebAssembly plugin holds the algorithm, and you can replace
+/// it while the node serves. The same plugin, or an ordinary Maelstrom program, also runs in a deterministic
+/// simulator, which injects faults and checks the history for consistency violations.
 ///
 /// Without a command, runs one node on standard input and output, as Maelstrom expects, until the input ends
 /// or a signal arrives.

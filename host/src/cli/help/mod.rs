@@ -18,6 +18,9 @@ const TEMPLATE_START: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n"
 
 const NODE_HEADING: &str = "Options (without a command, runs one node on standard input and output):";
 
+/// The number of examples that fit in the overview.
+const OVERVIEW_EXAMPLES: usize = 3;
+
 const USAGE: &str =
     "host <COMMAND> [OPTIONS]\n       host (--plugin <FILE> | --program <PATH>) [OPTIONS] [-- <ARGS>...]";
 
@@ -40,10 +43,10 @@ pub(super) fn overview() -> String {
     let groups =
         GROUPS.map(|(heading, names)| format!("  {:21}{}\n", format!("{heading}:"), names.join(", ")));
     with_command_name(&format!(
-        "WebAssembly plugin host and deterministic simulator for distributed systems\n\nUsage: {USAGE}\n\n\
+        "Glomers runs one node of a distributed system\n\nUsage: {USAGE}\n\n\
          Commands:\n{}\nExamples:{}\n\n`host -h` describes the commands, and `host COMMAND -h` lists their flags.",
         groups.concat(),
-        example_lines(PAGES[0].examples)
+        example_lines(&PAGES[0].examples[..OVERVIEW_EXAMPLES])
     ))
 }
 

@@ -40,6 +40,12 @@ impl Page {
 #[rustfmt::skip]
 pub(super) const PAGES: &[Page] = &[
     Page::new("", &[
+        ("Create a plugin",
+            "host new my-node"),
+        ("In its directory, run a simulated cluster that swaps after each save",
+            "host shell"),
+        ("Run one real node that swaps after each save",
+            "host --plugin . --watch"),
         ("Test the bundled broadcast plugin under network partitions",
             "host test -w broadcast --plugin broadcast --nemesis partition"),
         ("Grade the Gossip Glomers solutions in this repository",
