@@ -99,7 +99,7 @@ def broken_links(html: Path) -> Iterator[str]:
 
 def main() -> None:
     if not shutil.which("mdbook"):
-        sys.exit("cannot build the book: mdbook is not on PATH; install it with `cargo install mdbook`")
+        sys.exit("cannot build the book: mdbook is not on PATH; install it with `cargo install --locked mdbook`")
     source = BOOK / "src"
     shutil.rmtree(source, ignore_errors=True)
     files = reachable_files()

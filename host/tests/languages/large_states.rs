@@ -1,5 +1,5 @@
-//! Each language swaps the state that `swapping.md` promises. The request `grow` adds 8,192 entries to a map of
-//! strings, which take 1 MiB as JSON.
+//! Each language swaps the state that `swap-reference.md` promises. The request `grow` adds 8,192 entries to
+//! a map of strings, which take 1 MiB as JSON.
 
 use std::fs;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use glomers_toolchains::Language;
 use super::support::load_source;
 
 fn documented_mib(language: &Language) -> u64 {
-    let page = fs::read_to_string(root().join("host/docs/swapping.md")).unwrap();
+    let page = fs::read_to_string(root().join("host/docs/swap-reference.md")).unwrap();
     let (_, section) = page.split_once("## Large states").unwrap();
     let (_, row) = section.split_once(&format!("| {} | ", language.title)).unwrap();
     row.split(' ').next().unwrap().parse().unwrap()

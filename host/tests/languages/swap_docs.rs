@@ -20,7 +20,8 @@ use glomers_toolchains::Language;
 
 use crate::support::{PATIENCE, build_source, new_project};
 
-const REFERENCE: &str = "host/docs/swapping.md";
+const EXAMPLES: &str = "host/docs/swapping.md";
+const REFERENCE: &str = "host/docs/swap-reference.md";
 
 fn read(page: &str) -> String {
     fs::read_to_string(root().join(page)).unwrap()
@@ -167,7 +168,7 @@ fn the_chapter_can_be_followed() {
 
 /// A run in which no swap succeeds has an unknown verdict, so the command fails unless the example swaps.
 fn the_example_swaps(language: &Language) {
-    let (page, place) = (read(REFERENCE), tempfile::tempdir().unwrap());
+    let (page, place) = (read(EXAMPLES), tempfile::tempdir().unwrap());
     let (_, link) = page.split_once(&format!("[{}](", language.title)).expect("a link to the example");
     let source = read(&format!("host/docs/{}", link.split_once(')').unwrap().0));
     build_source(place.path(), "mine", language, &source);
@@ -184,7 +185,7 @@ crate::each_language!(@test the_example_swaps python #[ignore = "suite: python g
 fn the_page_shows_the_tested_example() {
     let source = read("host/examples/swap/set.js");
     let (_comment, code) = source.split_once("\n\n").unwrap();
-    assert_eq!(first_block(&read(REFERENCE), "js"), code.trim_end());
+    assert_eq!(first_block(&read(EXAMPLES), "js"), code.trim_end());
 }
 
 #[test]
