@@ -37,13 +37,19 @@ jobs:
       - run: rustup toolchain install
       - run: .ci/run ${{ (inputs.all || github.event_name == 'schedule') && '--all' || '' }}
 
-  # The other test targets depend on Linux or on tools that .ci/tools.sh installs.
-  portable:
-    strategy:
-      fail-fast: false
-      matrix:
-        os: [macos-15, windows-2025]
-    runs-on: ${{ matrix.os }}
+  # The two commands of the README.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      - run: rustup toolchain install
+      - run: cargo demo
+      - run: cargo test
+
+  # The other test targets need Unix.
+  windows:
+    runs-on: windows-2025
     timeout-minutes: 120
     steps:
       - run: git config --global core.autocrlf false
