@@ -91,7 +91,8 @@ fn a_missing_run_bit_is_told_with_chmod() {
 
 #[test]
 fn text_that_was_saved_on_windows_is_told_with_the_remedy() {
-    refused(&program(b"#!/bin/sh\r\necho\r\n", 0o755), &["(CRLF)", r"`/bin/sh\r`", "sed -i"]);
+    let editor = if cfg!(target_os = "linux") { "sed -i" } else { "perl -pi -e" };
+    refused(&program(b"#!/bin/sh\r\necho\r\n", 0o755), &["(CRLF)", r"`/bin/sh\r`", editor]);
     refused(&program(b"#!/usr/bin/env sh\r\necho\r\n", 0o755), &["(CRLF)", r"`sh\r`"]);
     refused(&program(b"\xef\xbb\xbf#!/bin/sh\n", 0o755), &["byte-order mark hides its #!"]);
 }

@@ -28,7 +28,7 @@ use self::output::Output;
 use self::swap_reports::Reporter;
 pub use self::swap_reports::{Crash, SwapReport};
 use crate::keyboard::{self, Keyboard};
-use crate::process::{self, Fatal, Stop, fallback, finish_syncs, fire, swap};
+use crate::process::{self, Fatal, READER_CLOSED, Stop, fallback, finish_syncs, fire, swap};
 
 // These re-exports keep the paths of the first release working.
 #[doc(hidden)]
@@ -278,18 +278,20 @@ fn wait(node: &mut Node<Process>, stop: &Stop, reload: &Reload) -> io::Result<Wo
     let mut fds = [
         PollFd::from_borrowed_fd(rustix::stdio::stdin(), PollFlags::IN),
         PollFd::from_borrowed_fd(stop.signals(), PollFlags::IN),
-        PollFd::from_borrowed_fd(rustix::stdio::stdout(), PollFlags::empty()),
+        stop.output(),
         PollFd::from_borrowed_fd(reload.ready(), PollFlags::IN),
-        // Without a disk, this slot repeats the previous descriptor. Its result is never read.
         PollFd::from_borrowed_fd(disk.unwrap_or(reload.ready()), PollFlags::IN),
     ];
-    match poll(&mut fds, timeout.as_ref()) {
+    // Without a disk, the last entry is a placeholder and must not be polled: if a descriptor appears twice,
+    // macOS reports its events in only one of the entries.
+    let count = fds.len() - usize::from(disk.is_none());
+    match poll(&mut fds[..count], timeout.as_ref()) {
         Ok(0) | Err(Errno::INTR) => return Ok(Woken::Alarm),
         Ok(_) => {}
         Err(error) => return Err(error.into()),
     }
     let [stdin, signals, stdout, version, _] = fds.map(|fd| fd.revents());
-    if !signals.is_empty() || stdout.contains(PollFlags::ERR) {
+    if !signals.is_empty() || stdout.contains(READER_CLOSED) {
         return Ok(Woken::Stop);
     }
     if !version.is_empty() {

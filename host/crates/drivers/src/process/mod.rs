@@ -20,7 +20,7 @@ pub use self::disk::has_disk;
 pub use self::environment::{Data, Log, LogFormat, Process};
 pub use self::rehearsal::rehearsal;
 pub use self::reload::{Load, Reload};
-pub(crate) use self::stop::Stop;
+pub(crate) use self::stop::{READER_CLOSED, Stop};
 pub(crate) use self::turn::{Fatal, finish_syncs, fire, swap};
 pub(crate) use self::watch::anchored;
 

@@ -87,14 +87,6 @@ pub(super) fn reap(others: &[Pid]) {
     }
 }
 
-/// Whether this process ignores a signal, by its number.
-pub fn is_ignored(signal: i32) -> bool {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).map(str::trim);
-    let mask = mask.and_then(|mask| u64::from_str_radix(mask, 16).ok()).unwrap_or_default();
-    mask >> (signal - 1) & 1 == 1
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

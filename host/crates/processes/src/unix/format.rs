@@ -1,8 +1,5 @@
 //! Identifies the format of a file without a `#!` line, to explain why the system cannot execute it.
-#![cfg_attr(
-    not(target_os = "linux"),
-    allow(dead_code, reason = "only Linux leaves it to us to say what a file is")
-)]
+#![cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "ELF headers are checked only on Linux"))]
 
 use std::fmt;
 use std::fs;
@@ -95,10 +92,14 @@ pub(super) fn check(head: &[u8], file: &Path) -> Result<(), Refused> {
     }
 }
 
-/// Accepts every file. Outside Linux, the user gets the operating system's own error.
+/// Refuses the formats that no Unix executes. A Java class passes, because it has the magic number of a
+/// universal macOS executable.
 #[cfg(not(target_os = "linux"))]
-pub(super) fn check(_head: &[u8], _file: &Path) -> Result<(), Refused> {
-    Ok(())
+pub(super) fn check(head: &[u8], _file: &Path) -> Result<(), Refused> {
+    match SIGNATURES.iter().find(|(signature, _)| head.starts_with(signature)) {
+        None | Some((_, Foreign::MacOs | Foreign::Java)) => Ok(()),
+        Some((_, foreign)) => Err(Refused::Foreign(*foreign)),
+    }
 }
 
 const ELF: &[u8] = &elf::ELFMAG;

@@ -135,8 +135,7 @@ fn kill_descendants(nodes: &Nodes) {
 /// signal's name, and exit with 128 plus the signal's number, as is conventional in shells. An ignored
 /// signal, as under `nohup`, stays ignored.
 pub fn end_on_signals(say: impl FnOnce(&str) + Send + 'static) -> io::Result<()> {
-    let wanted =
-        [SIGINT, SIGTERM, SIGHUP, SIGQUIT].into_iter().filter(|signal| !descent::is_ignored(*signal));
+    let wanted = [SIGINT, SIGTERM, SIGHUP, SIGQUIT].into_iter().filter(|signal| !is_ignored(*signal));
     let mut signals = Signals::new(wanted.clone())?;
     for signal in wanted {
         signal_hook::flag::register(signal, IS_ENDING.clone())?;
@@ -152,6 +151,16 @@ pub fn end_on_signals(say: impl FnOnce(&str) + Send + 'static) -> io::Result<()>
         signal_hook::low_level::exit(128 + signal);
     })?;
     Ok(())
+}
+
+/// Whether this process ignores the signal with this number.
+pub fn is_ignored(signal: i32) -> bool {
+    // SAFETY: all zeros are a valid `sigaction`. With a null new action, the call only reads the current one.
+    unsafe {
+        let mut action: libc::sigaction = std::mem::zeroed();
+        libc::sigaction(signal, std::ptr::null(), &raw mut action) == 0
+            && action.sa_sigaction == libc::SIG_IGN
+    }
 }
 
 /// Whether [`end_on_signals`] has received a signal, and is about to end this process.
@@ -199,5 +208,17 @@ fn lead_a_session(command: &mut Command) {
             rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?;
             Ok(())
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_ignored_signal_is_reported_as_ignored() {
+        // Rust's runtime ignores SIGPIPE, and no process can ignore SIGKILL.
+        assert!(is_ignored(libc::SIGPIPE));
+        assert!(!is_ignored(libc::SIGKILL));
     }
 }

@@ -209,6 +209,8 @@ fn check_env(argument: &str) -> Result<(), Reason> {
             }
         }
         None if word.starts_with('-') => return Ok(()),
+        // macOS splits the line into words, so `env` may also get assignments.
+        None if cfg!(target_os = "macos") => return check_env(&format!("-S {word}")),
         None => word,
     };
     if in_path(program).is_some() {
@@ -268,10 +270,12 @@ impl fmt::Display for CannotRun {
             }
             Reason::CarriageReturn(word) => {
                 let word = word.trim_end_matches('\r');
+                // BSD sed would take the script for the argument of `-i`.
+                let editor = if cfg!(target_os = "linux") { "sed -i" } else { "perl -pi -e" };
                 write!(
                     f,
                     "it has Windows line endings (CRLF), so the system looks for `{word}\\r`; convert it \
-                     to Unix line endings, for example with: sed -i 's/\\r$//' {file}"
+                     to Unix line endings, for example with: {editor} 's/\\r$//' {file}"
                 )
             }
             Reason::Interpreter(reason) => match reason.why {
