@@ -355,7 +355,7 @@ fn another_language_gets_its_table_from_commands() {
     ];
     assert_eq!(repository.rows("", 1), expected);
     assert!(repository.run_in(".", "4", 1).0.contains("no compiler"));
-    assert_eq!(repository.rows("1 --bin /bin/false", 1), ["1 /bin/false unknown"]);
+    assert_eq!(repository.rows("1 --bin /usr/bin/false", 1), ["1 /usr/bin/false unknown"]);
 }
 
 #[test]

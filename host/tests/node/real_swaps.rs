@@ -43,7 +43,7 @@ fn a_refused_swap_proves_nothing() {
 #[test]
 fn a_native_program_and_a_cluster_on_nats_cannot_be_swapped() {
     for (subject, advice) in
-        [("--bin /bin/true", "needs a plugin"), ("--plugin echo --on nats", "with --real-time")]
+        [("--bin /usr/bin/true", "needs a plugin"), ("--plugin echo --on nats", "with --real-time")]
     {
         let run = test(&format!("-w echo {subject} --nemesis swap=echo"));
         assert!(run.status() == 254 && run.stderr().contains(advice), "{}", run.stderr());

@@ -7,9 +7,10 @@ use glomers_test_support::plugins::plugins;
 
 /// What bash offers for the last of these words.
 fn offered(words: &str) -> Vec<String> {
+    // Bash 3.2, which macOS has, can neither source a pipe nor take a negative index.
     let script = format!(
-        "source <({host} completions bash); COMP_WORDS=(host {words}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1)); \
-         _host host \"${{COMP_WORDS[-1]}}\" \"${{COMP_WORDS[-2]}}\"; printf '%s\\n' \"${{COMPREPLY[@]}}\"",
+        "eval \"$({host} completions bash)\"; COMP_WORDS=(host {words}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1)); \
+         _host host \"${{COMP_WORDS[COMP_CWORD]}}\" \"${{COMP_WORDS[COMP_CWORD - 1]}}\"; printf '%s\\n' \"${{COMPREPLY[@]}}\"",
         host = host_executable(),
     );
     let output = Command::new("bash").args(["-c", &script]).env("GLOMERS_PLUGINS", plugins()).output();

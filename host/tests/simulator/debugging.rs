@@ -207,7 +207,8 @@ fn a_run_that_cannot_be_debugged_is_refused_in_a_line() {
     let gone = empty.path().join("gone.json");
     std::fs::write(&gone, r#"{"plugin": {"name": "gone"}, "test": "-w echo"}"#).expect("it can be written");
     let native = empty.path().join("native.json");
-    std::fs::write(&native, r#"{"program": ["/bin/true"], "test": "-w echo"}"#).expect("it can be written");
+    std::fs::write(&native, r#"{"program": ["/usr/bin/true"], "test": "-w echo"}"#)
+        .expect("it can be written");
     for (run, complaint) in [
         (empty.path(), "has no schedule.json"),
         (&gone, "no plugin gone"),

@@ -84,7 +84,7 @@ fn silence_says_what_it_covers() {
 
 #[test]
 fn programs_in_real_time_are_not_hunted() {
-    for words in ["-w echo --bin /bin/true", "-w echo --plugin echo --real-time"] {
+    for words in ["-w echo --bin /usr/bin/true", "-w echo --plugin echo --real-time"] {
         let output = hunt(words, &[]);
         let error = String::from_utf8_lossy(&output.stderr).into_owned();
         assert_eq!(output.status.code(), Some(254), "{error}");

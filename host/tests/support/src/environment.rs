@@ -31,6 +31,19 @@ pub unsafe fn prepare() {
             unsafe { env::set_var(name, value) };
         }
     }
+    #[cfg(target_os = "macos")]
+    {
+        use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+        // The default temporary directory is behind a symbolic link, but the host prints resolved paths.
+        // SAFETY: no other thread reads the environment.
+        unsafe { env::set_var("TMPDIR", "/private/tmp") };
+        // Concurrent tests share the limit on open files. It defaults to 256, and to 1024 on Linux.
+        let limit = getrlimit(Resource::Nofile);
+        let _ = setrlimit(
+            Resource::Nofile,
+            Rlimit { current: limit.current.map(|files| files.max(1024)), ..limit },
+        );
+    }
     #[cfg(unix)]
     {
         crate::tools::hide_all();

@@ -126,7 +126,6 @@ impl Process {
     }
 
     /// The most memory that the process has had, in bytes.
-    #[cfg(target_os = "linux")]
     pub fn peak_memory(&self) -> u64 {
         peak_memory(self.child.id()).expect("the process runs")
     }
@@ -182,7 +181,20 @@ impl Drop for Process {
     }
 }
 
-/// The peak resident memory of a running process in bytes, on Linux.
+/// The peak physical footprint of a running process in bytes.
+#[cfg(target_os = "macos")]
+pub fn peak_memory(process: u32) -> Option<u64> {
+    // SAFETY: all zeros are a valid `rusage_info_v4`, which is the struct that this flavour of the call fills.
+    unsafe {
+        let mut usage: libc::rusage_info_v4 = std::mem::zeroed();
+        let status =
+            libc::proc_pid_rusage(process.try_into().ok()?, libc::RUSAGE_INFO_V4, (&raw mut usage).cast());
+        (status == 0).then_some(usage.ri_lifetime_max_phys_footprint)
+    }
+}
+
+/// The peak resident memory of a running process in bytes, if `/proc` shows it.
+#[cfg(not(target_os = "macos"))]
 pub fn peak_memory(process: u32) -> Option<u64> {
     let status = std::fs::read_to_string(format!("/proc/{process}/status")).ok()?;
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
