@@ -8,7 +8,7 @@ use glomers_runtime::guest::{Cache, Sandbox, draft};
 use glomers_test_support::process::{Process, output};
 use tempfile::TempDir;
 
-use super::starting::{host_in, serve};
+use super::starting::host_in;
 use super::{assembled, example, printed};
 
 /// The example, which recurses this deep for each random number. Only unoptimized code keeps the unused locals on the stack.
@@ -52,7 +52,7 @@ fn test(dir: &Path) -> (Option<i32>, String) {
 fn only_a_draft_runs_unoptimized_and_it_has_the_same_history() {
     let [of_draft, of_release] = [true, false].map(|is_draft| {
         let dir = large(&recursing(0), is_draft);
-        serve(dir.path());
+        super::starting::serve(dir.path());
         assert_eq!(test(dir.path()).0, Some(0));
         assert_eq!(is_optimized(dir.path()), !is_draft);
         glomers_report::store::file::read(&dir.path().join("store/latest/journal.jsonl")).unwrap()

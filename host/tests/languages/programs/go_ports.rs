@@ -1,7 +1,6 @@
 //! Go packages that do not compile for WASI are ported from their files for Linux.
 
 use std::fs;
-use std::path::Path;
 use std::process::Command;
 
 use glomers_runtime::program::ProcessModel;
@@ -274,13 +273,13 @@ fn a_package_that_needs_assembly_is_refused_and_a_mistake_is_reported_as_one() {
             ".",
             &[("go.mod", "module node\ngo 1.21\n"), ("main_linux.go", main), ("fast_linux.s", assembly)],
         );
-        let text = session.expect(254, "test --program {}", Path::new("."));
+        let text = session.expect(254, "test --program {}", std::path::Path::new("."));
         assert!(
             text.contains("builds natively, but not for WebAssembly") && text.contains("main_linux.go:2"),
             "{text}"
         );
         session.write("main_linux.go", &main.replace("{ fast", "{ slow"));
-        let text = session.expect(254, "test --program {}", Path::new("."));
+        let text = session.expect(254, "test --program {}", std::path::Path::new("."));
         assert!(text.contains("does not compile") && text.contains("undefined: slow"), "{text}");
     });
 }

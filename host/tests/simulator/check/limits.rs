@@ -1,7 +1,5 @@
 //! Small compressed files that expand beyond the memory, and other encodings of ordinary ones.
 
-use glomers_test_support::host_executable;
-
 use super::{check, pair, told};
 
 #[test]
@@ -20,6 +18,8 @@ fn input_beyond_the_memory_limit_is_refused() {
     use std::fs;
     use std::io::Write;
     use std::process::Command;
+
+    use glomers_test_support::host_executable;
 
     // Gzip members can be concatenated, so only one megabyte is ever compressed.
     let bomb = |start: &str, repeated: &str, megabytes: usize, end: &str| {
