@@ -1,23 +1,23 @@
-//! What the terminal says of a run that could not begin, instead of a verdict.
+//! Formats the terminal message for a run that could not start and therefore has no verdict.
 
 use std::fmt::Write;
 
 use glomers_protocol::excerpt;
 use glomers_simulator::Aborted;
 
-/// Why, in one line.
+/// Returns the reason why the run could not start, on one line.
 pub fn headline(aborted: &Aborted) -> String {
     one_line(&aborted.sentence())
 }
 
-/// What to do about it, and the last things that the node wrote.
+/// Returns advice on fixing the failure, followed by the node's last output.
 pub fn details(aborted: &Aborted) -> String {
     let mut text = String::new();
     for advice in aborted.failure.advice() {
-        writeln!(text, "  {}", one_line(&advice)).expect("a string takes everything");
+        writeln!(text, "  {}", one_line(&advice)).expect("writing to a string cannot fail");
     }
     for line in &aborted.details {
-        writeln!(text, "      {}", one_line(line)).expect("a string takes everything");
+        writeln!(text, "      {}", one_line(line)).expect("writing to a string cannot fail");
     }
     text
 }

@@ -1,5 +1,5 @@
-//! A read-only web server for a store: an index of its runs, their reports and their files. It also serves a store that
-//! Maelstrom wrote.
+//! A read-only web server for a store: an index of its runs, their reports and their files. It also serves a
+//! store that Maelstrom wrote.
 
 use std::fmt::Write;
 use std::io::{self, Cursor, Read};
@@ -18,13 +18,13 @@ use super::markup::escaped;
 use super::recording::Recording;
 use super::{page, store};
 
-/// Where files are served, as in Jepsen's web interface.
+/// The URL prefix of stored files. It matches Jepsen's web interface.
 const FILES: &str = "/files";
 
 /// The characters of a file name that a link must encode.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
-/// The index does not look for a verdict in a longer `results.edn`.
+/// The maximum number of bytes of `results.edn` that the index page reads to find a verdict.
 const MAX_EDN_BYTES: u64 = 16 << 20;
 
 const HTML: &str = "text/html; charset=utf-8";
@@ -39,21 +39,21 @@ const STYLE: &str = ":root{color-scheme:light dark}body{font:15px system-ui;marg
 
 type Response = tiny_http::Response<Box<dyn Read>>;
 
-/// Serves one store.
+/// An HTTP server for one directory of stored runs.
 pub struct StoreServer {
     http: Server,
-    /// Canonical, so that a requested path can be checked against it.
+    /// The store's directory. The path is canonical, so that requested paths can be checked against it.
     store: PathBuf,
 }
 
 impl StoreServer {
-    /// Starts listening.
+    /// Starts listening on `address`. Call [`StoreServer::serve`] to handle requests.
     pub fn start(store: &Path, address: SocketAddr) -> Result<StoreServer> {
         let http = Server::http(address).map_err(|error| anyhow!("{error}"))?;
         Ok(StoreServer { http, store: dunce::canonicalize(store)? })
     }
 
-    /// The address of the index.
+    /// The URL of the index page.
     pub fn url(&self) -> String {
         format!("http://{}/", self.http.server_addr())
     }
@@ -64,7 +64,7 @@ impl StoreServer {
             for request in self.http.incoming_requests() {
                 scope.spawn(|| {
                     let response = self.respond(&request);
-                    // The browser may have gone.
+                    // Ignore the error, because the browser may have closed the connection.
                     let _ = request.respond(response);
                 });
             }
@@ -73,10 +73,10 @@ impl StoreServer {
 
     fn respond(&self, request: &Request) -> Response {
         if !is_for_loopback(request) {
-            return refused(403, "Open this server as localhost or 127.0.0.1.\n");
+            return error_response(403, "Open this server as localhost or 127.0.0.1.\n");
         }
         if !matches!(request.method(), Method::Get | Method::Head) {
-            return refused(405, "The store is read-only.\n");
+            return error_response(405, "The store is read-only.\n");
         }
         let path = request.url().split('?').next().unwrap_or_default();
         let response = match path.strip_prefix(FILES) {
@@ -85,12 +85,12 @@ impl StoreServer {
             None => Err(io::ErrorKind::NotFound.into()),
         };
         response.unwrap_or_else(|error| match error.kind() {
-            io::ErrorKind::NotFound => refused(404, "The store has no such file.\n"),
-            _ => refused(500, &format!("Cannot read this file: {error}\n")),
+            io::ErrorKind::NotFound => error_response(404, "The store has no such file.\n"),
+            _ => error_response(500, &format!("Cannot read this file: {error}\n")),
         })
     }
 
-    /// All runs, the latest first.
+    /// Renders the index page, which lists all runs, newest first.
     fn index(&self) -> Response {
         let mut runs: Vec<PathBuf> =
             folders(&self.store).iter().flat_map(|workload| folders(workload)).collect();
@@ -107,18 +107,19 @@ impl StoreServer {
         html("Stored runs", &format!("<table>{rows}</table>"))
     }
 
-    /// A file or a directory listing. Compressed files are served decompressed, and a missing report is made on request.
+    /// Serves a file or a directory listing. Compressed files are decompressed, and a missing report is
+    /// generated on demand.
     fn file(&self, relative: &str) -> io::Result<Response> {
         let path = self.store.join(relative);
         let run = path.parent().filter(|run| path.ends_with(page::NAME) && !path.exists() && has_report(run));
         if let Some(run) = run {
-            let recording = Recording::read(&self.inside(run)?);
+            let recording = Recording::read(&self.resolve_in_store(run)?);
             let recording = recording.map_err(|error| io::Error::other(format!("{error:#}")))?;
             let mut report = Vec::new();
             page::write_to(&recording, &mut report)?;
             return Ok(content(HTML, Cursor::new(report)));
         }
-        let path = self.inside(&store::file::find(&path))?;
+        let path = self.resolve_in_store(&store::file::find(&path))?;
         if path.is_dir() {
             return self.listing(&path);
         }
@@ -135,8 +136,8 @@ impl StoreServer {
         Ok(content(kind, store::file::open(&path)?))
     }
 
-    /// Resolves `..` and links. Whatever lies outside the store does not exist.
-    fn inside(&self, path: &Path) -> io::Result<PathBuf> {
+    /// Resolves `..` and symbolic links in a path. Returns `NotFound` if the result is outside the store.
+    fn resolve_in_store(&self, path: &Path) -> io::Result<PathBuf> {
         let resolved = dunce::canonicalize(path).ok().filter(|path| path.starts_with(&self.store));
         resolved.ok_or_else(|| io::ErrorKind::NotFound.into())
     }
@@ -159,7 +160,8 @@ impl StoreServer {
     }
 }
 
-/// Whether the browser used a loopback name. With any other, a foreign page may have led it here (DNS rebinding).
+/// Whether the request's `Host` header names the loopback interface. Rejecting other names prevents DNS
+/// rebinding attacks.
 fn is_for_loopback(request: &Request) -> bool {
     let Some(host) = request.headers().iter().find(|header| header.field.equiv("Host")) else { return false };
     let host = host.value.as_str();
@@ -170,7 +172,7 @@ fn is_for_loopback(request: &Request) -> bool {
     name.is_some_and(|name| name == "localhost" || name.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()))
 }
 
-/// The directories in a directory, without links such as `latest`.
+/// Lists the subdirectories of a directory, excluding symbolic links such as `latest`.
 fn folders(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     entries
@@ -187,20 +189,23 @@ fn has_report(run: &Path) -> bool {
     run.join(page::NAME).is_file() || run.join(store::TEST).is_file()
 }
 
-/// The verdict of a run in a word, from our results or from Maelstrom's.
+/// Reads a run's one-word verdict from `results.json`, or else from Maelstrom's `results.edn`.
 fn verdict(run: &Path) -> &'static str {
     let has = |name| store::file::find(&run.join(name)).is_file();
     if has(store::RESULTS) && !has(store::TEST) {
         return "incomplete";
     }
-    let ours = || StoredVerdict::parse(&store::file::read_json(&run.join(store::RESULTS)).ok()?);
-    let maelstroms = || {
+    let from_json_results = || StoredVerdict::parse(&store::file::read_json(&run.join(store::RESULTS)).ok()?);
+    let from_edn_results = || {
         let file = fs::File::open(run.join("results.edn")).ok()?;
         let text = io::read_to_string(file.take(MAX_EDN_BYTES)).ok()?;
         let valid = Value::from_edn(&text).ok()?.get("valid?")?.as_bool();
         Some(Verdict::of_check(valid.map_or(Valid::Unknown, Valid::from), false))
     };
-    ours().map(|stored| stored.verdict).or_else(maelstroms).map_or("no readable results", Verdict::word)
+    from_json_results()
+        .map(|stored| stored.verdict)
+        .or_else(from_edn_results)
+        .map_or("no readable results", Verdict::word)
 }
 
 fn html(title: &str, body: &str) -> Response {
@@ -210,7 +215,7 @@ fn html(title: &str, body: &str) -> Response {
     content(HTML, Cursor::new(page))
 }
 
-fn refused(status: u16, why: &str) -> Response {
+fn error_response(status: u16, why: &str) -> Response {
     content(TEXT, Cursor::new(why.to_owned())).with_status_code(status)
 }
 

@@ -1,5 +1,5 @@
-//! The page's data: a header in JSON and columns behind it, each compressed, as text. The page's `data.js` reads what is
-//! written here.
+//! Encodes the data of the HTML report: a JSON header followed by columns, each compressed separately, all in
+//! base64. The report's `data.js` decodes this format.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -28,16 +28,16 @@ use super::traffic::{Traffic, spreads_values};
 use super::why::Why;
 use super::{logs, payload, story, turns};
 
-/// Bytes of all bodies together; those of later messages are left out.
+/// The maximum total size of message bodies in bytes. Bodies that no longer fit are omitted.
 const MAX_BODIES: usize = 64 << 20;
 
-/// Bytes of all values of operations together.
+/// The maximum total size of operation values in bytes.
 const MAX_VALUES: usize = 32 << 20;
 
-/// Bytes of all operations in their readable notation together.
+/// The maximum total size in bytes of the operations' human-readable descriptions.
 const MAX_NOTATION: usize = 32 << 20;
 
-/// What stands before the columns.
+/// The JSON header that precedes the columns.
 #[derive(Serialize)]
 struct Header<'a> {
     about: &'a About,
@@ -48,16 +48,16 @@ struct Header<'a> {
     reasons: &'a [String],
     functions: &'a [String],
     faults: &'a [Span],
-    /// What people call each kind of finding.
+    /// The display title of each kind of finding.
     titles: BTreeMap<&'static str, &'static str>,
-    /// The kinds of finding that only say that something was not done.
+    /// The kinds of finding that indicate unavailability rather than a safety violation.
     unavailability: Vec<Anomaly>,
     /// Whether the run replays a schedule. The page then opens in event order.
     #[serde(rename = "is-scenario")]
     is_scenario: bool,
-    /// Latency and rate, the shortest windows first.
+    /// Latency and throughput series at several window lengths, shortest first.
     series: Vec<Series>,
-    /// How likely the run was to go wrong, if somebody has asked.
+    /// The probability of the failure over time, if `host why` has measured it.
     #[serde(skip_serializing_if = "Option::is_none")]
     why: Option<&'a Why>,
     /// The operations and faults of a scenario or a short run.
@@ -66,15 +66,15 @@ struct Header<'a> {
     damage: Vec<story::Event>,
     /// The connections of simulated sockets.
     connections: &'a [Connection],
-    /// Message counts, and how values spread.
+    /// The traffic analysis: message counts and the propagation of broadcast values.
     #[serde(skip_serializing_if = "Option::is_none")]
     flow: Option<Traffic>,
-    /// What was left out, in sentences.
+    /// Notes that tell the reader which data the report omits.
     notes: Vec<String>,
-    /// How many of the last turns of nodes were left out.
+    /// The number of node events omitted from the end of the run.
     #[serde(rename = "turns-omitted")]
     turns_omitted: usize,
-    /// Each column's name and what it takes here.
+    /// The name and compressed size in bytes of each column.
     columns: Vec<(&'static str, usize)>,
 }
 
@@ -127,9 +127,9 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         turns_omitted,
         columns: columns.iter().map(|(name, bytes)| (*name, bytes.len())).collect(),
     };
-    let mut packer = ZlibEncoder::new(Vec::new(), LEVEL);
-    packer.write_all(&serde_json::to_vec(&header)?)?;
-    let header = packer.finish()?;
+    let mut encoder = ZlibEncoder::new(Vec::new(), LEVEL);
+    encoder.write_all(&serde_json::to_vec(&header)?)?;
+    let header = encoder.finish()?;
     let mut text = EncoderWriter::new(out, &STANDARD);
     text.write_all(&(header.len() as u32).to_le_bytes())?;
     text.write_all(&header)?;
@@ -137,13 +137,15 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     text.finish().map(drop)
 }
 
-/// Whether a run is a scenario, a shrunk run or a branch of the debugger. Stores record that only in the replay command.
+/// Whether the run replays a schedule or comes from the debugger. A stored run records this only in its
+/// replay command.
 fn is_scenario(about: &About) -> bool {
     let mut arguments = about.replay.split(' ').skip(1).peekable();
     arguments.peek() == Some(&"debug") || arguments.any(|word| word.split('=').next() == Some("--schedule"))
 }
 
-/// The traffic between servers, if there was any and the run spreads values or has targets.
+/// Analyses the traffic between servers. Returns `None` if there was none, or if the run has neither
+/// broadcast values nor performance targets.
 fn traffic(Recording { about, results, messages, .. }: &Recording) -> Option<Traffic> {
     #[derive(Deserialize)]
     struct Results<'a> {
@@ -158,7 +160,7 @@ fn traffic(Recording { about, results, messages, .. }: &Recording) -> Option<Tra
 }
 
 fn timeline(recording: &Recording) -> Vec<story::Event> {
-    // A timeline names the node of each operation.
+    // A timeline names the node of each operation, so it cannot be built for a history without node names.
     let has_nodes = !recording.about.nodes.is_empty();
     match has_nodes && (is_scenario(&recording.about) || !story::of(recording).is_empty()) {
         true => story::events(recording),
@@ -172,7 +174,7 @@ fn add_messages(
     types: &mut Names,
     notes: &mut Vec<String>,
 ) -> Packed {
-    let [mut src, mut dest, mut kind, mut what, mut gap, mut back] =
+    let [mut src, mut dest, mut kind, mut event_kind, mut gap, mut message_distance] =
         std::array::from_fn(|_| Packing::default());
     let mut bodies = Texts::within(MAX_BODIES);
     let (mut segments, mut ids) = (SegmentColumns::new(connections), messages.messages());
@@ -187,10 +189,10 @@ fn add_messages(
         for moment in &page.moments {
             gap.push(moment.time_ns.saturating_sub(now_ns));
             now_ns = now_ns.max(moment.time_ns);
-            what.push(moment.happening.code());
+            event_kind.push(moment.happening.code());
             match moment.happening {
                 Happening::Sent => sent += 1,
-                _ => back.push((sent - 1 - moment.message).into()),
+                _ => message_distance.push((sent - 1 - moment.message).into()),
             }
         }
     }
@@ -206,17 +208,17 @@ fn add_messages(
         ("message-src", src.end()),
         ("message-dest", dest.end()),
         ("message-type", kind.end()),
-        ("event-kind", what.end()),
+        ("event-kind", event_kind.end()),
         ("event-gap", gap.end()),
-        ("event-back", back.end()),
+        ("event-back", message_distance.end()),
     ];
     columns.into_iter().chain(segments.end()).collect()
 }
 
-/// Adds the clients' operations, each one row from its invocation to its completion.
+/// Encodes the client operations. Each row combines an invocation with its completion.
 fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<String>) -> Packed {
     let history = &recording.history;
-    let [mut index, mut gap, mut process, mut function, mut outcome, mut steps, mut lasted] =
+    let [mut index, mut gap, mut process, mut function, mut outcome, mut steps, mut duration] =
         std::array::from_fn(|_| Packing::default());
     let (mut texts, mut names) = (Texts::within(MAX_VALUES), Texts::within(MAX_NOTATION));
     let (mut now_ns, mut last) = (0, 0);
@@ -237,12 +239,12 @@ fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<
         texts.push_value(&op.value);
         let Some(completion) = completion else {
             steps.push(0);
-            lasted.push(0);
+            duration.push(0);
             (0..2).for_each(|_| texts.push(""));
             continue;
         };
         steps.push((completion.index - op.index) as u64);
-        lasted.push(completion.time_ns.saturating_sub(op.time_ns));
+        duration.push(completion.time_ns.saturating_sub(op.time_ns));
         texts.push_value(&completion.value);
         let error = completion.error.as_ref().map(ToString::to_string);
         texts.push(completion.exception.as_deref().or(error.as_deref()).unwrap_or_default());
@@ -265,12 +267,12 @@ fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<
         ("op-function", function.end()),
         ("op-outcome", outcome.end()),
         ("op-steps", steps.end()),
-        ("op-lasted", lasted.end()),
+        ("op-lasted", duration.end()),
     ]
 }
 
-/// For each message the operation that it belongs to: 0 for none, else how many rows further on than the last one
-/// that was named, with the sign in the lowest bit.
+/// Encodes the operation that each message belongs to. Zero means none. Any other entry is one plus the
+/// difference from the previously encoded operation's row, with the sign in that difference's lowest bit.
 fn add_exchanges(recording: &Recording) -> Vec<u8> {
     let rows = Rows::of(&recording.history);
     let mut exchanges = recording.exchanges.iter().peekable();
@@ -288,9 +290,10 @@ fn add_exchanges(recording: &Recording) -> Vec<u8> {
     column.end()
 }
 
-/// Which row each operation has: how many clients' invocations come before it.
+/// Maps a history index to an operation's row, which is the number of client invocations before it.
 struct Rows {
-    /// For each 64 records those that are such, as bits, and how many there are before them.
+    /// For each block of 64 history records, a bitmap of its client invocations and the number of invocations
+    /// in earlier blocks.
     blocks: Vec<(u64, u32)>,
 }
 
@@ -329,7 +332,7 @@ fn add_logs(recording: &Recording, has_sockets: bool, notes: &mut Vec<String>) -
     let mut texts = Texts::within(logs::MAX_TEXT);
     for line in &logs.lines {
         node.push(line.node as u64);
-        // 0: a native node's log has no times.
+        // Zero encodes a line without a timestamp, as in the log of a native node.
         time.push(line.time_ns.map_or(0, |time_ns| time_ns.saturating_add(1)));
         let is_plain = has_sockets && line.level == Some(Level::Info);
         level.push(level_of(is_plain.then(|| logs::named_severity(&line.text)).flatten().or(line.level)));

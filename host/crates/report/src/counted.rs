@@ -1,4 +1,4 @@
-//! What the report needs in `results.json`, which may hold anything else as well.
+//! Validates the fields of `results.json` that the HTML report needs. Other fields are ignored.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::store;
 
-/// The figures that the page shows of every run.
+/// The verdicts and statistics that the HTML report shows for every run.
 #[derive(Deserialize)]
 #[allow(dead_code, reason = "the page reads most of this, from the text")]
 pub(super) struct Counted {
@@ -19,17 +19,17 @@ pub(super) struct Counted {
     availability: Availability,
     net: Net,
     perf: Perf,
-    nodes: Judged,
-    workload: Judged,
+    nodes: CheckResult,
+    workload: CheckResult,
     #[serde(default)]
-    violations: Vec<Told>,
+    violations: Vec<Finding>,
     #[serde(default)]
-    unjudged: Vec<Told>,
+    unjudged: Vec<Finding>,
     #[serde(default)]
-    warnings: Vec<Told>,
+    warnings: Vec<Finding>,
 }
 
-/// `true`, `false` or `"unknown"`.
+/// A `valid?` field, which must be `true`, `false` or `"unknown"`.
 struct Verdict;
 
 impl<'de> Deserialize<'de> for Verdict {
@@ -44,14 +44,14 @@ impl<'de> Deserialize<'de> for Verdict {
 
 #[derive(Deserialize)]
 #[allow(dead_code)]
-struct Judged {
+struct CheckResult {
     #[serde(rename = "valid?")]
     valid: Verdict,
 }
 
 #[derive(Deserialize)]
 #[allow(dead_code)]
-struct Told {
+struct Finding {
     text: String,
 }
 
@@ -93,15 +93,15 @@ struct Perf {
 }
 
 impl Counted {
-    /// From the text of `results.json`. Fails with what is missing or of another type.
+    /// Parses the text of `results.json`. The error names a missing field or a wrong type.
     pub fn of(results: &str) -> anyhow::Result<Counted> {
         ensure!(!results.trim().is_empty(), "it is empty");
-        // To serde, a list may be a struct too.
+        // Serde would also accept a JSON array as a struct.
         ensure!(results.trim_start().starts_with('{'), "it is not a JSON object");
         Ok(serde_json::from_str(results)?)
     }
 
-    /// Fails if the other files hold more or less than there was when the run was judged.
+    /// Fails if the numbers of completed operations and messages differ from those in `results.json`.
     pub fn compare(&self, completions: usize, messages: usize) -> anyhow::Result<()> {
         let files = [
             (store::HISTORY, "completed operations", self.stats.count, completions),
@@ -109,6 +109,6 @@ impl Counted {
         ];
         files
             .into_iter()
-            .try_for_each(|(name, things, counted, found)| store::check_whole(name, things, counted, found))
+            .try_for_each(|(name, noun, counted, found)| store::check_whole(name, noun, counted, found))
     }
 }

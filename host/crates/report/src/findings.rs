@@ -1,5 +1,5 @@
-//! Findings on the terminal: the violated property first, then the operations that show it. Verdicts, sweeps, scenarios,
-//! counterexamples and `check` all print findings through this module.
+//! Formats findings for the terminal: first the violated property, then the operations that demonstrate it.
+//! Every command prints findings through this module.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,8 @@ use glomers_protocol::{excerpt, without_numbers};
 use glomers_simulator::rejection::is_protocol_violation;
 use glomers_simulator::results::Results;
 
-/// How many [`leads`] are printed, and how many variants of a warning; `results.json` has the rest.
+/// The maximum number of secondary findings, or of variants of one warning, to print. `results.json` lists
+/// all of them.
 const MAX_LEADS: usize = 5;
 /// How many operations of a finding are printed.
 const MAX_OPERATIONS: usize = 12;
@@ -19,20 +20,21 @@ const EVIDENCE: &str = "      ";
 
 /// The findings of a run or a history, by group.
 pub struct Groups<'a> {
-    /// Why it is invalid.
+    /// The findings that make the run invalid.
     pub violations: &'a [Finding],
     /// Unexpected errors that nodes returned. They never change the verdict.
     pub errors: &'a [Finding],
-    /// What could not be checked.
+    /// The properties that could not be checked.
     pub unjudged: &'a [Finding],
-    /// What is suspicious.
+    /// Suspicious behaviour that is not a violation.
     pub warnings: &'a [Finding],
-    /// All violations in one line, if the checker has such a line.
+    /// A one-line summary of all violations, if the checker provides one.
     pub summary: Option<&'a str>,
 }
 
 impl Groups<'_> {
-    /// The first finding of each kind in each group, and the number of the others. With a history, violations list their operations.
+    /// Formats the first finding of each kind in each group, and counts the rest. If a history is given, each
+    /// violation also lists its operations.
     pub fn describe(&self, history: Option<&History>) -> String {
         let mut text = group(self.violations, "", 1, |finding| violation("  ", finding, history));
         text.extend(self.summary.map(|summary| line("  ", summary)));
@@ -47,7 +49,8 @@ impl Groups<'_> {
     }
 }
 
-/// One kind of warning can cover unrelated facts, so up to `max_variants` are printed if they differ in more than their numbers.
+/// Formats one group of findings. One kind of finding can cover unrelated facts, so up to `max_variants` of
+/// each kind are printed if their texts differ in more than numbers.
 fn group(
     findings: &[Finding],
     label: &str,
@@ -55,9 +58,9 @@ fn group(
     describe: impl Fn(&Finding) -> String,
 ) -> String {
     let (mut text, mut kinds, mut omitted) = (String::new(), BTreeMap::new(), 0);
-    for (place, finding) in findings.iter().enumerate() {
-        // A transaction that reads the same bad value twice has two findings with one text.
-        if place > 0 && findings[place - 1].text == finding.text {
+    for (index, finding) in findings.iter().enumerate() {
+        // Skip consecutive duplicates, which occur when a transaction reads the same bad value twice.
+        if index > 0 && findings[index - 1].text == finding.text {
             continue;
         }
         let variants: &mut BTreeSet<_> = kinds.entry(finding.problem()).or_default();
@@ -84,8 +87,8 @@ pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// `prefix` and the reason why a run is not valid or proves little, followed by the operations of its most serious violation and
-/// by the causes.
+/// Formats `prefix` and the reason why a run is invalid or inconclusive, followed by the operations of its
+/// most serious violation and the likely causes.
 pub fn reason(prefix: &str, results: &Results, history: &History) -> String {
     let mut text = line("", &format!("{prefix}{}", results.reason()));
     text.extend(results.gravest().map(|finding| operations(&finding.involved, history)));
@@ -93,8 +96,8 @@ pub fn reason(prefix: &str, results: &Results, history: &History) -> String {
     text
 }
 
-/// The findings that may lead to the mistake behind a failed run, and that [`reason`] does not mention: other kinds of violation
-/// if the reason is a protocol violation, errors, and warnings.
+/// Formats the findings that [`reason`] omits but that may help to locate the bug: warnings, errors and, if
+/// the reason is a protocol violation, the other violations.
 pub fn leads(results: &Results) -> String {
     if results.aborted.is_some() {
         return String::new();
@@ -127,11 +130,11 @@ fn evidence(finding: &Finding, history: Option<&History>) -> String {
     text
 }
 
-/// A table with a row for each operation.
+/// Formats the operations involved in a finding as a table, one per row.
 fn operations(involved: &[Involved], history: &History) -> String {
     let rows: Vec<[String; 5]> =
         involved.iter().take(MAX_OPERATIONS).filter_map(|part| row(part, history)).collect();
-    // One long operation must not push the roles of all others to the right.
+    // Ignore very long cells when sizing a column, so that one long operation does not widen every row.
     let width =
         |column: usize| rows.iter().map(|row| row[column].chars().count()).filter(|width| *width <= 60).max();
     let widths: [Option<usize>; 5] = std::array::from_fn(width);
@@ -148,7 +151,7 @@ fn operations(involved: &[Involved], history: &History) -> String {
     text
 }
 
-/// An operation's number, time span, node, notation and role.
+/// Returns the table cells for an operation: its index, time span, node, description and role in the finding.
 fn row(part: &Involved, history: &History) -> Option<[String; 5]> {
     let op = history.op(part.op_index)?;
     let partner = history.partner(op.index).and_then(|index| history.op(index));
@@ -171,7 +174,8 @@ fn row(part: &Involved, history: &History) -> Option<[String; 5]> {
     Some(cells.map(|cell| excerpt(&cell, usize::MAX)))
 }
 
-/// A text as one indented line. Control characters are escaped, so a node's text cannot start a line.
+/// Formats text as one indented line. Control characters are escaped, so that a node's output cannot forge
+/// further lines.
 pub fn line(indent: &str, text: &str) -> String {
     format!("{indent}{}\n", excerpt(&text.replace('\t', "    "), usize::MAX))
 }

@@ -1,5 +1,6 @@
-//! The recording of a history that another tool wrote. It has operations and a verdict, and perhaps times, faults and
-//! logs, but no messages. The page shows the panes that it has data for.
+//! Prepares an HTML report for a history that another tool wrote. Such a history has operations and a
+//! verdict, and may have timestamps, faults and logs, but has no messages. The report omits the panes that
+//! lack data.
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
@@ -19,26 +20,29 @@ use serde::Serialize;
 use super::recording::{About, Recording, read_log};
 use super::spans::Exchanges;
 
-/// Without usable times, the page puts one record at each millisecond and labels the axis with indices.
+/// The spacing of records in a history without usable timestamps. The report then labels its axis with
+/// indices.
 const STEP_NS: u64 = 1_000_000;
 
-/// Records that are closer together than this on average have counters for times, or another unit.
-const LEAST_MEAN_GAP_NS: u64 = 1_000;
+/// The minimum mean gap between records for timestamps to be usable. A smaller gap suggests that they are
+/// counters, or are not in nanoseconds.
+const MIN_MEAN_GAP_NS: u64 = 1_000;
 
-/// Times that begin later than this, a year, count from 1970 and not from the start of the test.
+/// One year. If the first timestamp is larger, timestamps are assumed to count from the Unix epoch rather
+/// than from the start of the test.
 const LATEST_START_NS: u64 = 365 * 24 * 3_600 * 1_000_000_000;
 
-/// What is known about a checked history.
+/// The metadata and check results of an imported history.
 pub struct Imported {
-    /// The workload or checker.
+    /// The name of the workload or checker.
     pub workload: String,
     /// The program that was tested, or else the history's name.
     pub subject: String,
-    /// The command that checks it again.
+    /// The command that checks the history again.
     pub command: String,
-    /// The options of its test.
+    /// The options of the test that produced the history.
     pub options: serde_json::Map<String, serde_json::Value>,
-    /// Which process talked to which node.
+    /// The assignment of client processes to nodes, if it is known.
     pub contacts: Option<Contacts>,
     /// The folder that holds `node-logs`.
     pub folder: Option<PathBuf>,
@@ -61,7 +65,7 @@ struct Results<'a> {
     valid: Valid,
     #[serde(skip_serializing_if = "Option::is_none")]
     doubt: Option<&'a str>,
-    imported: Traits,
+    imported: DisplayOptions,
     stats: &'a StatsResult,
     availability: &'a AvailabilityResult,
     perf: Option<Perf>,
@@ -72,17 +76,17 @@ struct Results<'a> {
     warnings: &'a [Finding],
 }
 
-/// How the page must differ from that of a run.
+/// The properties of an imported history that change how the report displays it.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
-struct Traits {
+struct DisplayOptions {
     has_times: bool,
     requires_success: bool,
     process_names: BTreeMap<u64, String>,
 }
 
 impl Imported {
-    /// The recording of the history that was checked.
+    /// Combines these results with the checked history into a recording for the report.
     pub fn into_recording(mut self, history: History) -> Result<Recording> {
         let origin_ns = self.origin_ns(&history);
         let history = history.with_times(|op| match origin_ns {
@@ -132,7 +136,7 @@ impl Imported {
         let (first_ns, last_ns) = (times().min()?, times().max()?);
         let is_disordered =
             self.checked.warnings.iter().any(|warning| warning.kind == Anomaly::DisorderedHistory);
-        let is_usable = !is_disordered && (last_ns - first_ns) / history.len() as u64 >= LEAST_MEAN_GAP_NS;
+        let is_usable = !is_disordered && (last_ns - first_ns) / history.len() as u64 >= MIN_MEAN_GAP_NS;
         is_usable.then_some(if first_ns > LATEST_START_NS { first_ns } else { 0 })
     }
 
@@ -144,7 +148,7 @@ impl Imported {
         Results {
             valid: *valid,
             doubt: checker_doubt(warnings).filter(|_| *valid == Valid::True),
-            imported: Traits { has_times, requires_success: self.requires_success, process_names },
+            imported: DisplayOptions { has_times, requires_success: self.requires_success, process_names },
             stats: &self.stats,
             availability: &self.availability,
             perf: has_times.then(|| Perf::of(history)),
@@ -157,8 +161,9 @@ impl Imported {
     }
 }
 
-/// The faults in a history, by Jepsen's conventions: `start-x` lasts until `stop-x`, `kill` until `start`, `pause` until
-/// `resume`. Any other action is a moment. Jepsen records each action twice, the second time with its effect.
+/// Extracts the faults from a history by Jepsen's conventions: `start-x` lasts until `stop-x`, `kill` until
+/// `start`, and `pause` until `resume`. Other actions are instantaneous. Jepsen records each action twice,
+/// the second time with its effect.
 fn faults(history: &History) -> Vec<Span> {
     let mut spans: Vec<Span> = Vec::new();
     let mut open: HashMap<&str, usize> = HashMap::new();
@@ -178,7 +183,7 @@ fn faults(history: &History) -> Vec<Span> {
             from_ns: first.time_ns,
             to_ns: (edge == Edge::Moment).then_some(first.time_ns),
             nodes: Vec::new(),
-            effect: if is_cut(&last.value) { last.value.to_string() } else { "null".to_owned() },
+            effect: if is_partition(&last.value) { last.value.to_string() } else { "null".to_owned() },
             losses: BTreeMap::new(),
         }));
     }
@@ -192,7 +197,8 @@ enum Edge {
     Moment,
 }
 
-/// The family of faults that an action belongs to, and what it does to it.
+/// Returns the fault family of a nemesis action, and whether the action starts a fault, ends one or is
+/// instantaneous.
 fn edge_of(f: &str, is_killed: bool) -> (&str, Edge) {
     match (f, f.split_once('-')) {
         (_, Some(("start", family))) => (family, Edge::Begin),
@@ -207,7 +213,7 @@ fn edge_of(f: &str, is_killed: bool) -> (&str, Edge) {
 }
 
 /// Whether a value is `[:isolated {node [node …] …}]`, the effect of a partition.
-fn is_cut(value: &Value) -> bool {
+fn is_partition(value: &Value) -> bool {
     let Some([_, Value::Map(cut)]) = value.as_list() else { return false };
     cut.iter().all(|(_, nodes)| nodes.as_list().is_some())
 }

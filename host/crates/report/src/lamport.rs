@@ -1,5 +1,5 @@
-//! `messages.svg`: the Lamport diagram as Maelstrom draws it (spec §12.5), for slides and issues. A vertical line per
-//! participant, an arrow per message, 20 pixels per event, and an end after ten thousand.
+//! Draws `messages.svg`, a Lamport diagram like Maelstrom's (spec §12.5). It has a vertical line for each
+//! participant, an arrow for each message and a row for each of the first 10,000 events.
 
 use std::io::{self, Write};
 
@@ -12,16 +12,16 @@ use super::payload;
 use super::recording::Recording;
 use super::sockets::Addressed;
 
-/// Events drawn; what comes later is left out, and the drawing says so.
+/// The maximum number of events in the diagram. A note in the diagram mentions any truncation.
 const MAX_EVENTS: usize = 10_000;
 const MAX_TITLE: usize = 400;
 const MAX_LABEL: usize = 48;
 const ROW: usize = 20;
 const COLUMN: usize = 100;
 const TOP: usize = 50;
-/// The distance between a label and the arrows, and from the middle of its row to its top and bottom.
+/// The gap in pixels between a label and the arrows. It also serves as half the height of a label.
 const LABEL_GAP: usize = 8;
-/// Room to the right of the last line for the longest label.
+/// The width of the right margin in pixels, which fits the longest label.
 const LABEL_MARGIN: usize = 7 * MAX_LABEL;
 
 const STYLE: &str = "text{font:10px sans-serif;fill:#000}.name{font-weight:bold;font-size:13px;text-anchor:middle}\
@@ -29,7 +29,7 @@ line{stroke:#000}.life{stroke:#ccc}.client line{stroke:#81BFFC}.client text{fill
 .error text{fill:#d6006f}.lost line{stroke:#cf222e;stroke-dasharray:4 3}.lost text{fill:#cf222e}\
 .leader{stroke:#aaa;stroke-dasharray:1 3}";
 
-/// Writes the drawing of a recording's messages.
+/// Writes the Lamport diagram of a recording as SVG.
 pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     let messages = &recording.messages;
     let arrows = Arrows::of(messages);
@@ -55,7 +55,7 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     for arrow in &arrows.all {
         arrow.write(messages, &columns, right_edges[arrow.to] + LABEL_GAP, out)?;
     }
-    if arrows.is_cut {
+    if arrows.is_truncated {
         let y = height - ROW / 2;
         writeln!(
             out,
@@ -65,9 +65,9 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     writeln!(out, "</svg>")
 }
 
-/// Where each participant's line is; `None` for those without an arrow.
+/// The diagram column of each participant, or `None` if none of its messages is drawn.
 struct Columns {
-    place_of: Vec<Option<usize>>,
+    column_of: Vec<Option<usize>>,
 }
 
 impl Columns {
@@ -78,29 +78,29 @@ impl Columns {
         used.sort_unstable();
         used.dedup();
         used.sort_by_key(|&number| order(&names[number as usize]));
-        let mut place_of = vec![None; names.len()];
-        for (place, number) in used.into_iter().enumerate() {
-            place_of[number as usize] = Some(place);
+        let mut column_of = vec![None; names.len()];
+        for (column, number) in used.into_iter().enumerate() {
+            column_of[number as usize] = Some(column);
         }
-        Columns { place_of }
+        Columns { column_of }
     }
 
     fn x(&self, number: u32) -> usize {
-        COLUMN / 2 + COLUMN * self.place_of[number as usize].expect("who has part in an arrow has a line")
+        COLUMN / 2 + COLUMN * self.column_of[number as usize].expect("both ends of an arrow have a column")
     }
 
     fn width(&self) -> usize {
-        (COLUMN * self.place_of.iter().flatten().count()).max(4 * COLUMN)
+        (COLUMN * self.column_of.iter().flatten().count()).max(4 * COLUMN)
     }
 
     fn named<'m>(&self, messages: &'m Journal) -> impl Iterator<Item = (&'m str, usize)> {
         let drawn =
-            messages.names().iter().zip(0..).filter(|(_, number)| self.place_of[*number as usize].is_some());
+            messages.names().iter().zip(0..).filter(|(_, number)| self.column_of[*number as usize].is_some());
         drawn.map(|(name, number)| (name.as_str(), self.x(number)))
     }
 }
 
-/// A message between two rows; the second is missing if it was lost.
+/// The arrow of one message, from the row in which it was sent to the row in which it was received or lost.
 struct Arrow {
     message: u32,
     from: usize,
@@ -111,13 +111,13 @@ struct Arrow {
 struct Arrows {
     all: Vec<Arrow>,
     rows: usize,
-    is_cut: bool,
+    is_truncated: bool,
 }
 
 impl Arrows {
     fn of(messages: &Journal) -> Arrows {
         let mut sent_in = FxHashMap::default();
-        let mut arrows = Arrows { all: Vec::new(), rows: 0, is_cut: false };
+        let mut arrows = Arrows { all: Vec::new(), rows: 0, is_truncated: false };
         for page in messages.pages() {
             let mut kinds = page.kinds();
             for moment in &page.moments {
@@ -130,7 +130,7 @@ impl Arrows {
                     continue;
                 }
                 if arrows.rows == MAX_EVENTS {
-                    return Arrows { is_cut: true, ..arrows };
+                    return Arrows { is_truncated: true, ..arrows };
                 }
                 let row = arrows.rows;
                 arrows.rows += 1;
@@ -148,7 +148,8 @@ impl Arrows {
         arrows
     }
 
-    /// How far to the right the arrows reach in each row, within the height of a label.
+    /// Returns the rightmost x coordinate that any arrow reaches in each row, so that labels can be placed
+    /// clear of the arrows.
     fn right_edges(&self, messages: &Journal, columns: &Columns) -> Vec<usize> {
         let mut edges = vec![0_usize; self.rows];
         for arrow in &self.all {
@@ -166,13 +167,14 @@ impl Arrows {
 }
 
 impl Arrow {
-    /// The horizontal positions of its tail and its head. A lost message ends halfway.
+    /// Returns the x coordinates of the arrow's tail and head. The arrow of a lost message ends halfway.
     fn ends(&self, message: &Message, columns: &Columns) -> (usize, usize) {
         let (x1, x2) = (columns.x(message.src), columns.x(message.dest));
         (x1, if self.is_lost { (x1 + x2) / 2 } else { x2 })
     }
 
-    /// Writes the arrow, and its label in the row of its head, where no other arrow ends. A dotted line joins the two.
+    /// Writes the arrow and its label, joined by a dotted line. The label goes in the row of the arrowhead,
+    /// which no other label uses.
     fn write(
         &self,
         messages: &Journal,
@@ -203,9 +205,9 @@ impl Arrow {
     }
 
     fn class(&self, messages: &Journal, message: &Message, kind: &str) -> &'static str {
-        let is_of_client =
+        let involves_client =
             [message.src, message.dest].iter().any(|&end| is_client(&messages.names()[end as usize]));
-        match (self.is_lost, kind, is_of_client) {
+        match (self.is_lost, kind, involves_client) {
             (true, ..) => "lost",
             (_, "error", _) => "error",
             (_, _, true) => "client",
@@ -214,8 +216,8 @@ impl Arrow {
     }
 }
 
-fn cut(text: &str, most: usize) -> &str {
-    &text[..text.floor_char_boundary(most)]
+fn cut(text: &str, max_bytes: usize) -> &str {
+    &text[..text.floor_char_boundary(max_bytes)]
 }
 
 #[cfg(test)]
@@ -237,17 +239,17 @@ mod tests {
     }
 
     #[test]
-    fn initialisation_is_left_out_and_what_is_lost_is_drawn_as_lost() {
+    fn init_messages_are_omitted_and_lost_messages_are_marked() {
         let drawn = arrows(2);
-        assert_eq!((drawn.all.len(), drawn.rows, drawn.is_cut), (2, 4, false));
+        assert_eq!((drawn.all.len(), drawn.rows, drawn.is_truncated), (2, 4, false));
         assert_eq!(drawn.all.iter().map(|arrow| arrow.is_lost).collect::<Vec<_>>(), [false, true]);
     }
 
     #[test]
     fn ten_thousand_events_are_drawn_and_no_more() {
         let whole = arrows(MAX_EVENTS / 2);
-        assert_eq!((whole.rows, whole.is_cut), (MAX_EVENTS, false));
+        assert_eq!((whole.rows, whole.is_truncated), (MAX_EVENTS, false));
         let cut = arrows(MAX_EVENTS / 2 + 1);
-        assert_eq!((cut.rows, cut.is_cut), (MAX_EVENTS, true));
+        assert_eq!((cut.rows, cut.is_truncated), (MAX_EVENTS, true));
     }
 }

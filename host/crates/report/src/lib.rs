@@ -1,4 +1,5 @@
-//! Stored runs, terminal verdicts and HTML reports. This crate reads results and recordings, and runs nothing.
+//! Stored runs, terminal verdicts and HTML reports. This crate reads results and recordings, and runs
+//! nothing.
 
 pub mod abort;
 pub mod browse;

@@ -1,12 +1,12 @@
-//! The report as a page that is served. While somebody debugs the run: the same page, which also moves with others beside it,
-//! and the desk around it, from which the debugger is spoken to. While somebody writes a plugin: always that of the latest run.
+//! Variants of the HTML report for a local web server. The debugger embeds synchronized reports in its user
+//! interface. During plugin development, the report reloads after each new run.
 
 use std::io::{self, Write};
 
 use super::page;
 use super::recording::Recording;
 
-/// The page that holds one or two reports and all that can be said about them.
+/// Returns the debugger's HTML page, which embeds one or two reports and the debugger's controls.
 pub fn desk() -> String {
     let style = [include_str!("html/report.css"), include_str!("html/desk.css")].concat();
     include_str!("html/desk.html").replacen("/*style*/", &style, 1).replacen(
@@ -16,12 +16,12 @@ pub fn desk() -> String {
     )
 }
 
-/// Writes the page of a recording as a part of the desk.
+/// Writes a report for embedding in the debugger's page.
 pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     write_with(include_str!("html/live.js"), recording, out)
 }
 
-/// Writes the page of a recording as one of many, which gives way to the next as soon as there is one.
+/// Writes the report of run `number`, with a script that reloads the page when a newer run is available.
 pub fn write_passing(recording: &Recording, number: u64, out: &mut impl Write) -> io::Result<()> {
     let script = include_str!("html/passing.js").replacen("/*number*/", &number.to_string(), 1);
     write_with(&script, recording, out)

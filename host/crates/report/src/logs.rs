@@ -1,34 +1,34 @@
-//! The nodes' logs as one, in order of time.
+//! Merges the logs of all nodes in chronological order.
 
 use std::borrow::Cow;
 
 use glomers_simulator::log::{self, Entry, Level, Log};
 
-/// Bytes of all lines together; later ones are left out.
+/// The maximum total size of the merged log in bytes. Later lines are omitted.
 pub const MAX_TEXT: usize = 16 << 20;
 
 /// A line of a node's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line<'a> {
-    /// Nanoseconds on the run's clock; none if it is a process's own.
+    /// The time in nanoseconds on the run's clock, or `None` for raw output without a timestamp.
     pub time_ns: Option<u64>,
-    /// The node, by its place in the cluster.
+    /// The index of the node in the cluster.
     pub node: usize,
-    /// Its severity, if it has one.
+    /// The log level, if the line has one.
     pub level: Option<Level>,
-    /// What is shown of it.
+    /// The text to display.
     pub text: Cow<'a, str>,
 }
 
-/// All lines.
+/// The merged log of all nodes.
 pub struct Merged<'a> {
-    /// In order of time. Lines without a time stay behind those they follow.
+    /// The lines in chronological order. A line without a timestamp stays after its predecessor.
     pub lines: Vec<Line<'a>>,
-    /// How many did not fit.
+    /// The number of lines omitted because of the size limit.
     pub omitted: usize,
 }
 
-/// Merges the logs of these nodes, in a run whose load began then.
+/// Merges the nodes' logs. `load_began_ns` is the start of the client load, from which log timestamps count.
 pub fn merged<'a>(nodes: &'a [String], logs: &'a [Log], load_began_ns: u64) -> Merged<'a> {
     let mut entries: Vec<(i64, usize, Entry<'a>)> = Vec::new();
     for (node, (name, log)) in nodes.iter().zip(logs).enumerate() {
@@ -42,24 +42,25 @@ pub fn merged<'a>(nodes: &'a [String], logs: &'a [Log], load_began_ns: u64) -> M
     }
     entries.sort_by_key(|(time_ns, ..)| *time_ns);
     let total = entries.len();
-    let mut room = MAX_TEXT;
+    let mut remaining_bytes = MAX_TEXT;
     let fits = |line: &Line<'_>| {
-        room = room.saturating_sub(line.text.len());
-        room > 0
+        remaining_bytes = remaining_bytes.saturating_sub(line.text.len());
+        remaining_bytes > 0
     };
     let lines = entries.into_iter().map(|(_, node, entry)| Line::of(node, entry, load_began_ns));
     let lines: Vec<Line<'a>> = lines.take_while(fits).collect();
     Merged { omitted: total - lines.len(), lines }
 }
 
-/// Whether a line is a warning or an error. Servers log plain text, so the customary words for the two count as well.
+/// Returns a line's level if it is a warning or an error. Servers log plain text, so words such as "warn" and
+/// "error" in the text count too.
 pub fn severity(line: &log::Line) -> Option<Level> {
     matches!(line.level, Level::Warn | Level::Error)
         .then_some(line.level)
         .or_else(|| named_severity(&line.text))
 }
 
-/// The severity that the first such word in a text names.
+/// Infers a log level from the first word in `text` that denotes a warning or an error.
 pub fn named_severity(text: &str) -> Option<Level> {
     let is_among = |word: &str, names: &[&str]| names.iter().any(|name| word.eq_ignore_ascii_case(name));
     text.split(|letter: char| !letter.is_alphanumeric()).find_map(|word| {
@@ -98,7 +99,7 @@ mod tests {
         ];
         let logs = logs.map(|log| Log::Text(log.to_owned()));
         let merged = merged(&nodes, &logs, 500);
-        let told: Vec<_> =
+        let actual: Vec<_> =
             merged.lines.iter().map(|line| (line.node, line.time_ns, line.level, &*line.text)).collect();
         let expected = [
             (0, Some(100_000_500), Some(Level::Info), "INFO plugin: a"),
@@ -106,6 +107,6 @@ mod tests {
             (1, Some(200_000_500), Some(Level::Warn), "WARN host: b"),
             (0, Some(1_000_000_500), Some(Level::Info), "INFO plugin: c"),
         ];
-        assert_eq!(told, expected);
+        assert_eq!(actual, expected);
     }
 }

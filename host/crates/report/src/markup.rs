@@ -1,8 +1,8 @@
-//! Escapes text for HTML and SVG. All foreign text in markup goes through here.
+//! Escapes text for HTML and SVG. All untrusted text in markup must pass through this module.
 
 use glomers_protocol::printable;
 
-/// Text for an element or a double-quoted attribute.
+/// Escapes text for use in an element or a double-quoted attribute.
 pub fn escaped(text: &str) -> String {
     xml_characters(text)
         .replace('&', "&amp;")
@@ -11,7 +11,8 @@ pub fn escaped(text: &str) -> String {
         .replace('"', "&quot;")
 }
 
-/// Spells out the characters that XML forbids even as references. Enough for a library that escapes markup itself.
+/// Replaces the characters that XML forbids with escape sequences. Use this for text passed to a library that
+/// escapes markup itself.
 pub(super) fn xml_characters(text: &str) -> String {
     printable(text).replace('\u{fffe}', r"\ufffe").replace('\u{ffff}', r"\uffff")
 }

@@ -1,4 +1,5 @@
-//! Columns of the page's data, compressed as they come: no long run is held.
+//! Compresses the columns of the HTML report incrementally, so that they are never held uncompressed in
+//! memory.
 
 use std::io::{self, Write};
 
@@ -7,62 +8,63 @@ use flate2::write::ZlibEncoder;
 use glomers_checker::history::Value;
 use glomers_checker::history::column::Column;
 
-/// Bytes of a body or value that are shown; the files of the store have all of it.
+/// The maximum number of bytes shown of a message body or value. The stored run has the full text.
 const MAX_TEXT: usize = 2 << 10;
 
-/// Fast: the third level takes twice as long as the first and makes data like ours a tenth smaller.
+/// The zlib compression level. Level 3 takes twice as long as level 1, and makes report data only 10%
+/// smaller.
 pub(super) const LEVEL: Compression = Compression::new(1);
 
-/// How much is compressed at a time.
+/// The number of bytes to buffer before compressing them.
 const BLOCK_BYTES: usize = 1 << 16;
 
-/// A column, compressed as it comes: none of a long run is held.
+/// A column of report data that is compressed as it is written.
 pub(super) struct Packing {
-    packer: ZlibEncoder<Vec<u8>>,
+    encoder: ZlibEncoder<Vec<u8>>,
     block: Column,
-    /// Bytes of it before the block.
-    packed: usize,
+    /// The number of bytes already passed to the encoder.
+    encoded_bytes: usize,
 }
 
 impl Default for Packing {
     fn default() -> Packing {
-        Packing { packer: ZlibEncoder::new(Vec::new(), LEVEL), block: Column::default(), packed: 0 }
+        Packing { encoder: ZlibEncoder::new(Vec::new(), LEVEL), block: Column::default(), encoded_bytes: 0 }
     }
 }
 
 impl Packing {
-    /// How many bytes it has.
+    /// The uncompressed size of the column in bytes.
     pub fn len(&self) -> usize {
-        self.packed + self.block.0.len()
+        self.encoded_bytes + self.block.0.len()
     }
 
-    /// Adds a number.
+    /// Appends a number to the column.
     pub fn push(&mut self, number: u64) {
         self.block.push(number);
-        self.pack_full();
+        self.compress_if_full();
     }
 
     fn extend(&mut self, bytes: &[u8]) {
         self.block.0.extend_from_slice(bytes);
-        self.pack_full();
+        self.compress_if_full();
     }
 
-    fn pack_full(&mut self) {
+    fn compress_if_full(&mut self) {
         if self.block.0.len() >= BLOCK_BYTES {
-            self.pack();
+            self.compress_block();
         }
     }
 
-    fn pack(&mut self) {
-        self.packer.write_all(&self.block.0).expect("memory takes everything");
-        self.packed += self.block.0.len();
+    fn compress_block(&mut self) {
+        self.encoder.write_all(&self.block.0).expect("writing to memory cannot fail");
+        self.encoded_bytes += self.block.0.len();
         self.block.0.clear();
     }
 
-    /// What is left of it.
+    /// Finishes the column and returns its compressed bytes.
     pub fn end(mut self) -> Vec<u8> {
-        self.pack();
-        self.packer.finish().expect("memory takes everything")
+        self.compress_block();
+        self.encoder.finish().expect("writing to memory cannot fail")
     }
 }
 
@@ -77,30 +79,30 @@ impl Write for Packing {
     }
 }
 
-/// Some columns with their names.
+/// A list of compressed columns, each with its name.
 pub(super) type Packed = Vec<(&'static str, Vec<u8>)>;
 
-/// Texts one behind the other, and their lengths.
+/// A list of strings, stored as one column of bytes and one of lengths.
 #[derive(Default)]
 pub(super) struct Texts {
-    /// All of them.
+    /// The concatenated strings.
     pub texts: Packing,
-    /// How long each is.
+    /// The length of each string in bytes.
     pub lengths: Packing,
-    bound: usize,
-    /// How many did not fit.
+    max_bytes: usize,
+    /// The number of strings omitted because of the size limit.
     pub omitted: usize,
-    /// Room to write a value.
+    /// A reusable buffer for serializing a value.
     value: Vec<u8>,
 }
 
 impl Texts {
-    /// None yet. Together they will have at most so many bytes.
-    pub fn within(bound: usize) -> Texts {
-        Texts { bound, ..Texts::default() }
+    /// Creates an empty list whose total size is limited to about `max_bytes`.
+    pub fn within(max_bytes: usize) -> Texts {
+        Texts { max_bytes, ..Texts::default() }
     }
 
-    /// Adds what is shown of a value.
+    /// Appends a value as JSON, truncated if it is long.
     pub fn push_value(&mut self, value: &Value) {
         let mut text = std::mem::take(&mut self.value);
         text.clear();
@@ -109,10 +111,10 @@ impl Texts {
         self.value = text;
     }
 
-    /// Adds what is shown of a text.
+    /// Appends a string, truncated if it is long. Appends an empty string instead if the list is full.
     pub fn push(&mut self, text: &str) {
         let start = self.texts.len();
-        if start + text.len().min(MAX_TEXT) > self.bound {
+        if start + text.len().min(MAX_TEXT) > self.max_bytes {
             self.omitted += 1;
         } else {
             self.texts.extend(&text.as_bytes()[..text.floor_char_boundary(MAX_TEXT)]);

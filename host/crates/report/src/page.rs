@@ -1,4 +1,4 @@
-//! `report.html`: one file with everything in it, which needs nothing but a browser.
+//! Writes `report.html`, a self-contained page that needs only a browser.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -10,13 +10,13 @@ use super::markup::escaped;
 use super::recording::Recording;
 use super::{columns, lamport, plots};
 
-/// The file's name in the folder of a run.
+/// The name of the report file in a run's directory.
 pub const NAME: &str = "report.html";
 
 const TEMPLATE: &str = include_str!("html/report.html");
 const STYLE: &str = include_str!("html/report.css");
 
-/// The page's script, in the order of its parts: each builds on those before.
+/// The report's scripts, in dependency order.
 const SCRIPT: &[&str] = &[
     include_str!("html/data.js"),
     include_str!("html/turns.js"),
@@ -53,17 +53,17 @@ const SCRIPT: &[&str] = &[
     include_str!("html/main.js"),
 ];
 
-/// Writes a part of the page, or a drawing.
-type Fill = fn(&Recording, &mut dyn Write) -> io::Result<()>;
+/// A function that writes one part of the HTML report, or one SVG file.
+type Render = fn(&Recording, &mut dyn Write) -> io::Result<()>;
 
-/// The drawings beside the page, for slides and issues.
-pub(super) const DRAWINGS: [(&str, Fill); 3] = [
+/// The standalone SVG files that are written next to the report.
+pub(super) const DRAWINGS: [(&str, Render); 3] = [
     ("messages.svg", |recording, mut out| lamport::write(recording, &mut out)),
     ("latency.svg", |recording, out| out.write_all(plots::latency(recording)?.as_bytes())),
     ("rate.svg", |recording, out| out.write_all(plots::rate(recording)?.as_bytes())),
 ];
 
-/// Writes the page of a recording and its drawings into a folder; says where the page is.
+/// Writes the HTML report and its SVG files into `folder`. Returns the path of the report.
 pub fn write(recording: &Recording, folder: &Path) -> io::Result<PathBuf> {
     let path = folder.join(NAME);
     let draw_all = || -> io::Result<()> {
@@ -87,27 +87,28 @@ fn create(path: &Path) -> io::Result<BufWriter<File>> {
     Ok(BufWriter::with_capacity(1 << 18, File::create(path)?))
 }
 
-/// Writes the page of a recording.
+/// Writes the HTML report of a recording to `out`.
 pub fn write_to(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     let mut rest = TEMPLATE;
-    for (mark, fill) in PARTS {
-        let (before, after) = rest.split_once(mark).expect("the template has every mark, in this order");
+    for (placeholder, render) in PARTS {
+        let (before, after) =
+            rest.split_once(placeholder).expect("the template has every mark, in this order");
         out.write_all(before.as_bytes())?;
-        fill(recording, out)?;
+        render(recording, out)?;
         rest = after;
     }
     out.write_all(rest.as_bytes())
 }
 
-/// The marks in the template and what stands in their place.
-const PARTS: [(&str, Fill); 4] = [
+/// The placeholders in the template, each with the function that writes its replacement.
+const PARTS: [(&str, Render); 4] = [
     ("{title}", |recording, out| out.write_all(escaped(&recording.about.workload).as_bytes())),
     ("/*style*/", |_, out| out.write_all(STYLE.as_bytes())),
     ("{data}", |recording, mut out| columns::write(recording, &mut out)),
     ("/*script*/", |_, out| write_script(out)),
 ];
 
-/// Writes the script, with the labels of crashes from the fault table.
+/// Writes the report's JavaScript, and inserts the display label of each fault that crashes a node.
 fn write_script(out: &mut dyn Write) -> io::Result<()> {
     let crashes: Vec<_> = TABLE.iter().filter_map(|row| Some((row.name, row.crash_label?))).collect();
     let crashes = serde_json::to_string(&crashes)?;

@@ -1,4 +1,4 @@
-//! Who takes part in a run, by name: nodes, clients and services, and the order in which people expect them.
+//! Classifies the names of nodes, clients and services, and defines their display order.
 
 pub use glomers_protocol::is_client;
 
@@ -7,7 +7,7 @@ pub fn is_service(name: &str) -> bool {
     matches!(name, "seq-kv" | "lin-kv" | "lww-kv" | "lin-tso")
 }
 
-/// What to sort names by: clients and nodes in order of their numbers, then the services.
+/// Returns a sort key that orders clients and nodes by their numbers, and puts services last.
 pub fn order(name: &str) -> (bool, &str, u64, &str) {
     let digits = name.len() - name.trim_end_matches(|c: char| c.is_ascii_digit()).len();
     let (stem, number) = name.split_at(name.len() - digits);

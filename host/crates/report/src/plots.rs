@@ -1,5 +1,5 @@
-//! `latency.svg` and `rate.svg`: Maelstrom's plots (spec §12.5) for slides and issues. The page draws the same numbers
-//! on its own axis of time, at any zoom.
+//! Draws `latency.svg` and `rate.svg`, standalone plots like Maelstrom's (spec §12.5). The HTML report draws
+//! its own zoomable charts from the same data.
 
 use std::fmt::Display;
 use std::io;
@@ -20,10 +20,11 @@ const FAULT: RGBColor = RGBColor(0xcf, 0x22, 0x2e);
 
 const SIZE: (u32, u32) = (960, 420);
 
-/// The lowest latency on the logarithmic axis, in milliseconds; what is faster is drawn there.
+/// The lowest latency on the logarithmic axis, in milliseconds. Lower latencies are clamped to it.
 const FLOOR_MS: f64 = 0.01;
 
-/// The colours of Maelstrom's timelines, darker where they are drawn thin.
+/// Returns the colour of an outcome. These are Maelstrom's timeline colours, darkened so that thin lines stay
+/// visible.
 fn colour(kind: Kind) -> RGBColor {
     match kind {
         Kind::Ok => RGBColor(0x1f, 0x85, 0xe0),
@@ -32,8 +33,8 @@ fn colour(kind: Kind) -> RGBColor {
     }
 }
 
-/// `latency.svg`: each operation a point at its invocation, on a logarithmic axis, and quantiles of those that
-/// succeeded.
+/// Draws `latency.svg`: the latency of each operation against its invocation time, on a logarithmic axis,
+/// with quantiles of the successful operations.
 pub fn latency(recording: &Recording) -> io::Result<String> {
     draw_latency(recording).map_err(io::Error::other)
 }
@@ -41,7 +42,7 @@ pub fn latency(recording: &Recording) -> io::Result<String> {
 fn draw_latency(recording: &Recording) -> Result<String, DrawingError> {
     let history = &recording.history;
     let samples = || samples(history, end_s(recording));
-    let most = samples().map(|sample| sample.latency_ms).fold(1.0, f64::max);
+    let y_max = samples().map(|sample| sample.latency_ms).fold(1.0, f64::max);
     let mut svg = String::new();
     {
         let area = SVGBackend::with_string(&mut svg, SIZE).into_drawing_area();
@@ -51,7 +52,7 @@ fn draw_latency(recording: &Recording) -> Result<String, DrawingError> {
             .margin(12)
             .x_label_area_size(34)
             .y_label_area_size(66)
-            .build_cartesian_2d(0.0..end_s(recording), (FLOOR_MS..most * 1.6).log_scale())?;
+            .build_cartesian_2d(0.0..end_s(recording), (FLOOR_MS..y_max * 1.6).log_scale())?;
         chart
             .configure_mesh()
             .light_line_style(WHITE)
@@ -59,20 +60,20 @@ fn draw_latency(recording: &Recording) -> Result<String, DrawingError> {
             .x_desc("s")
             .y_desc("ms")
             .draw()?;
-        for (from, to) in bands(recording) {
-            let corners = [(from, FLOOR_MS), (to, most * 1.6)];
+        for (from, to) in fault_intervals(recording) {
+            let corners = [(from, FLOOR_MS), (to, y_max * 1.6)];
             chart.draw_series([Rectangle::new(corners, FAULT.mix(0.08).filled())])?;
         }
         for kind in [Kind::Ok, Kind::Info, Kind::Fail] {
-            let points = thinned(samples().filter(|sample| sample.kind == kind), recording, most);
+            let points = downsample(samples().filter(|sample| sample.kind == kind), recording, y_max);
             let marks = points.into_iter().map(|at| Circle::new(at, 2, colour(kind).mix(0.7).filled()));
             let series = chart.draw_series(marks)?;
             series.label(kind.as_str()).legend(move |at| Circle::new(at, 4, colour(kind).filled()));
         }
         let series = series(recording);
-        for (name, place, shade, width) in [("median", 0, BLACK, 2), ("p99", 2, MUTED, 1)] {
+        for (name, index, shade, width) in [("median", 0, BLACK, 2), ("p99", 2, MUTED, 1)] {
             let points = series.latencies.iter().map(|(window, quantiles)| {
-                (middle_s(&series, *window), (quantiles[place] as f64 / 1e6).max(FLOOR_MS))
+                (middle_s(&series, *window), (quantiles[index] as f64 / 1e6).max(FLOOR_MS))
             });
             let line = LineSeries::new(points, shade.stroke_width(width));
             let series = chart.draw_series(line)?;
@@ -95,7 +96,7 @@ fn draw_rate(recording: &Recording) -> Result<String, DrawingError> {
     let (end, series) = (end_s(recording), series(recording));
     let rate = |count: usize| count as f64 / (series.length_ns as f64 / 1e9);
     let counts = series.completions.iter().flat_map(|completions| &completions.counts);
-    let most = counts.map(|(_, count)| rate(*count)).fold(1.0, f64::max) * 1.1;
+    let y_max = counts.map(|(_, count)| rate(*count)).fold(1.0, f64::max) * 1.1;
     let mut svg = String::new();
     {
         let area = SVGBackend::with_string(&mut svg, SIZE).into_drawing_area();
@@ -105,7 +106,7 @@ fn draw_rate(recording: &Recording) -> Result<String, DrawingError> {
             .margin(12)
             .x_label_area_size(34)
             .y_label_area_size(66)
-            .build_cartesian_2d(0.0..end, 0.0..most)?;
+            .build_cartesian_2d(0.0..end, 0.0..y_max)?;
         chart
             .configure_mesh()
             .light_line_style(WHITE)
@@ -113,11 +114,11 @@ fn draw_rate(recording: &Recording) -> Result<String, DrawingError> {
             .x_desc("s")
             .y_desc("operations per second")
             .draw()?;
-        for (from, to) in bands(recording) {
-            chart.draw_series([Rectangle::new([(from, 0.0), (to, most)], FAULT.mix(0.08).filled())])?;
+        for (from, to) in fault_intervals(recording) {
+            chart.draw_series([Rectangle::new([(from, 0.0), (to, y_max)], FAULT.mix(0.08).filled())])?;
         }
-        for (place, completions) in series.completions.iter().enumerate() {
-            let style = colour(completions.outcome).mix([1.0, 0.6, 0.35][place / 3 % 3]).stroke_width(2);
+        for (index, completions) in series.completions.iter().enumerate() {
+            let style = colour(completions.outcome).mix([1.0, 0.6, 0.35][index / 3 % 3]).stroke_width(2);
             let mut counts = completions.counts.iter().peekable();
             let points = (0..=recording.end_ns() / series.length_ns).map(|window| {
                 let count = counts.next_if(|(counted, _)| *counted == window).map_or(0, |(_, count)| *count);
@@ -143,7 +144,7 @@ struct Sample {
 
 fn samples(history: &History, end_s: f64) -> impl Iterator<Item = Sample> {
     let sample = move |(invocation, op): (Outline<'_>, Outline<'_>)| {
-        // In a file of another clock, an operation may end before it begins.
+        // In an imported history, a completion may have an earlier timestamp than its invocation.
         let latency_ns = op.time_ns.saturating_sub(invocation.time_ns);
         let latency_ms = (latency_ns as f64 / 1e6).max(FLOOR_MS);
         let invoked_s = (invocation.time_ns as f64 / 1e9).min(end_s);
@@ -152,12 +153,12 @@ fn samples(history: &History, end_s: f64) -> impl Iterator<Item = Sample> {
     history.completed().map(sample)
 }
 
-/// One point for each two by two pixels that have any: a drawing of a long run is as small as that of a short one.
-fn thinned(samples: impl Iterator<Item = Sample>, recording: &Recording, most: f64) -> Vec<(f64, f64)> {
+/// Keeps one sample for each cell of 2×2 pixels, which bounds the size of the plot for long runs.
+fn downsample(samples: impl Iterator<Item = Sample>, recording: &Recording, y_max: f64) -> Vec<(f64, f64)> {
     let (width, height) = (f64::from(SIZE.0), f64::from(SIZE.1));
     let pixel = |sample: &Sample| {
         let x = sample.invoked_s / end_s(recording) * width;
-        let y = (sample.latency_ms / FLOOR_MS).ln() / (most / FLOOR_MS).ln() * height;
+        let y = (sample.latency_ms / FLOOR_MS).ln() / (y_max / FLOOR_MS).ln() * height;
         (x as i64 / 2, y as i64 / 2)
     };
     let mut taken = rustc_hash::FxHashSet::default();
@@ -165,7 +166,7 @@ fn thinned(samples: impl Iterator<Item = Sample>, recording: &Recording, most: f
     kept.map(|sample| (sample.invoked_s, sample.latency_ms)).collect()
 }
 
-/// Latency and rate in some forty windows.
+/// Computes latency and throughput over about 40 time windows.
 fn series(recording: &Recording) -> Series {
     let end_ns = recording.end_ns();
     let mut series = series::series(&recording.history, end_ns, [length_for(end_ns, 40)]);
@@ -176,7 +177,7 @@ fn middle_s(series: &Series, window: u64) -> f64 {
     (window as f64 + 0.5) * (series.length_ns as f64 / 1e9)
 }
 
-fn bands(recording: &Recording) -> Vec<(f64, f64)> {
+fn fault_intervals(recording: &Recording) -> Vec<(f64, f64)> {
     let end = end_s(recording);
     let span = |fault: &Span| {
         let to = fault.to_ns.map_or(end, |to_ns| to_ns as f64 / 1e9).min(end);
@@ -189,7 +190,12 @@ fn end_s(recording: &Recording) -> f64 {
     recording.end_ns() as f64 / 1e9
 }
 
-fn title(recording: &Recording, what: impl Display) -> String {
+fn title(recording: &Recording, metric: impl Display) -> String {
     let about = &recording.about;
-    format!("{} on {} nodes, seed {}: {what}", xml_characters(&about.workload), about.nodes.len(), about.seed)
+    format!(
+        "{} on {} nodes, seed {}: {metric}",
+        xml_characters(&about.workload),
+        about.nodes.len(),
+        about.seed
+    )
 }

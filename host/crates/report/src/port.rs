@@ -1,24 +1,23 @@
-//! A port that shows pages to browsers on this machine, and only to who has the token in the address.
+//! A loopback HTTP server that accepts only requests whose URL contains its secret token.
 
 use std::io::Cursor;
 
 use anyhow::{Result, anyhow};
 use tiny_http::{Header, IncomingRequests, Request, Server, StatusCode};
 
-/// What is answered.
+/// An HTTP response with an in-memory body.
 pub type Response = tiny_http::Response<Cursor<Vec<u8>>>;
 
-/// A free port of this machine, with pages behind it.
+/// An HTTP server on an ephemeral loopback port.
 pub struct Port {
     http: Server,
-    /// What browsers call this machine and port. With another name in front, a foreign page could have led them here (DNS
-    /// rebinding).
+    /// The expected `Host` header. Rejecting other values prevents DNS rebinding attacks.
     authority: String,
     token: String,
 }
 
 impl Port {
-    /// Listens.
+    /// Starts listening on a free loopback port, and generates the token.
     pub fn open() -> Result<Port> {
         let http = Server::http("127.0.0.1:0").map_err(|error| anyhow!("cannot listen: {error}"))?;
         let authority = http.server_addr().to_string();
@@ -26,22 +25,23 @@ impl Port {
         Ok(Port { http, authority, token })
     }
 
-    /// Where the pages are.
+    /// The base URL of the server, including the token.
     pub fn url(&self) -> String {
         format!("http://{}/{}/", self.authority, self.token)
     }
 
-    /// What browsers ask, one after the other.
+    /// Returns a blocking iterator over incoming requests.
     pub fn requests(&self) -> IncomingRequests<'_> {
         self.http.incoming_requests()
     }
 
-    /// Ends `requests`.
+    /// Ends the iterator that [`Port::requests`] returned.
     pub fn close(&self) {
         self.http.unblock();
     }
 
-    /// What a request is for: the path behind the token. Or the refusal of who has no business here.
+    /// Returns the request's path after the token, or a 403 response if the token or the `Host` header is
+    /// wrong.
     pub fn path(&self, request: &Request) -> Result<String, Response> {
         let host = request.headers().iter().find(|header| header.field.equiv("Host"));
         if host.is_none_or(|host| host.value.as_str() != self.authority) {
@@ -52,7 +52,7 @@ impl Port {
         }
         let mut parts = request.url().trim_start_matches('/').splitn(2, '/');
         let token = parts.next().unwrap_or_default();
-        // Hashes are compared in constant time.
+        // Compare hashes of the tokens, because that comparison takes constant time.
         if blake3::hash(token.as_bytes()) != blake3::hash(self.token.as_bytes()) {
             return Err(refused(
                 403,
@@ -63,18 +63,18 @@ impl Port {
     }
 }
 
-/// Why there is no answer.
+/// Creates an error response with this status and explanation.
 pub fn refused(status: u16, why: &str) -> Response {
     Response::from_string(why).with_status_code(StatusCode(status))
 }
 
-/// An answer for scripts.
+/// Creates a response with security headers and no content type, for requests from scripts.
 pub fn plain(text: Vec<u8>) -> Response {
     let headers = [
         ("Cache-Control", "no-store"),
         ("Referrer-Policy", "no-referrer"),
         ("X-Content-Type-Options", "nosniff"),
-        // The page talks to its own port and to nobody else, and nobody else may put it into theirs.
+        // The page may connect only to its own origin, and other origins may not embed it.
         (
             "Content-Security-Policy",
             "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:; connect-src 'self'; \
@@ -86,7 +86,7 @@ pub fn plain(text: Vec<u8>) -> Response {
     })
 }
 
-/// An answer for people.
+/// Creates an HTML response with security headers.
 pub fn page(text: Vec<u8>) -> Response {
     plain(text).with_header(
         Header::from_bytes("Content-Type", "text/html; charset=utf-8").expect("it is well formed"),

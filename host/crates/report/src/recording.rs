@@ -1,5 +1,5 @@
-//! Everything the report shows about one run, as plain data. It comes from a run that has just ended or from the files
-//! of an old one, and is the same either way.
+//! The data that a report shows about one run. It can come from a run that has just ended, or from the files
+//! of a stored run.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
@@ -21,29 +21,30 @@ use super::spans::{Exchanges, SpansFile};
 use super::store;
 use super::why::Why;
 
-/// The memory that one line of a log takes while the page is made, apart from its text.
+/// The estimated memory overhead of one log line while the report is generated, in bytes.
 const LOG_LINE_BYTES: usize = 100;
 
-/// `test.json`: what was tested, and how to do it again.
+/// The contents of `test.json`: the configuration of a run, and the command that replays it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct About {
     /// The workload's name.
     pub workload: String,
-    /// What was tested: a plugin's or a program's file name.
+    /// The file name of the plugin or program under test.
     pub subject: String,
     /// The nodes, in the cluster's order.
     pub nodes: Vec<String>,
-    /// Client workers. Worker `w` talks to node `w mod n`; its processes are `w`, `w + concurrency`, and so on.
+    /// The number of client workers. With `n` nodes, worker `w` sends to node `w mod n`, and uses the process
+    /// IDs `w`, `w + concurrency`, and so on.
     pub concurrency: usize,
-    /// What everything was drawn from.
+    /// The seed of all random choices in the run.
     pub seed: u64,
-    /// The command that does the same again.
+    /// The command that replays the run.
     pub replay: String,
-    /// The flags of `host test` that shaped it.
+    /// The `host test` flags that configured the run.
     #[serde(default)]
     pub flags: String,
-    /// What else shaped the run, by the names of the command line.
+    /// The run's other settings, keyed by their command-line names.
     pub options: serde_json::Map<String, serde_json::Value>,
     /// When the load began, in nanoseconds on the run's clock; histories count from here.
     pub load_began_ns: u64,
@@ -52,7 +53,7 @@ pub struct About {
 }
 
 impl About {
-    /// From the beginning of the load to the end of the run, in nanoseconds.
+    /// The time from the start of the client load to the end of the run, in nanoseconds.
     pub fn load_ns(&self) -> u64 {
         self.ended_ns.saturating_sub(self.load_began_ns)
     }
@@ -65,25 +66,25 @@ impl About {
     }
 }
 
-/// A run, ready to be shown.
+/// All data that a report needs about one run.
 pub struct Recording {
-    /// `test.json`.
+    /// The run's configuration, as stored in `test.json`.
     pub about: About,
     /// The text of `results.json`.
     pub results: String,
-    /// What the clients saw.
+    /// The history of client operations.
     pub history: History,
-    /// What was sent.
+    /// The journal of network messages.
     pub messages: Journal,
-    /// Which messages belong to which operations.
+    /// The mapping from messages to client operations.
     pub exchanges: Exchanges,
-    /// What the nemesis did, in the order in which it began.
+    /// The injected faults, ordered by start time.
     pub faults: Vec<Span>,
-    /// What each node logged, in the cluster's order.
+    /// The log of each node, in the order of `about.nodes`.
     pub logs: Vec<Log>,
-    /// What nodes did and held, event by event; none if nobody looked.
+    /// The events that nodes handled, with their state changes. Empty unless the run captured node state.
     pub turns: Vec<Turn>,
-    /// How likely it was to go wrong, if somebody has asked.
+    /// The probability of the failure over time, if `host why` has measured it.
     pub why: Option<Why>,
 }
 
@@ -104,16 +105,16 @@ impl Recording {
         }
     }
 
-    /// The recording of a run whose files are in `folder`. Fails with what is missing or damaged, and where.
+    /// Reads the run stored in `folder`. The error names the file that is missing or damaged.
     pub fn read(folder: &Path) -> Result<Recording> {
         let about = read_json(folder, store::TEST)?;
-        let about: About = serde_json::from_str(&about).with_context(|| damaged(folder, store::TEST))?;
+        let about: About = serde_json::from_str(&about).with_context(|| read_error(folder, store::TEST))?;
         if about.concurrency == 0 || about.nodes.is_empty() {
             return Err(anyhow!("expected at least one client and one node"))
-                .context(damaged(folder, store::TEST));
+                .context(read_error(folder, store::TEST));
         }
         let results = read_json(folder, store::RESULTS)?;
-        let counted = Counted::of(&results).with_context(|| damaged(folder, store::RESULTS))?;
+        let counted = Counted::of(&results).with_context(|| read_error(folder, store::RESULTS))?;
         let (history, mut messages) = (read_history(folder)?, read_journal(folder)?);
         counted.compare(history.completed().count(), messages.len())?;
         let SpansFile { faults, exchanges, notes } = read_spans(folder, &history, &messages)?;
@@ -125,40 +126,42 @@ impl Recording {
         Ok(Recording { about, results, history, messages, exchanges, faults, logs, turns, why })
     }
 
-    /// The end of the load in nanoseconds, a moment after its beginning at least.
+    /// The end of the report's time axis, in nanoseconds since the load began. It is at least one
+    /// millisecond.
     pub fn end_ns(&self) -> u64 {
         self.about.load_ns().max(1_000_000)
     }
 }
 
-/// Runs of older versions have no such file, and are shown without it.
+/// Reads and validates `spans.json`. Returns empty spans for a run of an older version, which lacks this
+/// file.
 fn read_spans(folder: &Path, history: &History, messages: &Journal) -> Result<SpansFile<'static>> {
     let name = store::SPANS;
     if !store::file::find(&folder.join(name)).exists() {
         return Ok(SpansFile::default());
     }
     let spans: SpansFile =
-        serde_json::from_str(&read_json(folder, name)?).with_context(|| damaged(folder, name))?;
+        serde_json::from_str(&read_json(folder, name)?).with_context(|| read_error(folder, name))?;
     let is_invocation = |index: usize| history.outline(index).is_some_and(|op| op.is_request());
     for (message, operation) in spans.exchanges.iter() {
-        let is_there = (message as usize) < messages.len() && is_invocation(operation);
+        let is_valid = (message as usize) < messages.len() && is_invocation(operation);
         ensure!(
-            is_there,
+            is_valid,
             "{}: message {message} or operation {operation} does not exist",
-            damaged(folder, name)
+            read_error(folder, name)
         );
     }
     for message in spans.notes.iter().filter_map(|note| note.message) {
         ensure!(
             (message as usize) < messages.len(),
             "{}: message {message} does not exist",
-            damaged(folder, name)
+            read_error(folder, name)
         );
     }
     Ok(spans)
 }
 
-/// Runs that nobody has looked into have no such file.
+/// Reads and validates `turns.jsonl`, which exists only if the run captured node state.
 fn read_turns(folder: &Path, nodes: usize, messages: usize) -> Result<Vec<Turn>> {
     let path = folder.join(store::TURNS);
     if !store::file::find(&path).exists() {
@@ -175,40 +178,40 @@ fn read_turns(folder: &Path, nodes: usize, messages: usize) -> Result<Vec<Turn>>
             ensure!(is_cause_known && turn.messages().all(known), "the event refers to a message that is not in the journal");
             Ok(turn)
         });
-        turn.with_context(|| format!("{}, line {number}", damaged(folder, store::TURNS)))
+        turn.with_context(|| format!("{}, line {number}", read_error(folder, store::TURNS)))
     };
     (1..).zip(file.lines()).map(read).collect()
 }
 
-fn damaged(folder: &Path, name: &str) -> String {
+fn read_error(folder: &Path, name: &str) -> String {
     format!("cannot read {}", folder.join(name).display())
 }
 
 fn open_lines(folder: &Path, name: &str) -> Result<impl BufRead> {
-    let file = store::file::open(&folder.join(name)).with_context(|| damaged(folder, name))?;
+    let file = store::file::open(&folder.join(name)).with_context(|| read_error(folder, name))?;
     Ok(BufReader::new(decoded(file)))
 }
 
 fn read_json(folder: &Path, name: &str) -> Result<String> {
-    store::file::read_json(&folder.join(name)).with_context(|| damaged(folder, name))
+    store::file::read_json(&folder.join(name)).with_context(|| read_error(folder, name))
 }
 
 pub(super) fn read_log(folder: &Path, node: &str) -> Result<Log> {
     let name = &store::log_name(node);
-    let bytes = store::file::read(&folder.join(name)).with_context(|| damaged(folder, name))?;
-    // The page sorts the lines of all logs, however short they are.
+    let bytes = store::file::read(&folder.join(name)).with_context(|| read_error(folder, name))?;
+    // The report sorts the lines of all logs in memory, so even an empty line has a cost.
     let lines = bytes.iter().filter(|byte| **byte == b'\n').count();
-    memory::ensure_room(LOG_LINE_BYTES * lines + bytes.len()).with_context(|| damaged(folder, name))?;
-    // A native node's log may hold anything.
+    memory::ensure_room(LOG_LINE_BYTES * lines + bytes.len()).with_context(|| read_error(folder, name))?;
+    // A native node's log may contain invalid UTF-8.
     Ok(Log::Text(String::from_utf8_lossy(&bytes).into_owned()))
 }
 
 fn read_history(folder: &Path) -> Result<History> {
     let path = store::file::find(&folder.join(store::HISTORY));
-    let file = File::open(path).with_context(|| damaged(folder, store::HISTORY))?;
+    let file = File::open(path).with_context(|| read_error(folder, store::HISTORY))?;
     // A run that could not begin has no operations.
     let recorded = read_histories(file).next().unwrap_or(Ok(Recorded::default()));
-    Ok(recorded.with_context(|| damaged(folder, store::HISTORY))?.history)
+    Ok(recorded.with_context(|| read_error(folder, store::HISTORY))?.history)
 }
 
 /// A line of `journal.jsonl`.
@@ -235,11 +238,11 @@ fn read_journal(folder: &Path) -> Result<Journal> {
     let mut line = String::new();
     for number in 1.. {
         line.clear();
-        if lines.read_line(&mut line).with_context(|| damaged(folder, name))? == 0 {
+        if lines.read_line(&mut line).with_context(|| read_error(folder, name))? == 0 {
             break;
         }
         add_line(&mut messages, &line)
-            .with_context(|| format!("{}, line {number}", damaged(folder, name)))?;
+            .with_context(|| format!("{}, line {number}", read_error(folder, name)))?;
     }
     Ok(messages)
 }

@@ -16,7 +16,7 @@ pub fn remove_run(folder: &Path) -> io::Result<bool> {
         about.nodes.iter().try_for_each(|node| remove_file(&folder.join(store::log_name(node))))?;
         remove_if_empty(&logs)?;
     }
-    // `test.json` goes last, so that a failed removal can be repeated.
+    // Delete `test.json` last, so that a failed removal can be retried.
     let data = [
         page::NAME,
         why::NAME,

@@ -1,5 +1,5 @@
-//! Latency and rate over time: operations counted in windows. The SVG files draw one length of window, for the whole
-//! run; the page gets several lengths and draws the one that suits its zoom.
+//! Aggregates latency and throughput in time windows. The SVG plots use one window length. The HTML report
+//! gets several lengths, and chooses one by its zoom level.
 
 use glomers_checker::checker::quantiles::quantile;
 use glomers_checker::history::{History, Kind, Process};
@@ -8,13 +8,14 @@ use serde::{Serialize, Serializer};
 /// The quantiles of latency that are drawn.
 pub const QUANTILES: [f64; 4] = [0.5, 0.95, 0.99, 1.0];
 
-/// Operations in windows of one length. Windows are numbered from the beginning of the load.
+/// Operation statistics for time windows of one length. Windows are numbered from the start of the load.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Series {
     /// The length of a window.
     pub length_ns: u64,
-    /// The latencies, in nanoseconds, of the operations that began in a window and succeeded: their [`QUANTILES`].
+    /// Pairs of a window number and the latency [`QUANTILES`], in nanoseconds, of the successful operations
+    /// that began in that window.
     pub latencies: Vec<(u64, [u64; QUANTILES.len()])>,
     /// How many operations ended, by name and outcome.
     pub completions: Vec<Completions>,
@@ -25,10 +26,10 @@ pub struct Series {
 pub struct Completions {
     /// The operation's name.
     pub f: String,
-    /// The outcome.
+    /// The outcome of these operations: ok, fail or info.
     #[serde(serialize_with = "as_name")]
     pub outcome: Kind,
-    /// Their number in each window that has any.
+    /// Pairs of a window number and the number of completions in it. Empty windows are omitted.
     pub counts: Vec<(u64, usize)>,
 }
 
@@ -36,21 +37,21 @@ fn as_name<S: Serializer>(outcome: &Kind, serializer: S) -> Result<S::Ok, S::Err
     serializer.serialize_str(outcome.as_str())
 }
 
-/// Those windows of one length that are over, and the last one.
-struct Windows {
+/// Accumulates a [`Series`], one window at a time.
+struct SeriesBuilder {
     series: Series,
     /// The number of the last window, and the latencies in it.
     last: (u64, Vec<u64>),
 }
 
-impl Windows {
-    fn of(length_ns: u64) -> Windows {
+impl SeriesBuilder {
+    fn of(length_ns: u64) -> SeriesBuilder {
         let series = Series { length_ns, latencies: Vec::new(), completions: Vec::new() };
-        Windows { series, last: (0, Vec::new()) }
+        SeriesBuilder { series, last: (0, Vec::new()) }
     }
 
-    /// Counts an operation that began at a time and succeeded.
-    fn succeeded(&mut self, time_ns: u64, latency_ns: u64) {
+    /// Records the latency of a successful operation that began at `time_ns`.
+    fn add_latency(&mut self, time_ns: u64, latency_ns: u64) {
         let window = time_ns / self.series.length_ns;
         if window != self.last.0 {
             self.end_window();
@@ -69,17 +70,17 @@ impl Windows {
         latencies.clear();
     }
 
-    /// Counts an operation that ended at a time.
-    fn ended(&mut self, time_ns: u64, f: &str, outcome: Kind) {
+    /// Counts an operation that completed at `time_ns`.
+    fn add_completion(&mut self, time_ns: u64, f: &str, outcome: Kind) {
         let (window, all) = (time_ns / self.series.length_ns, &mut self.series.completions);
         let known = all.iter().position(|known| known.outcome == outcome && known.f == f);
-        let place = known.unwrap_or_else(|| {
+        let slot = known.unwrap_or_else(|| {
             all.push(Completions { f: f.to_owned(), outcome, counts: Vec::new() });
             all.len() - 1
         });
-        match all[place].counts.last_mut().filter(|(last, _)| *last == window) {
+        match all[slot].counts.last_mut().filter(|(last, _)| *last == window) {
             Some((_, count)) => *count += 1,
-            None => all[place].counts.push((window, 1)),
+            None => all[slot].counts.push((window, 1)),
         }
     }
 
@@ -91,48 +92,50 @@ impl Windows {
     }
 }
 
-/// Counts the operations of a history that ends at a time, in nanoseconds since the load began, in windows of these lengths.
-/// What is later than that, in a damaged file, counts as happening then; where its clock goes back, it stands still.
+/// Computes one series for each window length. `end_ns` is the end of the history, in nanoseconds since the
+/// load began. To tolerate damaged files, timestamps are clamped so that they never decrease or exceed
+/// `end_ns`.
 pub fn series(history: &History, end_ns: u64, lengths_ns: impl IntoIterator<Item = u64>) -> Vec<Series> {
-    let mut all: Vec<Windows> = lengths_ns.into_iter().map(Windows::of).collect();
+    let mut all: Vec<SeriesBuilder> = lengths_ns.into_iter().map(SeriesBuilder::of).collect();
     let mut now_ns = 0;
     for op in history.outlines().filter(|op| op.process != Process::Nemesis) {
         now_ns = op.time_ns.min(end_ns).max(now_ns);
         if op.kind != Kind::Invoke {
-            all.iter_mut().for_each(|windows| windows.ended(now_ns, op.f, op.kind));
+            all.iter_mut().for_each(|windows| windows.add_completion(now_ns, op.f, op.kind));
             continue;
         }
         let end = history.partner(op.index).and_then(|index| history.outline(index));
         if let Some(end) = end.filter(|end| end.kind == Kind::Ok) {
             let latency_ns = end.time_ns.saturating_sub(op.time_ns);
-            all.iter_mut().for_each(|windows| windows.succeeded(now_ns, latency_ns));
+            all.iter_mut().for_each(|windows| windows.add_latency(now_ns, latency_ns));
         }
     }
-    all.into_iter().map(Windows::end).collect()
+    all.into_iter().map(SeriesBuilder::end).collect()
 }
 
-/// The same in windows of several lengths, the shortest first. Still shorter ones, with a few operations each, would
-/// say less than the operations themselves.
+/// Computes a series for each zoom level of the report, shortest window first. Windows with only a few
+/// operations would give meaningless statistics, which limits the shortest length.
 pub fn at_any_zoom(history: &History, end_ns: u64) -> Vec<Series> {
-    const OPS_IN_SHORTEST: usize = 32;
-    /// The run has about that many of the shortest, however few operations there are.
-    const LEAST_WINDOWS: u64 = 240;
-    /// The run has fewer than that of the longest.
-    const IN_LONGEST: u64 = 16;
-    let most_windows = (history.completed().count() / OPS_IN_SHORTEST).max(LEAST_WINDOWS as usize) as u64;
+    const OPS_PER_FINEST_WINDOW: usize = 32;
+    /// The number of windows that the finest series may have even if the run has few operations.
+    const FINEST_WINDOWS: u64 = 240;
+    /// The coarsest series has fewer windows than this.
+    const COARSEST_WINDOWS: u64 = 16;
+    let most_windows =
+        (history.completed().count() / OPS_PER_FINEST_WINDOW).max(FINEST_WINDOWS as usize) as u64;
     let mut lengths: Vec<u64> = lengths().filter(|length_ns| end_ns / length_ns < most_windows).collect();
-    let longest = lengths.iter().position(|length_ns| end_ns / length_ns < IN_LONGEST);
+    let longest = lengths.iter().position(|length_ns| end_ns / length_ns < COARSEST_WINDOWS);
     lengths.truncate(longest.map_or(lengths.len(), |longest| longest + 1));
     series(history, end_ns, lengths)
 }
 
-/// The shortest round length of which at most `most_windows` cover a time.
+/// Returns the shortest round window length with which at most `most_windows` windows cover `end_ns`.
 pub fn length_for(end_ns: u64, most_windows: u64) -> u64 {
     let is_enough = |length_ns: &u64| length_ns.saturating_mul(most_windows) >= end_ns;
     lengths().find(is_enough).unwrap_or(u64::MAX)
 }
 
-/// 1, 2, 5, 10, 20, 50, … nanoseconds.
+/// The candidate window lengths: 1, 2, 5, 10, 20, 50, … nanoseconds.
 fn lengths() -> impl Iterator<Item = u64> {
     (0..19).flat_map(|power| [1, 2, 5].map(|step| step * 10u64.pow(power)))
 }
@@ -156,13 +159,14 @@ mod tests {
         let ms = 1_000_000;
         let series = &series(&history, 6 * ms, [2 * ms])[0];
         assert_eq!(series.latencies, [(0, [2 * ms; 4]), (1, [2 * ms; 4])]);
-        let told: Vec<_> = series.completions.iter().map(|it| (&*it.f, it.outcome, &it.counts[..])).collect();
+        let actual: Vec<_> =
+            series.completions.iter().map(|it| (&*it.f, it.outcome, &it.counts[..])).collect();
         let expected = [
             ("add", Kind::Ok, &[(2, 1)][..]),
             ("read", Kind::Fail, &[(2, 1)]),
             ("read", Kind::Ok, &[(1, 1)]),
         ];
-        assert_eq!(told, expected);
+        assert_eq!(actual, expected);
     }
 
     #[test]

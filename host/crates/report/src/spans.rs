@@ -1,5 +1,5 @@
-//! `spans.json`: how long each fault lasted, and which messages belong to which operation. The run loop knows it, and
-//! neither history nor journal say it.
+//! Defines `spans.json`, which stores the duration of each fault and the operation that each message belongs
+//! to. Neither the history nor the journal has this information.
 
 use std::borrow::Cow;
 use std::mem;
@@ -11,16 +11,17 @@ use glomers_simulator::nemesis::Span;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The faults and exchanges in the file.
+/// The contents of `spans.json`, without its notes.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Spans<'r> {
-    /// What the nemesis did, in the order in which it began.
+    /// The injected faults, ordered by start time.
     pub faults: Cow<'r, [Span]>,
-    /// The messages of operations.
+    /// The mapping from messages to client operations.
     pub exchanges: Exchanges,
 }
 
-/// The file with its notes, which the released [`Spans`] cannot hold.
+/// The full contents of `spans.json`. This is a separate type because adding `notes` to [`Spans`] would break
+/// the public API.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct SpansFile<'r> {
     pub faults: Cow<'r, [Span]>,
@@ -36,13 +37,13 @@ impl<'r> From<&'r Run> for SpansFile<'r> {
     }
 }
 
-/// Messages with the operations that they belong to, in order of the messages. An operation is given by the index of
-/// its invocation.
+/// Pairs of a message ID and the history index of the invocation that the message belongs to, sorted by
+/// message ID.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(try_from = "Steps")]
 pub struct Exchanges(pub Arc<Vec<(MessageId, u32)>>);
 
-/// As they are stored: from each pair to the next, since small numbers take little room.
+/// The stored form of [`Exchanges`]. Both lists are delta-encoded to keep the file small.
 #[derive(Deserialize)]
 struct Steps {
     messages: Vec<i64>,
@@ -56,7 +57,7 @@ impl<'r> From<&'r Run> for Spans<'r> {
 }
 
 impl Exchanges {
-    /// Each message with its operation.
+    /// Iterates over pairs of a message ID and the history index of its operation's invocation.
     pub fn iter(&self) -> impl Iterator<Item = (MessageId, usize)> {
         self.0.iter().map(|(message, operation)| (*message, *operation as usize))
     }
@@ -71,7 +72,7 @@ impl Serialize for Exchanges {
     }
 }
 
-/// One half of the pairs.
+/// Serializes either the messages or the operations of the pairs as a delta-encoded list.
 struct Column<'e>(&'e [(MessageId, u32)], fn((MessageId, u32)) -> u32);
 
 impl Serialize for Column<'_> {
@@ -91,7 +92,7 @@ impl TryFrom<Steps> for Exchanges {
         if steps.messages.len() != steps.operations.len() {
             return Err("`messages` and `operations` differ in length");
         }
-        let pairs = sums(steps.messages).zip(sums(steps.operations));
+        let pairs = prefix_sums(steps.messages).zip(prefix_sums(steps.operations));
         let pair = |(message, operation): (Option<i64>, Option<i64>)| {
             Some((MessageId::try_from(message?).ok()?, u32::try_from(operation?).ok()?))
         };
@@ -100,8 +101,8 @@ impl TryFrom<Steps> for Exchanges {
     }
 }
 
-/// The numbers that these steps lead to; `None` from the first overflow on.
-fn sums(steps: Vec<i64>) -> impl Iterator<Item = Option<i64>> {
+/// Decodes a delta-encoded list. Yields `None` from the first overflow onwards.
+fn prefix_sums(steps: Vec<i64>) -> impl Iterator<Item = Option<i64>> {
     let mut sum = Some(0i64);
     steps.into_iter().map(move |step| {
         sum = sum.and_then(|sum| sum.checked_add(step));
@@ -114,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read_and_takes_little_room() {
+    fn exchanges_round_trip_through_delta_encoding() {
         let exchanges = Exchanges(vec![(1_000_000, 7), (1_000_001, 9), (1_000_005, 7)].into());
         let text = serde_json::to_string(&exchanges).unwrap();
         assert_eq!(text, r#"{"messages":[1000000,1,4],"operations":[7,2,-2]}"#);

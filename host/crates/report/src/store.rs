@@ -1,4 +1,4 @@
-//! `store/<workload>/<time>/`: everything about a run, on disk (spec §14).
+//! Stores the files of each run in `store/<workload>/<time>/` (spec §14).
 
 pub mod edn;
 pub mod file;
@@ -18,25 +18,28 @@ use serde::Serialize;
 use self::file::Writer;
 use super::spans::SpansFile;
 
-/// What was tested. It is written after the other data, so a run without it is incomplete.
+/// The file with the run's configuration. It is written after the other data, so a run without it is
+/// incomplete.
 pub const TEST: &str = "test.json";
-/// The verdict.
+/// The file with the verdict and the checkers' results.
 pub const RESULTS: &str = "results.json";
-/// What the clients saw, one operation a line.
+/// The file with the history of client operations, one record per line.
 pub const HISTORY: &str = "history.jsonl";
-/// What was sent, one event of a message a line.
+/// The file with the message journal: one send, receipt or loss per line.
 pub const JOURNAL: &str = "journal.jsonl";
-/// What belongs together: `{"faults": […], "exchanges": {"messages": […], "operations": […]}}`. A fault has its
-/// `family`, `from` and `to` in nanoseconds since the load began, the `nodes` it hit, the `effect` that the history tells, as
-/// JSON, and `losses`: what it cost their disks, if it did. Exchanges are pairs of a message in the journal and the index of an operation's invocation, each
-/// number written as the difference from the one before. Runs of older versions lack this file.
+/// The file with fault intervals and the mapping from messages to operations. Runs of older versions lack it.
+///
+/// Its format is `{"faults": […], "exchanges": {"messages": […], "operations": […]}}`. A fault has a
+/// `family`, the times `from` and `to` in nanoseconds since the load began, the affected `nodes`, its
+/// `effect` from the history as JSON, and any `losses` of disk data. The two lists in `exchanges` pair
+/// message IDs with the indices of invocations, and are delta-encoded.
 pub const SPANS: &str = "spans.json";
 
-/// What nodes did and held, one event of a node a line; see [`Turn`](glomers_simulator::inspection::turns::Turn). Only runs that
-/// somebody has looked into have it.
+/// The file with node events and state changes, one [`Turn`](glomers_simulator::inspection::turns::Turn) per
+/// line. It exists only if the run captured node state.
 pub const TURNS: &str = "turns.jsonl";
 
-/// The run's decisions, for replay.
+/// The file with the scheduling decisions that are needed to replay the run.
 pub const SCHEDULE: &str = "schedule.json";
 
 /// The folder of the nodes' logs.
@@ -52,12 +55,13 @@ pub fn has_generated_name(folder: &Path) -> bool {
     attempt.parse::<u32>().is_ok() && jiff::civil::DateTime::strptime(FOLDER_FORMAT, time).is_ok()
 }
 
-/// Where a node's log is in the folder of a run.
+/// The path of a node's log, relative to the run's directory.
 pub fn log_name(node: &str) -> String {
     format!("{LOGS}/{}.log", file_name(node))
 }
 
-/// Makes a folder for a run, has it filled, and returns it. If that fails, there is no folder.
+/// Creates a directory for a run, calls `fill` to write its files, and returns its path. Removes the
+/// directory if `fill` fails.
 pub fn keep<E: From<io::Error>>(
     store: &Path,
     workload: &str,
@@ -67,10 +71,10 @@ pub fn keep<E: From<io::Error>>(
     fill(&folder).inspect_err(|_| drop(fs::remove_dir_all(&folder))).map(|()| folder)
 }
 
-/// Writes what happened in a run into its folder.
+/// Writes a run's data files into `folder`.
 ///
-/// `results.json`, `history.jsonl` (one operation a line), `journal.jsonl` (one event of a message a line),
-/// `spans.json`, `turns.jsonl`, `node-logs/<node>.log`; long ones [compressed](mod@file). Also the [`edn`] files.
+/// These are `results.json`, `history.jsonl`, `journal.jsonl`, `spans.json`, `turns.jsonl`,
+/// `node-logs/<node>.log` and the [`edn`] files. Large files are [compressed](mod@file).
 pub fn write(folder: &Path, nodes: &[String], run: &Run, results: &Results) -> io::Result<()> {
     write_serialized(folder, nodes, run, &serde_json::to_string_pretty(results)?)
 }
@@ -102,7 +106,8 @@ pub fn write_serialized(folder: &Path, nodes: &[String], run: &Run, results: &st
     Ok(())
 }
 
-/// Fails if a file holds more or less of some things than `results.json` counts.
+/// Fails if the number of records `found` in a file differs from the number `counted` in `results.json`.
+/// `things` names the records in the error.
 pub fn check_whole(file: &str, things: &str, counted: usize, found: usize) -> anyhow::Result<()> {
     ensure!(
         counted == found,
@@ -111,19 +116,20 @@ pub fn check_whole(file: &str, things: &str, counted: usize, found: usize) -> an
     Ok(())
 }
 
-/// Makes sure that runs can be kept in a store, before one takes long.
+/// Creates the store and checks that it is writable, so that a long run does not fail only when it is saved.
 pub fn prepare(store: &Path) -> io::Result<()> {
     create_ignored(store, "*")?;
     tempfile::tempfile_in(store).map(drop)
 }
 
-/// Points `latest` at the folder of a run whose files are all there, in the store and in the workload's folder.
+/// Points the `latest` links of the store and of the workload at a run. Call this after all of the run's
+/// files are written.
 pub fn make_latest(store: &Path, workload: &str, folder: &Path) -> io::Result<()> {
     link(&store.join("latest"), folder)?;
     link(&store.join(workload).join("latest"), folder)
 }
 
-/// A folder named for this moment, which nobody else has.
+/// Creates a directory named after the current time. Appends a number if that name is taken.
 fn create_folder(parent: &Path) -> io::Result<PathBuf> {
     parent.parent().map_or(Ok(()), |store| create_ignored(store, "*"))?;
     fs::create_dir_all(parent)?;
@@ -180,7 +186,8 @@ fn link(link: &Path, target: &Path) -> io::Result<()> {
     Ok(new.persist(link)?)
 }
 
-/// The same with a junction, which needs no special rights, in two steps. Where the file system has none there is no `latest`.
+/// Points a junction at a directory. Unlike a symbolic link, a junction needs no privileges, but its
+/// replacement is not atomic. Does nothing on a file system without junctions.
 #[cfg(windows)]
 fn link(link: &Path, target: &Path) -> io::Result<()> {
     let _ = fs::remove_dir(link);

@@ -1,5 +1,5 @@
-//! A short run as a story: who asked what, what was wrong with nodes and network, what came back, and why that cannot be.
-//! The report has none for a long run; a shrunk run always gets one.
+//! Describes a run as a timeline of client operations, faults and node failures. The report omits the
+//! timeline of a long run, but always shows that of a shrunk run.
 
 mod segments;
 mod server_log;
@@ -22,19 +22,20 @@ use super::sockets::Addressed;
 use super::sockets::answers::Answers;
 use crate::participants::is_client;
 
-/// Sentences that people read one after the other.
-const MAX_SENTENCES: usize = 30;
+/// The maximum number of events with which a run counts as short enough for a timeline.
+const MAX_SHORT_RUN_EVENTS: usize = 30;
 
-/// Late messages that are told.
+/// If more messages than this are delayed, the timeline lists none of the delays.
 const MAX_LATE: usize = 20;
 
-/// The sentences of a timeline. The end of a longer one is kept, because the anomaly shows there.
+/// The maximum number of events in a timeline. A longer timeline keeps its last events, because the anomaly
+/// appears there.
 const MAX_TIMELINE: usize = 100;
 
-/// Characters of a message that are shown.
+/// The maximum number of characters shown of a message body.
 const MAX_EXCERPT: usize = 120;
 
-/// The longest number that an excerpt shows in full.
+/// The maximum number of digits of a number that a message excerpt shows in full.
 const MAX_DIGITS: usize = 12;
 
 /// One line of a timeline.
@@ -44,13 +45,15 @@ const MAX_DIGITS: usize = 12;
 pub struct Event {
     /// Nanoseconds since the load began.
     pub time_ns: u64,
-    /// The line, which starts with the time. It contains no message body, but may quote the first line of a segment.
+    /// The line, which starts with the time. It contains no message body, but may quote the first line of a
+    /// segment.
     pub text: String,
     /// The index of the invocation, if the event is an operation.
     pub op: Option<usize>,
     /// The message, if the event is a message fault or concerns a connection.
     pub message: Option<MessageId>,
-    /// Whether the event only shows how servers and their connections reacted to the others. Its text is indented.
+    /// Whether the event is background information from a server's log or about a connection. Such events are
+    /// indented.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_context: bool,
 }
@@ -70,13 +73,13 @@ impl Event {
         Event { is_context: true, ..Event::new(time_ns, &format!("  {text}")) }
     }
 
-    /// An event in which `what` happens to a message.
-    fn of_message(recording: &Recording, message: MessageId, time_ns: u64, what: &str) -> Event {
+    /// Creates an event about a message. `outcome` completes the sentence, as in `is lost`.
+    fn of_message(recording: &Recording, message: MessageId, time_ns: u64, outcome: &str) -> Event {
         let messages = &recording.messages;
         let (kind, src, dest) = (messages.kind(message), messages.src(message), messages.dest(message));
         let text = match Addressed::of(messages, message) {
-            Some(segment) => segment.with_fate(what),
-            None => format!("`{kind}` from {src} to {dest} {what}"),
+            Some(segment) => segment.with_outcome(outcome),
+            None => format!("`{kind}` from {src} to {dest} {outcome}"),
         };
         Event { message: Some(message), ..Event::new(time_ns, &text) }
     }
@@ -85,11 +88,15 @@ impl Event {
 /// The timeline of a short run, one line for each event. Empty if it would be too long.
 pub fn of(recording: &Recording) -> Vec<String> {
     let load = recording.history.requests().filter(|op| !op.is_final).count();
-    if load + recording.faults.len() > MAX_SENTENCES {
+    if load + recording.faults.len() > MAX_SHORT_RUN_EVENTS {
         return Vec::new();
     }
     let events = main_events(recording);
-    if events.len() > MAX_SENTENCES { Vec::new() } else { lines(recording, with_context(recording, events)) }
+    if events.len() > MAX_SHORT_RUN_EVENTS {
+        Vec::new()
+    } else {
+        lines(recording, with_context(recording, events))
+    }
 }
 
 /// The timeline of a run of any length: its [`events`], with an excerpt of each message.
@@ -107,7 +114,8 @@ fn lines(recording: &Recording, events: Vec<Event>) -> Vec<String> {
     events.into_iter().map(line).collect()
 }
 
-/// What a message says besides its type and IDs, if anything. A binary payload is shown in its decoded form.
+/// Returns a message body without its type and IDs, or `None` if nothing else remains. A binary payload is
+/// decoded.
 fn content(body: &str) -> Option<String> {
     payload::content(body).or_else(|| {
         let mut members = Vec::new();
@@ -131,13 +139,14 @@ fn without_long_numbers(text: &str) -> String {
     pieces.map(piece).collect()
 }
 
-/// The operations and faults of a run, in order of time. If there are very many, the first event says how many are left out.
-/// A run with sockets also gets a few lines about its connections, and from its servers' logs.
+/// Returns a run's operations and faults in chronological order. If the list is truncated, its first event
+/// gives the number omitted. A run with sockets also gets connection incidents and selected server log lines.
 pub fn events(recording: &Recording) -> Vec<Event> {
     with_context(recording, main_events(recording))
 }
 
-/// Keeps the last of the [`main_events`], and adds the lines about connections and logs for their period.
+/// Truncates a long timeline to its last events, and adds connection incidents and server log lines from the
+/// same period.
 fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     let omitted = if events.len() > MAX_TIMELINE { events.len() - MAX_TIMELINE + 1 } else { 0 };
     events.drain(..omitted);
@@ -156,7 +165,8 @@ fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     events
 }
 
-/// The notes of a run in which faults damage files. They name the files, and the nodes that stopped because of them.
+/// Returns the simulator's notes about damaged files and the nodes that stopped because of them. Yields
+/// nothing unless a fault damaged files.
 #[doc(hidden)]
 pub fn damage_notes(recording: &Recording) -> impl Iterator<Item = &Note> {
     let is_damage =
@@ -172,10 +182,13 @@ pub(super) fn damage_events(recording: &Recording) -> Vec<Event> {
 
 /// The operations, faults and failures of a run, in order of time.
 fn main_events(recording: &Recording) -> Vec<Event> {
-    let faults = recording.faults.iter().filter_map(|fault| Some(Event::new(fault.from_ns, &told(fault)?)));
+    let faults =
+        recording.faults.iter().filter_map(|fault| Some(Event::new(fault.from_ns, &describe_fault(fault)?)));
     let answers = Answers::of(recording);
-    let operation =
-        |op: &Op| Event { op: Some(op.index), ..Event::new(op.time_ns, &asked(recording, &answers, op)) };
+    let operation = |op: &Op| Event {
+        op: Some(op.index),
+        ..Event::new(op.time_ns, &describe_operation(recording, &answers, op))
+    };
     let mut events: Vec<Event> =
         faults.chain(without_retries(recording).into_iter().map(operation)).collect();
     let results: serde_json::Value = serde_json::from_str(&recording.results).unwrap_or_default();
@@ -185,8 +198,10 @@ fn main_events(recording: &Recording) -> Vec<Event> {
         None => Event::new(note.time_ns, &note.text),
     }));
     let noted: BTreeSet<_> = events.iter().filter_map(|event| event.message).collect();
-    let oddities = oddities(recording, &blamed_messages(&results));
-    events.extend(oddities.into_iter().filter(|event| event.message.is_none_or(|id| !noted.contains(&id))));
+    let message_faults = message_faults(recording, &blamed_messages(&results));
+    events.extend(
+        message_faults.into_iter().filter(|event| event.message.is_none_or(|id| !noted.contains(&id))),
+    );
     events.extend(node_failures(&results));
     segments::collapse(recording, &mut events);
     events.sort_by_key(|event| event.time_ns);
@@ -206,7 +221,8 @@ fn healed_ns(results: &serde_json::Value) -> Option<u64> {
     liveness["healed"].as_u64()
 }
 
-/// Failed assertions, violated invariants and nodes that died by themselves. They often explain a client's wrong result.
+/// Returns events for failed assertions, violated invariants and crashes that no fault injected. These often
+/// explain a client's wrong result.
 fn node_failures(results: &serde_json::Value) -> Vec<Event> {
     let lists = [
         ("/assertions/broken", "assertion", "assertion failed"),
@@ -214,41 +230,41 @@ fn node_failures(results: &serde_json::Value) -> Vec<Event> {
         ("/nodes/crashes", "reason", "died"),
     ];
     let mut events = Vec::new();
-    for (list, field, what) in lists {
+    for (list, field, outcome) in lists {
         let entries = results.pointer(list).and_then(serde_json::Value::as_array).into_iter().flatten();
         for entry in entries.filter(|entry| entry["undecided"].is_null()) {
             let [node, subject] = ["node", field].map(|key| entry[key].as_str().unwrap_or_default());
             let details =
                 entry.get("details").filter(|_| field == "assertion").map(|details| format!(" ({details})"));
-            let text = format!("{node}: {what}: {subject}{}", details.unwrap_or_default());
+            let text = format!("{node}: {outcome}: {subject}{}", details.unwrap_or_default());
             events.push(Event::new(entry["time"].as_u64().unwrap_or_default(), &quote(&text)));
         }
     }
     events
 }
 
-/// The invocations, but of a final operation that a worker had to retry only the last attempt.
+/// Returns all invocations, except the earlier attempts of a final operation that was retried.
 fn without_retries(recording: &Recording) -> Vec<&Op> {
     let history = &recording.history;
-    let mut told: Vec<Option<&Op>> = Vec::new();
+    let mut kept: Vec<Option<&Op>> = Vec::new();
     let mut failed: BTreeMap<u64, usize> = BTreeMap::new();
     for op in history.invocations() {
         if let (Process::Client(process), true) = (op.process, op.is_final) {
             let worker = process % recording.about.concurrency as u64;
-            if let Some(place) = failed.remove(&worker) {
-                told[place].take_if(|earlier| earlier.f == op.f && earlier.value == op.value);
+            if let Some(slot) = failed.remove(&worker) {
+                kept[slot].take_if(|earlier| earlier.f == op.f && earlier.value == op.value);
             }
             if history.completion_of(op.index).is_none_or(|end| end.kind != Kind::Ok) {
-                failed.insert(worker, told.len());
+                failed.insert(worker, kept.len());
             }
         }
-        told.push(Some(op));
+        kept.push(Some(op));
     }
-    told.into_iter().flatten().collect()
+    kept.into_iter().flatten().collect()
 }
 
-/// An operation from its question to its answer.
-fn asked(recording: &Recording, answers: &Answers, op: &Op) -> String {
+/// Describes an operation: its node, request, result and completion time.
+fn describe_operation(recording: &Recording, answers: &Answers, op: &Op) -> String {
     let Process::Client(process) = op.process else { return String::new() };
     if op.f == "crash" {
         return format!("process {process} crashes, and a new client replaces it");
@@ -266,8 +282,9 @@ fn asked(recording: &Recording, answers: &Answers, op: &Op) -> String {
     format!("{node}: {} (operation {index}, process {process}{until}{server})", notation::operation(op, end))
 }
 
-/// What a fault does to which nodes, if it does anything by itself.
-fn told(fault: &Span) -> Option<String> {
+/// Describes a fault and the nodes that it affects. Returns `None` if the fault has no direct effect to
+/// report.
+fn describe_fault(fault: &Span) -> Option<String> {
     if fault.hits_nobody() {
         return None;
     }
@@ -282,7 +299,7 @@ fn told(fault: &Span) -> Option<String> {
     if let Some(row) = describe_named(&fault.family) {
         let losses =
             fault.losses.iter().map(|(node, loss)| format!("; the disk of {node} loses {loss}")).collect();
-        let (cut, effects) = (unheard(&fault.effect), effects(&fault.effect).unwrap_or_default());
+        let (cut, effects) = (describe_partition(&fault.effect), effects(&fault.effect).unwrap_or_default());
         return (row.timeline)(&Phrases { nodes, until, restart, losses, cut, effects });
     }
     Some(match fault.family.as_str() {
@@ -301,15 +318,15 @@ fn told(fault: &Span) -> Option<String> {
     })
 }
 
-/// Each victim with its effect, from a record such as `{"n1": "killed"}`.
+/// Parses a fault record such as `{"n1": "killed"}` into pairs of a node and the effect on it.
 fn effects(effect: &str) -> Option<Vec<(String, String)>> {
     let effect = Value::from_json(effect).ok()?;
     let text = |value: &Value| value.as_str().map(str::to_owned);
     effect.as_map()?.iter().map(|(node, effect)| text(node).zip(text(effect))).collect()
 }
 
-/// Who does not hear whom, from the record of a partition: `["isolated", {"n1": ["n2"]}]`.
-fn unheard(effect: &str) -> Option<String> {
+/// Describes the links that a partition blocks, given a record such as `["isolated", {"n1": ["n2"]}]`.
+fn describe_partition(effect: &str) -> Option<String> {
     let effect = Value::from_json(effect).ok()?;
     let by_receiver = effect.as_list()?.get(1)?.as_map()?;
     let pairs = by_receiver.iter().map(|(receiver, sources)| {
@@ -320,84 +337,88 @@ fn unheard(effect: &str) -> Option<String> {
     Some(pairs.collect::<Vec<_>>().join("; "))
 }
 
-/// Messages between servers that the network lost by itself, sent twice, or kept longer than most. Where every message takes a time
-/// of its own, none is late. A partition or a crash drops many messages, so only the `blamed` ones are listed.
-fn oddities(recording: &Recording, blamed: &BTreeSet<MessageId>) -> Vec<Event> {
+/// Returns events for the messages between servers that were lost at random, duplicated or unusually delayed.
+/// Delays are omitted if there are many, as with random latencies. A partition or a crash drops many
+/// messages, so only those in `blamed` are listed.
+fn message_faults(recording: &Recording, blamed: &BTreeSet<MessageId>) -> Vec<Event> {
     let messages = &recording.messages;
-    let mut letters: BTreeMap<MessageId, Letter> = BTreeMap::new();
+    let mut transits: BTreeMap<MessageId, Transit> = BTreeMap::new();
     for moment in messages.moments() {
         let (src, dest) = (messages.src(moment.message), messages.dest(moment.message));
         let Some(time_ns) = moment.time_ns.checked_sub(recording.about.load_began_ns) else { continue };
         if is_client(src) || is_client(dest) || [OPERATOR, NETWORK].contains(&src) {
             continue;
         }
-        match (moment.happening, letters.get_mut(&moment.message)) {
-            (Happening::Sent, _) => _ = letters.insert(moment.message, Letter::sent(time_ns)),
-            (Happening::Received, Some(letter)) => letter.received_ns.push(time_ns),
-            (Happening::Lost(reason), Some(letter)) => letter.drop_reason = Some(reason),
+        match (moment.happening, transits.get_mut(&moment.message)) {
+            (Happening::Sent, _) => _ = transits.insert(moment.message, Transit::sent(time_ns)),
+            (Happening::Received, Some(transit)) => transit.received_ns.push(time_ns),
+            (Happening::Lost(reason), Some(transit)) => transit.drop_reason = Some(reason),
             (_, None) => {}
         }
     }
-    // The timeline shows the pause, which explains every message that waited for its end.
-    let has_waited = |message: MessageId, letter: &Letter| {
+    // Omit messages that were delayed only because their receiver was paused. The timeline already shows the
+    // pause.
+    let has_waited = |message: MessageId, transit: &Transit| {
         let mut pauses = recording.faults.iter().filter(|fault| fault.family == Fault::Pause.as_str());
         pauses.any(|pause| {
-            pause.to_ns.is_some_and(|to_ns| letter.received_ns == [to_ns])
+            pause.to_ns.is_some_and(|to_ns| transit.received_ns == [to_ns])
                 && pause.nodes.iter().any(|node| node == messages.dest(message))
         })
     };
-    letters.retain(|message, letter| !has_waited(*message, letter));
-    // The latency of segments changes when the network turns calm, so none counts as late.
-    let is_disturbed = |letter: &Letter| letter.drop_reason.is_some() || letter.received_ns.len() > 1;
-    letters.retain(|message, letter| is_disturbed(letter) || Addressed::of(messages, *message).is_none());
+    transits.retain(|message, transit| !has_waited(*message, transit));
+    // The latency of socket segments changes when network faults end, so segments are never reported as
+    // delayed.
+    let is_disturbed = |transit: &Transit| transit.drop_reason.is_some() || transit.received_ns.len() > 1;
+    transits.retain(|message, transit| is_disturbed(transit) || Addressed::of(messages, *message).is_none());
     let end_ns = recording.about.load_ns();
-    let mut lengths: BTreeMap<u64, usize> = BTreeMap::new();
-    letters
+    let mut latencies: BTreeMap<u64, usize> = BTreeMap::new();
+    transits
         .values()
-        .filter_map(Letter::length_ns)
-        .for_each(|length| *lengths.entry(length).or_default() += 1);
-    let usual_ns = lengths.iter().max_by_key(|(_, count)| **count).map_or(0, |(length, _)| *length);
-    let is_late = |letter: &Letter| letter.is_late(usual_ns, end_ns);
-    let are_told = letters.values().filter(|letter| is_late(letter)).count() <= MAX_LATE;
-    let told = letters.iter().filter_map(|(message, letter)| {
-        let drop_reason = letter.drop_reason.map(|reason| &*messages.reasons()[reason as usize]);
-        let what = match &letter.received_ns[..] {
+        .filter_map(Transit::latency_ns)
+        .for_each(|latency| *latencies.entry(latency).or_default() += 1);
+    let usual_ns = latencies.iter().max_by_key(|(_, count)| **count).map_or(0, |(latency, _)| *latency);
+    let is_late = |transit: &Transit| transit.is_late(usual_ns, end_ns);
+    let lists_delays = transits.values().filter(|transit| is_late(transit)).count() <= MAX_LATE;
+    let events = transits.iter().filter_map(|(message, transit)| {
+        let drop_reason = transit.drop_reason.map(|reason| &*messages.reasons()[reason as usize]);
+        let outcome = match &transit.received_ns[..] {
             _ if drop_reason == Some(DropReason::Loss.as_str()) => "is lost".to_owned(),
             [] if let Some(reason) = drop_reason.filter(|_| blamed.contains(message)) => {
                 format!("is {}", journal::describe_drop(reason))
             }
             [_, again_ns, ..] => format!("arrives twice, the second time at {}", seconds(*again_ns)),
-            _ if !are_told || !is_late(letter) => return None,
+            _ if !lists_delays || !is_late(transit) => return None,
             [late_ns] => format!("is delayed until {}", seconds(*late_ns)),
             [] => "is still in flight at the end".to_owned(),
         };
-        Some(Event::of_message(recording, *message, letter.sent_ns, &what))
+        Some(Event::of_message(recording, *message, transit.sent_ns, &outcome))
     });
-    told.collect()
+    events.collect()
 }
 
-/// What became of a message, in nanoseconds since the load began.
-struct Letter {
+/// The delivery record of one message. Times are in nanoseconds since the load began.
+struct Transit {
     sent_ns: u64,
     received_ns: Vec<u64>,
-    /// Why it will not arrive, as a place in the journal's reasons.
+    /// The reason why the message was dropped, as an index into the journal's list of reasons.
     drop_reason: Option<u32>,
 }
 
-impl Letter {
-    fn sent(sent_ns: u64) -> Letter {
-        Letter { sent_ns, received_ns: Vec::new(), drop_reason: None }
+impl Transit {
+    fn sent(sent_ns: u64) -> Transit {
+        Transit { sent_ns, received_ns: Vec::new(), drop_reason: None }
     }
 
-    /// How long it travelled.
-    fn length_ns(&self) -> Option<u64> {
+    /// The time from sending the message to its first delivery, if it was delivered.
+    fn latency_ns(&self) -> Option<u64> {
         Some(self.received_ns.first()? - self.sent_ns)
     }
 
-    /// Whether it travelled longer than usual, be it that it arrived or that it was still on its way at the end.
+    /// Whether the message was in flight for longer than `usual_ns`. This includes a message that was still
+    /// in flight when the run ended.
     fn is_late(&self, usual_ns: u64, end_ns: u64) -> bool {
-        let on_its_way_ns = end_ns.saturating_sub(self.sent_ns);
-        self.drop_reason.is_none() && self.length_ns().unwrap_or(on_its_way_ns) > usual_ns
+        let in_flight_ns = end_ns.saturating_sub(self.sent_ns);
+        self.drop_reason.is_none() && self.latency_ns().unwrap_or(in_flight_ns) > usual_ns
     }
 }
 
@@ -415,29 +436,33 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_is_told_by_what_it_does() {
+    fn a_fault_is_described_by_its_effect() {
         let cut = span("partition", &["n1"], r#"["isolated",{"n1":["n2","n3"]}]"#);
-        assert_eq!(told(&cut).unwrap(), "partition until 2.000 s: n1 cannot receive from n2, n3");
+        assert_eq!(describe_fault(&cut).unwrap(), "partition until 2.000 s: n1 cannot receive from n2, n3");
         let dead = span("kill", &["n1", "n2"], "null");
-        assert_eq!(told(&dead).unwrap(), "crash of n1, n2, restart at 2.000 s");
+        assert_eq!(describe_fault(&dead).unwrap(), "crash of n1, n2, restart at 2.000 s");
         let at_once = |family| Span { to_ns: Some(1_500_000_000), ..span(family, &["n1"], "null") };
-        assert_eq!(told(&at_once("kill")).unwrap(), "crash of n1, immediate restart");
-        assert_eq!(told(&at_once("swap")).unwrap(), "swap of n1 to another plugin version");
+        assert_eq!(describe_fault(&at_once("kill")).unwrap(), "crash of n1, immediate restart");
+        assert_eq!(describe_fault(&at_once("swap")).unwrap(), "swap of n1 to another plugin version");
         for family in ["kill-process", "reset", "bit-flip", "truncate"] {
             assert!(
-                told(&span(family, &["n1"], "null")).is_some_and(|text| text.contains("of n1")),
+                describe_fault(&span(family, &["n1"], "null")).is_some_and(|text| text.contains("of n1")),
                 "{family}"
             );
         }
-        assert_eq!(told(&span("loss", &[], "0.3")), None, "the lost messages themselves are told");
+        assert_eq!(
+            describe_fault(&span("loss", &[], "0.3")),
+            None,
+            "the lost messages themselves are listed"
+        );
     }
 
     #[test]
-    fn a_crash_is_told_by_what_it_took_from_which_disk() {
-        let told_of = |loss: Loss| {
+    fn a_crash_lists_the_data_that_each_disk_lost() {
+        let describe_loss = |loss: Loss| {
             let losses = BTreeMap::from([("n1".to_owned(), loss)]);
-            let told = told(&Span { losses, ..span("kill", &["n1", "n2"], "null") }).unwrap();
-            told.split_once("restart at 2.000 s")
+            let text = describe_fault(&Span { losses, ..span("kill", &["n1", "n2"], "null") }).unwrap();
+            text.split_once("restart at 2.000 s")
                 .expect("the restart precedes the disk's losses")
                 .1
                 .to_owned()
@@ -445,13 +470,13 @@ mod tests {
         let keys = |count: usize| (0..count).map(|nth| format!("log/{nth}")).collect();
         let unsynced = Loss { writes: 2, keys: keys(1), torn: Some("log/2".to_owned()), unreadable: None };
         assert_eq!(
-            told_of(unsynced),
+            describe_loss(unsynced),
             "; the disk of n1 loses 2 unsynced writes (log/0), and the unsynced end of log/2"
         );
-        let many = told_of(Loss { writes: 9, keys: keys(6), ..Loss::default() });
+        let many = describe_loss(Loss { writes: 9, keys: keys(6), ..Loss::default() });
         assert!(many.ends_with("9 unsynced writes (log/0, log/1, log/2, log/3, log/4 and others)"));
-        let spoilt = told_of(Loss { unreadable: Some("log/1".to_owned()), ..Loss::default() });
-        assert_eq!(spoilt, "; the disk of n1 loses log/1, which is now unreadable");
+        let corrupted = describe_loss(Loss { unreadable: Some("log/1".to_owned()), ..Loss::default() });
+        assert_eq!(corrupted, "; the disk of n1 loses log/1, which is now unreadable");
     }
 
     #[test]
@@ -471,10 +496,10 @@ mod tests {
     #[test]
     fn a_message_that_has_not_arrived_by_the_end_is_late_too() {
         let (usual_ns, end_ns) = (10, 1_000);
-        let mut letter = Letter::sent(500);
-        assert!(letter.is_late(usual_ns, end_ns));
-        assert!(!Letter::sent(995).is_late(usual_ns, end_ns), "it may still arrive in time");
-        letter.drop_reason = Some(0);
-        assert!(!letter.is_late(usual_ns, end_ns), "the fault that swallowed it is told");
+        let mut transit = Transit::sent(500);
+        assert!(transit.is_late(usual_ns, end_ns));
+        assert!(!Transit::sent(995).is_late(usual_ns, end_ns), "it may still arrive in time");
+        transit.drop_reason = Some(0);
+        assert!(!transit.is_late(usual_ns, end_ns), "the fault that dropped it is listed");
     }
 }

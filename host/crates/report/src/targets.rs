@@ -11,9 +11,9 @@ pub struct Measurement {
     pub name: String,
     /// `None` if the run did not measure the metric.
     pub value: Option<f64>,
-    /// The value must be less than this.
+    /// The exclusive upper limit for the metric.
     pub below: f64,
-    /// Whether it is.
+    /// Whether the measured value is below the limit.
     #[serde(rename = "met?")]
     pub is_met: bool,
 }
@@ -25,7 +25,7 @@ impl Measurement {
     }
 }
 
-/// The text of `results.json`. It has the key `targets` only if there are any.
+/// Serializes `results.json`. The key `targets` is omitted if the run has no targets.
 pub fn results_json(
     results: &Results,
     verdict: Verdict,

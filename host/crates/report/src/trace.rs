@@ -1,8 +1,8 @@
-//! A run on the terminal: one line for each event, in order of time.
+//! Prints a run as a chronological trace, with one line per event.
 //!
-//! `  0.100  n1 -> n2  gossip  {"type":"gossip",…}` at the sender, `<-` at the receiver, `-x` where a message is lost,
-//! `!!` where a fault begins or ends. At a client, the operation precedes the message: `read key 0 → 1  {…}`.
-//! A segment is shown as a sentence in place of its body.
+//! A line looks like `0.100  n1 -> n2  gossip  {"type":"gossip",…}`. The symbol `->` marks a send, `<-` a
+//! receipt, `-x` a loss, and `!!` the start or end of a fault. A client's line shows the operation before the
+//! message, as in `read key 0 → 1  {…}`. A socket segment has a description instead of its body.
 
 use std::io::{self, Write};
 use std::iter;
@@ -19,28 +19,29 @@ use super::recording::Recording;
 use super::sockets::Addressed;
 use super::{payload, story};
 
-/// Which events are shown.
+/// The filters and the line width of a trace.
 #[derive(Clone, Debug, Default)]
 pub struct Shown {
-    /// None before this time, in seconds since the load began.
+    /// Hides events before this time, in seconds since the load began.
     pub from: Option<f64>,
-    /// None after this time, in seconds since the load began.
+    /// Hides events after this time, in seconds since the load began.
     pub to: Option<f64>,
-    /// Only what happens at or concerns these; all if empty.
+    /// Shows only messages from or to these nodes. An empty list shows all nodes.
     pub nodes: Vec<String>,
-    /// Only messages of these types; all if empty.
+    /// Shows only messages of these types. An empty list shows all types.
     pub types: Vec<String>,
-    /// No sending.
+    /// Hides the sending of messages.
     pub without_sends: bool,
-    /// No receipts and no losses.
+    /// Hides the receipt and the loss of messages.
     pub without_ends: bool,
-    /// Nothing the nemesis does.
+    /// Hides injected faults.
     pub without_faults: bool,
-    /// Characters a line may have; what is longer is cut.
+    /// The maximum line width in characters. Longer lines are truncated.
     pub width: Option<usize>,
 }
 
-/// Writes what is shown of a recording, with colours for `anstream` to keep or take out. Returns how many lines that were.
+/// Writes the events that pass the filters, and returns the number of lines. The output has ANSI colours,
+/// which `anstream` can strip.
 pub fn write(recording: &Recording, shown: &Shown, out: &mut impl Write) -> io::Result<usize> {
     let trace = Trace::new(recording, shown);
     let mut lines = 0;
@@ -69,7 +70,7 @@ struct Trace<'a> {
     type_width: usize,
 }
 
-/// What stands in a line.
+/// The fields of one line of the trace.
 struct Line<'a> {
     time_ns: i64,
     at: &'a str,
@@ -88,8 +89,8 @@ const fn coloured(colour: AnsiColor) -> Style {
 
 impl<'a> Trace<'a> {
     fn new(recording: &'a Recording, shown: &'a Shown) -> Trace<'a> {
-        let widest = |names: &[String], most: usize| {
-            names.iter().map(|name| name.chars().count().min(most)).max().unwrap_or_default()
+        let widest = |names: &[String], max_chars: usize| {
+            names.iter().map(|name| name.chars().count().min(max_chars)).max().unwrap_or_default()
         };
         let messages = &recording.messages;
         Trace {
@@ -105,10 +106,11 @@ impl<'a> Trace<'a> {
         clock(time_ns) - clock(self.recording.about.load_began_ns)
     }
 
-    fn is_in_time(&self, time_ns: i64) -> bool {
-        // The time that is told lies in the span as well as the true one.
-        let (seconds, told) = (time_ns as f64 / 1e9, time_ns.div_euclid(1_000_000) as f64 / 1e3);
-        self.shown.from.is_none_or(|from| seconds >= from) && self.shown.to.is_none_or(|to| told <= to)
+    fn is_in_time_range(&self, time_ns: i64) -> bool {
+        // Compare the upper bound with the printed time, which is rounded down, so that a bound copied from
+        // the trace includes its event.
+        let (seconds, printed) = (time_ns as f64 / 1e9, time_ns.div_euclid(1_000_000) as f64 / 1e3);
+        self.shown.from.is_none_or(|from| seconds >= from) && self.shown.to.is_none_or(|to| printed <= to)
     }
 
     fn line(&self, moment: &Moment, time_ns: i64) -> Option<Line<'a>> {
@@ -117,14 +119,14 @@ impl<'a> Trace<'a> {
         let (src, dest) = (name(messages.names(), message.src), name(messages.names(), message.dest));
         let kind = messages.kind(moment.message);
         let Shown { nodes, types, without_sends, without_ends, .. } = self.shown;
-        let (at, arrow, peer, is_left_out) = match moment.happening {
+        let (at, arrow, peer, is_hidden) = match moment.happening {
             Happening::Sent => (src, "->", dest, *without_sends),
             Happening::Received => (dest, "<-", src, *without_ends),
             Happening::Lost(_) => (src, "-x", dest, *without_ends),
         };
-        let is_of_node = nodes.is_empty() || nodes.iter().any(|node| node == src || node == dest);
-        let is_of_type = types.is_empty() || types.contains(&kind);
-        if is_left_out || !is_of_node || !is_of_type || !self.is_in_time(time_ns) {
+        let matches_node = nodes.is_empty() || nodes.iter().any(|node| node == src || node == dest);
+        let matches_type = types.is_empty() || types.contains(&kind);
+        if is_hidden || !matches_node || !matches_type || !self.is_in_time_range(time_ns) {
             return None;
         }
         let body = messages.body(moment.message);
@@ -142,9 +144,9 @@ impl<'a> Trace<'a> {
     /// The operation that a client starts with this message, or that this reply completes.
     fn operation(&self, moment: &Moment, is_at_client: bool) -> Option<String> {
         let Recording { history, exchanges, about, .. } = self.recording;
-        let place = is_at_client
+        let position = is_at_client
             .then(|| exchanges.0.binary_search_by_key(&moment.message, |(message, _)| *message))?;
-        let invocation = history.op(exchanges.0[place.ok()?].1 as usize)?;
+        let invocation = history.op(exchanges.0[position.ok()?].1 as usize)?;
         if moment.happening == Happening::Sent {
             return Some(notation::request(&invocation));
         }
@@ -169,7 +171,7 @@ impl<'a> Trace<'a> {
         }
     }
 
-    /// A line for each beginning and each end, in order of time.
+    /// Returns a line for the start and the end of each fault, in chronological order.
     fn faults(&self) -> Vec<Line<'a>> {
         let Shown { without_faults, nodes, types, .. } = self.shown;
         if *without_faults || !nodes.is_empty() || !types.is_empty() {
@@ -201,7 +203,7 @@ impl<'a> Trace<'a> {
         lines.extend(
             story::damage_notes(self.recording).map(|note| line(note.time_ns, "note", note.text.clone())),
         );
-        lines.retain(|line| self.is_in_time(line.time_ns));
+        lines.retain(|line| self.is_in_time_range(line.time_ns));
         lines.sort_by_key(|line| line.time_ns);
         lines
     }
@@ -209,7 +211,7 @@ impl<'a> Trace<'a> {
     fn write_line(&self, out: &mut impl Write, line: &Line<'_>) -> io::Result<()> {
         let Line { time_ns, at, arrow, peer, kind, text, style } = line;
         let [at, peer, kind] = [*at, *peer, kind].map(|text| excerpt(text, usize::MAX));
-        // In a JSON body, these two can only be white space.
+        // In a JSON body, a raw newline or tab can only be whitespace, so a space can replace it.
         let text = &printable(text).replace(['\n', '\t'], " ");
         let (names, types) = (self.name_width, self.type_width);
         let time = plain_seconds(*time_ns);
@@ -222,7 +224,7 @@ impl<'a> Trace<'a> {
             + kind.chars().count().max(types)
             + 2;
         let text = match self.shown.width {
-            Some(width) => cut(text, width.saturating_sub(used)),
+            Some(width) => truncate(text, width.saturating_sub(used)),
             None => text,
         };
         writeln!(
@@ -236,6 +238,6 @@ fn name(names: &[String], number: u32) -> &str {
     &names[number as usize]
 }
 
-fn cut(text: &str, most: usize) -> &str {
-    text.char_indices().nth(most).map_or(text, |(end, _)| &text[..end])
+fn truncate(text: &str, max_chars: usize) -> &str {
+    text.char_indices().nth(max_chars).map_or(text, |(end, _)| &text[..end])
 }

@@ -1,5 +1,6 @@
-//! What nodes did and held, as columns of the page's data. A turn that a message caused is told by the message's receipt,
-//! which is there already: its time, its node, and which message its first one is.
+//! Encodes turns as columns of the HTML report. A turn is one event that a node handled, with the resulting
+//! messages and state change. If a message caused the turn, its time, node and first outgoing message are not
+//! stored, because the report derives them from the message's receipt.
 
 use glomers_simulator::inspection::difference;
 use glomers_simulator::inspection::turns::{Cause, Turn};
@@ -9,29 +10,31 @@ use serde_json::Value;
 use super::packing::{Packed, Packing};
 use super::recording::Recording;
 
-/// Bytes of all changes and states together; what came later is left out.
+/// The maximum total size of state changes and snapshots in bytes. Later events are omitted.
 const MAX_STATES: usize = 64 << 20;
 
-/// A node's whole state is written again after so many bytes of changes, so that any state is found without a replay...
+/// The minimum number of bytes of changes between two snapshots of a node's state. Snapshots let the report
+/// show any state without replaying the whole run.
 const MIN_CHANGES: usize = 2 << 10;
 
-/// ...and not before its changes are so many times as long as the state was.
+/// A new snapshot is written only once the changes since the previous snapshot are this many times its size.
 const CHANGES_PER_STATE: usize = 4;
 
-/// The kinds of turns in the column `turn-what`; those of other causes follow, for each node.
+/// The codes in the column `turn-what`. Codes from `OTHERS` upwards combine a node's index with one of
+/// `CAUSES` causes other than a message.
 const RECEIPT: u64 = 0;
 const RECEIPT_WITHOUT_TURN: u64 = 1;
 const OTHERS: u64 = 2;
 const CAUSES: u64 = 5;
 
-/// The turns, and how many of them are left out.
+/// Encodes the node events. Returns the columns and the number of events omitted because of the size limit.
 pub(super) fn add(recording: &Recording) -> (Packed, usize) {
     let mut receipts = Receipts::default();
     if !recording.turns.is_empty() {
         receipts = Receipts::of(&recording.messages, &recording.about.nodes);
     }
     let mut states = States::new(recording.about.nodes.len());
-    let [mut what, mut gap, mut first, mut sent, mut synced] = std::array::from_fn(|_| Packing::default());
+    let [mut kinds, mut gap, mut first, mut sent, mut synced] = std::array::from_fn(|_| Packing::default());
     let (mut now_ns, mut end) = (0, 0);
     let mut omitted = 0;
     for turn in &recording.turns {
@@ -40,13 +43,13 @@ pub(super) fn add(recording: &Recording) -> (Packed, usize) {
             continue;
         }
         if let Cause::Message(message) = turn.cause {
-            // Only files that somebody has changed tell of messages that no node received.
+            // The receipt can be missing only if the stored files were edited.
             let Some((skipped, receipt)) = receipts.find(message) else { continue };
-            (0..skipped).for_each(|_| what.push(RECEIPT_WITHOUT_TURN));
-            what.push(RECEIPT);
+            (0..skipped).for_each(|_| kinds.push(RECEIPT_WITHOUT_TURN));
+            kinds.push(RECEIPT);
             (now_ns, end) = (receipt.time_ns, receipt.sent);
         } else {
-            what.push(OTHERS + CAUSES * turn.node as u64 + number(turn.cause));
+            kinds.push(OTHERS + CAUSES * turn.node as u64 + cause_code(turn.cause));
             gap.push(turn.time_ns.saturating_sub(now_ns));
             first.push(u64::from(turn.sent[0].saturating_sub(end)));
             if let Cause::Sync(message) = turn.cause {
@@ -57,10 +60,10 @@ pub(super) fn add(recording: &Recording) -> (Packed, usize) {
         let count = turn.messages().len() as u32;
         end += count;
         sent.push(2 * u64::from(count) + u64::from(turn.change.is_some()));
-        states.note(turn);
+        states.record(turn);
     }
     let columns = vec![
-        ("turn-what", what.end()),
+        ("turn-what", kinds.end()),
         ("turn-gap", gap.end()),
         ("turn-first", first.end()),
         ("turn-sent", sent.end()),
@@ -68,13 +71,13 @@ pub(super) fn add(recording: &Recording) -> (Packed, usize) {
         ("change-length", states.lengths.end()),
         ("changes", states.changes.end()),
         ("state-step", states.steps.end()),
-        ("state-length", states.whole_lengths.end()),
-        ("states", states.wholes.end()),
+        ("state-length", states.snapshot_lengths.end()),
+        ("states", states.snapshots.end()),
     ];
     (columns, omitted)
 }
 
-fn number(cause: Cause) -> u64 {
+fn cause_code(cause: Cause) -> u64 {
     match cause {
         Cause::Start | Cause::Message(_) => 0,
         Cause::Timer => 1,
@@ -88,11 +91,11 @@ fn number(cause: Cause) -> u64 {
 struct Receipt {
     message: u32,
     time_ns: u64,
-    /// How many messages there were by then.
+    /// The number of messages sent in the run before this receipt.
     sent: u32,
 }
 
-/// All of them in order; those before `next` are done with.
+/// All message receipts at nodes, in journal order. Those before `next` have been consumed.
 #[derive(Default)]
 struct Receipts {
     all: Vec<Receipt>,
@@ -115,7 +118,7 @@ impl Receipts {
         Receipts { all, next: 0 }
     }
 
-    /// The next receipt of a message, and how many lie before it.
+    /// Advances to the next receipt of `message`. Returns the number of receipts skipped, and the receipt.
     fn find(&mut self, message: u32) -> Option<(usize, &Receipt)> {
         let from = self.next;
         let skipped = self.all[from..].iter().position(|receipt| receipt.message == message)?;
@@ -124,26 +127,26 @@ impl Receipts {
     }
 }
 
-/// How states changed, and now and then the whole of one.
+/// Encodes node states as a sequence of changes with occasional full snapshots.
 struct States {
     lengths: Packing,
     changes: Packing,
-    /// The changes after which there is a whole state, each as the step from the one before.
+    /// For each snapshot, the number of changes since the previous snapshot.
     steps: Packing,
-    whole_lengths: Packing,
-    wholes: Packing,
-    nodes: Vec<Shown>,
+    snapshot_lengths: Packing,
+    snapshots: Packing,
+    nodes: Vec<NodeState>,
     count: u64,
     last: u64,
 }
 
-/// What a node shows.
+/// The current state of one node, and the sizes that decide when its next snapshot is due.
 #[derive(Clone, Default)]
-struct Shown {
+struct NodeState {
     state: Option<Value>,
-    /// Bytes of changes since its state was last written whole.
-    since: usize,
-    /// How long it was then.
+    /// The size in bytes of the changes since the node's last snapshot.
+    changed_bytes: usize,
+    /// The size in bytes of the node's last snapshot.
     length: usize,
 }
 
@@ -153,41 +156,41 @@ impl States {
             lengths: Packing::default(),
             changes: Packing::default(),
             steps: Packing::default(),
-            whole_lengths: Packing::default(),
-            wholes: Packing::default(),
-            nodes: vec![Shown::default(); nodes],
+            snapshot_lengths: Packing::default(),
+            snapshots: Packing::default(),
+            nodes: vec![NodeState::default(); nodes],
             count: 0,
             last: 0,
         }
     }
 
     fn len(&self) -> usize {
-        self.changes.len() + self.wholes.len()
+        self.changes.len() + self.snapshots.len()
     }
 
-    fn note(&mut self, turn: &Turn) {
+    fn record(&mut self, turn: &Turn) {
         let Some(change) = &turn.change else { return };
         let start = self.changes.len();
-        serde_json::to_writer(&mut self.changes, change).expect("memory takes everything");
+        serde_json::to_writer(&mut self.changes, change).expect("writing to memory cannot fail");
         let length = self.changes.len() - start;
         self.lengths.push(length as u64);
         self.count += 1;
         let node = &mut self.nodes[turn.node];
         difference::apply(&mut node.state, change);
         if change.as_array().is_some_and(|parts| parts.len() < 2) {
-            // Such a change is a whole state.
-            (node.since, node.length) = (0, length);
+            // This change replaces the whole state, so it serves as a snapshot.
+            (node.changed_bytes, node.length) = (0, length);
             return;
         }
-        node.since += length;
+        node.changed_bytes += length;
         let Some(state) = &node.state else { return };
-        if node.since < MIN_CHANGES.max(CHANGES_PER_STATE * node.length) {
+        if node.changed_bytes < MIN_CHANGES.max(CHANGES_PER_STATE * node.length) {
             return;
         }
-        let start = self.wholes.len();
-        serde_json::to_writer(&mut self.wholes, state).expect("memory takes everything");
-        (node.since, node.length) = (0, self.wholes.len() - start);
-        self.whole_lengths.push(node.length as u64);
+        let start = self.snapshots.len();
+        serde_json::to_writer(&mut self.snapshots, state).expect("writing to memory cannot fail");
+        (node.changed_bytes, node.length) = (0, self.snapshots.len() - start);
+        self.snapshot_lengths.push(node.length as u64);
         self.steps.push(self.count - self.last);
         self.last = self.count;
     }

@@ -1,4 +1,4 @@
-//! The verdict on the terminal: what was checked, what was found, the figures people compare, and how to replay it.
+//! Formats a run's verdict for the terminal, with its findings, statistics and replay command.
 
 use glomers_checker::checker::stats::StatsResult;
 use glomers_checker::checker::verdict::Finding;
@@ -9,7 +9,7 @@ use glomers_simulator::results::{Results, Verdict};
 
 use super::findings::{Groups, counted, line};
 
-/// What is known about a run besides its results.
+/// The details of a run that its verdict shows in addition to the results.
 pub struct Occasion<'a> {
     /// The workload's name.
     pub workload: &'a str,
@@ -17,21 +17,22 @@ pub struct Occasion<'a> {
     pub nodes: usize,
     /// Length of the run on its own clock, in seconds.
     pub seconds: f64,
-    /// How long it took, in seconds.
+    /// The wall-clock duration of the run, in seconds.
     pub wall_seconds: f64,
-    /// Whether its clock is the real one.
+    /// Whether the run used real time rather than simulated time.
     pub is_real_time: bool,
-    /// How many operations `--rate` asks for, if it does.
+    /// The number of operations expected from `--rate`, if a rate applies.
     pub wanted: Option<f64>,
     /// How long a message takes between servers on average, in milliseconds.
     pub latency_ms: u64,
-    /// What nodes complained of in their logs, if that may explain something.
+    /// A summary of problems in the nodes' logs, if they may explain the result.
     pub complaint: Option<String>,
-    /// The command that replays it.
+    /// The command that replays the run.
     pub replay: &'a str,
 }
 
-/// Maelstrom's last words, unless a valid verdict says little: `doubt` is why.
+/// Returns the closing line that Maelstrom prints for a verdict. If `doubt` gives a reason why a valid run
+/// proves little, the line states that reason instead.
 pub fn last_words(valid: Valid, doubt: Option<&str>) -> String {
     match (valid, doubt) {
         (Valid::True, Some(doubt)) => format!("No anomalies found, but {doubt}. ಠ~ಠ"),
@@ -41,7 +42,7 @@ pub fn last_words(valid: Valid, doubt: Option<&str>) -> String {
     }
 }
 
-/// The verdict in a word.
+/// Returns the verdict as a single word.
 pub fn word(valid: Valid) -> &'static str {
     match valid {
         Valid::True => "valid",
@@ -50,7 +51,8 @@ pub fn word(valid: Valid) -> &'static str {
     }
 }
 
-/// The verdict as a heading shows it. That of a scenario also says what its checkers found.
+/// Formats a verdict for a heading. For a scenario, it gives the checkers' result and whether that result was
+/// expected.
 pub fn heading(verdict: Verdict, valid: Valid) -> String {
     match verdict {
         Verdict::Expected => format!("{}, as expected", word(valid)),
@@ -60,12 +62,13 @@ pub fn heading(verdict: Verdict, valid: Valid) -> String {
     }
 }
 
-/// The verdict without the operations of its findings. [`describe`] lists them.
+/// Formats the verdict like [`describe`], but does not list the operations involved in each finding.
 pub fn tell(occasion: &Occasion<'_>, results: &Results) -> String {
     describe(occasion, results, None)
 }
 
-/// The verdict: the violated properties with their evidence, then the statistics and the command that replays the run.
+/// The verdict: the violated properties with their evidence, then the statistics and the command that replays
+/// the run.
 pub fn describe(occasion: &Occasion<'_>, results: &Results, history: Option<&History>) -> String {
     describe_as(Verdict::of(results), occasion, results, history)
 }
@@ -90,8 +93,8 @@ pub fn describe_as(
     } = occasion;
     let mut text = title_and_findings(verdict, (workload, *nodes), results, history);
     let mut lines = Vec::from_iter(complaint.clone());
-    let lateness = lateness(*latency_ms).filter(|_| results.valid != Valid::True && *nodes > 1);
-    lines.extend(lateness.map(|lateness| format!("note: {lateness}")));
+    let latency_note = latency_note(*latency_ms).filter(|_| results.valid != Valid::True && *nodes > 1);
+    lines.extend(latency_note.map(|latency_note| format!("note: {latency_note}")));
     lines.push(match is_real_time {
         true => format!("ran for {seconds:.1} s"),
         false => format!("simulated {seconds:.1} s in {wall_seconds:.2} s"),
@@ -109,7 +112,7 @@ pub fn describe_as(
     text + &format!("  replay: {}\n", excerpt(replay, usize::MAX))
 }
 
-/// The first line of a verdict on a workload and a number of nodes, followed by its findings.
+/// Formats a heading with the workload, the node count and the verdict, followed by the findings.
 pub fn title_and_findings(
     verdict: Verdict,
     (workload, nodes): (&str, usize),
@@ -128,8 +131,8 @@ pub fn title_and_findings(
     text + &groups.describe(history)
 }
 
-/// Why nodes that are right may fail where messages take so long, if they may.
-fn lateness(latency_ms: u64) -> Option<&'static str> {
+/// Returns a note if the network latency is so high that even correct nodes may fail the test.
+fn latency_note(latency_ms: u64) -> Option<&'static str> {
     match latency_ms {
         0..500 => None,
         500..10_000 => Some(
@@ -143,7 +146,7 @@ fn lateness(latency_ms: u64) -> Option<&'static str> {
     }
 }
 
-/// What was found: the first of each kind in each group, a line each with its details below.
+/// Formats the first finding of each kind in each group, as a headline followed by its details.
 pub fn findings(
     violations: &[Finding],
     errors: &[Finding],
@@ -166,7 +169,8 @@ pub fn operation_counts(stats: &StatsResult) -> String {
     )
 }
 
-/// The figures people compare.
+/// Formats the run's main statistics, one per line: operation counts, latencies, messages per operation and
+/// swaps.
 pub fn figures(results: &Results) -> Vec<String> {
     let crashes = match results.stats.staged_count {
         0 => String::new(),

@@ -1,4 +1,5 @@
-//! `why.json`: how likely a run was to go wrong, moment by moment. `host why` measures it; the report draws it.
+//! Defines `why.json`, which records how the probability of a failure changed during a run. `host why`
+//! measures it, and the HTML report plots it.
 
 use std::fs;
 use std::path::Path;
@@ -6,63 +7,64 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
-/// The file in the folder of a run.
+/// The name of the file in a run's directory.
 pub const NAME: &str = "why.json";
 
-/// How often a run goes wrong in the same way if it is the same up to a moment and drawn anew from there on. Times are in
-/// nanoseconds since the load began.
+/// The probability of a run's failure over time. It is estimated from continuations, which replay the run up
+/// to some time and then make new random choices. Times are in nanoseconds since the load began.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Why {
-    /// What went wrong, as in `expect` of a schedule.
+    /// The failure, in the notation of a schedule's `expect` field.
     pub problem: String,
-    /// When that shows in the run.
+    /// The time at which the failure appears in the original run.
     pub shown_ns: u64,
-    /// How long the load of the futures lasted.
+    /// The time at which the client load ends in each continuation.
     pub until_ns: u64,
-    /// How many futures there were.
+    /// The total number of continuations that were run.
     pub futures: usize,
-    /// Whether nothing was left to be found out when the search ended.
+    /// Whether the analysis finished rather than being stopped early.
     pub complete: bool,
-    /// The moments from which futures began, in order of time. The first is the beginning of the load.
+    /// The sampled times in chronological order. The first is the start of the load.
     pub points: Vec<Point>,
-    /// Where the probability changes at once, in order of time.
+    /// The abrupt changes in the failure probability, in chronological order.
     pub jumps: Vec<Jump>,
 }
 
-/// The futures of one moment.
+/// The results of the continuations that branch from the run at one time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Point {
-    /// The moment: everything that happened until then is the same.
+    /// The branch time. Up to this time, each continuation is identical to the original run.
     pub time_ns: u64,
-    /// How many there were.
+    /// The number of continuations that branch at this time.
     pub futures: usize,
-    /// How many went wrong.
+    /// The number of continuations that reproduced the failure.
     pub wrong: usize,
-    /// The probability, from all futures of the stretch around the moment in which it does not change as far as is known.
+    /// The estimated failure probability. It pools all continuations from the surrounding interval in which
+    /// no change was detected.
     pub share: f64,
-    /// Between these it lies, with a confidence of 95 %.
+    /// The 95% confidence interval of the failure probability.
     pub between: [f64; 2],
 }
 
-/// What happened at one moment and changed the probability at once.
+/// An abrupt change in the failure probability, and the events at which it occurs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Jump {
-    /// The moment.
+    /// The time of the change.
     pub time_ns: u64,
-    /// The last moment before it from which futures began. More than one event may lie between if the search was ended
-    /// early.
+    /// The last sampled time before the change. If the analysis stopped early, several events may lie between
+    /// this time and `time_ns`.
     pub after_ns: u64,
-    /// The probability before and after.
+    /// The failure probability before and after the change.
     pub shares: [f64; 2],
-    /// The events of nodes that lie there, by their places in `turns.jsonl`: from the first up to the second, without that.
+    /// The node events at which the change occurs, as a half-open range of indices into `turns.jsonl`.
     pub turns: [usize; 2],
 }
 
 impl Why {
-    /// Reads the file in the folder of a run, if there is one.
+    /// Reads `why.json` from a run's directory. Returns `None` if the file does not exist.
     pub fn read(folder: &Path) -> Result<Option<Why>> {
         let path = folder.join(NAME);
         if !path.exists() {
@@ -72,7 +74,7 @@ impl Why {
         read().map(Some).with_context(|| format!("cannot read {}", path.display()))
     }
 
-    /// Writes the file into the folder of a run.
+    /// Writes `why.json` into a run's directory.
     pub fn write(&self, folder: &Path) -> Result<()> {
         let path = folder.join(NAME);
         let text = serde_json::to_string_pretty(self)? + "\n";

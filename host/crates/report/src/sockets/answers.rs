@@ -1,5 +1,6 @@
-//! Finds the server that answered an operation. A client program may follow redirects or choose another node, and says nothing
-//! about it, so this goes by the last data that its machine received before it replied. An ambiguous case gets no name.
+//! Infers which server answered each operation. A client program may follow redirects or choose another node
+//! without reporting it, so this module uses the sender of the last data that the client received before it
+//! replied. Ambiguous operations are not attributed to any server.
 
 use std::collections::BTreeMap;
 
@@ -21,8 +22,8 @@ pub struct Answers(FxHashMap<usize, u32>);
 struct Client {
     /// The open requests, by their sender.
     open: BTreeMap<u32, Request>,
-    /// For each server, the position among all moments and the time of its latest data.
-    heard: BTreeMap<u32, (usize, u64)>,
+    /// For each server, the journal position and the time of the latest data received from it.
+    last_received: BTreeMap<u32, (usize, u64)>,
 }
 
 struct Request {
@@ -40,7 +41,7 @@ impl Answers {
         let replies = replies(messages, &about.nodes);
         let answer = |(message, operation): (MessageId, usize)| {
             let (server, sent_ns) = *replies.get(&message)?;
-            // A reply after the timeout is not the operation's.
+            // Ignore a reply that was sent after the operation timed out.
             let end = history.outline(history.partner(operation)?)?;
             (sent_ns <= about.load_began_ns.saturating_add(end.time_ns)).then_some((operation, server))
         };
@@ -53,7 +54,8 @@ impl Answers {
     }
 }
 
-/// For each reply of a client program whose origin is clear, the server and the time of the reply.
+/// Maps each reply of a client program to the server that supplied the answer and the time of the reply.
+/// Ambiguous replies are omitted.
 pub(super) fn replies(journal: &Journal, nodes: &[String]) -> FxHashMap<MessageId, (u32, u64)> {
     let node_named = |name: &str| nodes.iter().position(|node| node == name);
     let as_node: Vec<_> = journal.names().iter().map(|name| node_named(name)).collect();
@@ -64,10 +66,11 @@ pub(super) fn replies(journal: &Journal, nodes: &[String]) -> FxHashMap<MessageI
     for (position, Moment { time_ns, happening, message }) in journal.moments().enumerate() {
         let ends = journal.message(message);
         let (src, dest) = (ends.src as usize, ends.dest as usize);
-        // The journal addresses a workload's request to the node, but the node's client program answers it.
+        // The journal lists a node as the receiver of a workload request, although the client program
+        // attached to that node handles it.
         match (happening, as_node[src], as_node[dest], as_client[dest]) {
             (Happening::Received, Some(_), _, Some(client)) if has_payload(message) => {
-                clients[client].heard.insert(ends.src, (position, time_ns));
+                clients[client].last_received.insert(ends.src, (position, time_ns));
             }
             (Happening::Received, None, Some(node), _) if as_client[src].is_none() => {
                 clients[node].begin(ends.src, position);
@@ -95,8 +98,8 @@ impl Client {
         let is_recent = |(position, time_ns): (usize, u64)| {
             position > request.position && now_ns.saturating_sub(time_ns) <= MAX_DELAY_NS
         };
-        let recent = || self.heard.iter().filter(|(_, heard)| is_recent(**heard));
-        let (server, (_, time_ns)) = recent().max_by_key(|(_, heard)| **heard)?;
+        let recent = || self.last_received.iter().filter(|(_, last_received)| is_recent(**last_received));
+        let (server, (_, time_ns)) = recent().max_by_key(|(_, last_received)| **last_received)?;
         (request.is_alone || *time_ns == now_ns || recent().count() == 1).then_some(*server)
     }
 }

@@ -1,4 +1,5 @@
-//! The page's data about segments, which `connections.js` reads. A segment's body in the page is the text of its payload.
+//! Encodes socket segments for the report's `connections.js`. The report shows the text of a segment's
+//! payload as its message body.
 
 use glomers_protocol::segment::Segment;
 use glomers_simulator::journal::MessageId;
@@ -7,16 +8,17 @@ use super::connections::Connections;
 use super::leading_text;
 use crate::packing::{Packed, Packing};
 
-/// The bytes of text that all segments share.
-const ALL_TEXT: usize = 4 << 20;
+/// The total budget for payload text in bytes, which is divided equally among the segments.
+const TEXT_BUDGET: usize = 4 << 20;
 
-/// The limits of one segment's share. The smaller one is enough for a label.
+/// The lower and upper limits on the text kept for one segment, in bytes. The lower limit suffices for a
+/// label.
 const MIN_TEXT: usize = 64;
 const MAX_TEXT: usize = 1 << 10;
 
 pub struct SegmentColumns<'c> {
     connections: &'c Connections,
-    /// For each message, 0 or the number of its connection, from 1.
+    /// For each message, the 1-based number of its connection, or 0 if it is not a socket segment.
     connection: Packing,
     /// For each segment, the size of its payload.
     size: Packing,
@@ -36,7 +38,7 @@ impl SegmentColumns<'_> {
         self.connection.push(index.map_or(0, |index| index as u64 + 1));
         let segment = Segment::parse(body)?;
         self.size.push(segment.bytes.len() as u64);
-        let share = (ALL_TEXT / self.connections.segment_count()).clamp(MIN_TEXT, MAX_TEXT);
+        let share = (TEXT_BUDGET / self.connections.segment_count()).clamp(MIN_TEXT, MAX_TEXT);
         let text = leading_text(&segment);
         Some(text[..text.floor_char_boundary(share)].to_owned())
     }

@@ -1,15 +1,15 @@
-//! Groups the segments of a journal by connection, and finds out how each connection fared. The datagrams between two ports count
-//! as one connection.
+//! Groups the socket segments of a journal by connection, and tracks each connection's stalls,
+//! retransmissions and end. The datagrams between two ports count as one connection.
 
 use glomers_protocol::segment::{Kind, Segment};
 use glomers_simulator::journal::{Happening, Journal, Message, MessageId, Moment};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 
-/// A machine, as an index into the journal's names, and a port.
+/// An endpoint of a connection: the machine's index in the journal's name table, and a port.
 pub type End = (u32, u16);
 
-/// A segment, and when it was sent on the run's clock. The page needs only the message.
+/// A segment's message ID and send time. Only the ID is serialized for the report.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 #[serde(transparent)]
 pub struct Sent {
@@ -34,17 +34,17 @@ pub struct Stall {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Connection {
-    /// The dialling end, then the listening one.
+    /// The client endpoint, followed by the server endpoint.
     pub ends: [End; 2],
     pub is_udp: bool,
     pub accepted: Option<Sent>,
     /// The first refusal, reset or close.
     pub ended: Option<(Kind, Sent)>,
-    /// The payload that each end sent, without retransmissions.
+    /// The number of payload bytes that each endpoint sent, excluding retransmissions.
     pub bytes: [u64; 2],
     pub retransmissions: usize,
     pub stalls: Vec<Stall>,
-    /// For each end, the kinds of segment that it has sent, as bits.
+    /// For each endpoint, a bitmask of the segment kinds that it has sent.
     #[serde(skip)]
     kinds_sent: [u16; 2],
     /// For each end, the kind and offset of the lost segment that has yet to arrive.
@@ -52,7 +52,7 @@ pub struct Connection {
     missing: [Option<(Kind, u64)>; 2],
 }
 
-/// A segment's place in its connection.
+/// Identifies a segment within its connection.
 #[derive(Clone, Copy)]
 struct Position {
     connection: usize,
@@ -76,7 +76,7 @@ impl Connections {
         for page in journal.pages() {
             for moment in &page.moments {
                 if moment.happening != Happening::Sent {
-                    connections.add_fate(moment);
+                    connections.add_delivery_or_loss(moment);
                 } else if let Some(segment) = Segment::parse(page.body(moment.message)) {
                     connections.add_segment(moment, page.message(moment.message), &segment);
                 }
@@ -108,7 +108,7 @@ impl Connections {
         self.positions.insert(moment.message, position);
     }
 
-    fn add_fate(&mut self, moment: &Moment) {
+    fn add_delivery_or_loss(&mut self, moment: &Moment) {
         let Some(&position) = self.positions.get(&moment.message) else { return };
         let connection = &mut self.all[position.connection];
         match moment.happening {
@@ -138,7 +138,8 @@ impl Connection {
         let (length, bit) = (segment.bytes.len() as u64, 1 << segment.kind as u16);
         let is_repeated = match segment.kind {
             Kind::Data => segment.offset < self.bytes[side],
-            // Every unexpected segment gets a reset of its own.
+            // Repeats of these kinds are not retransmissions. For example, every unexpected segment triggers
+            // a new reset.
             Kind::Datagram | Kind::Window | Kind::Reset => false,
             _ => self.kinds_sent[side] & bit != 0,
         };

@@ -1,5 +1,6 @@
-//! The traffic of simulated sockets in a readable form. This file describes one segment in words, `connections` groups the
-//! segments of a journal, `answers` finds the server behind an operation, and `columns` prepares them for the page.
+//! Makes the traffic of simulated sockets readable. This file describes single segments, `connections` groups
+//! segments by connection, `answers` infers which server answered an operation, and `columns` encodes
+//! segments for the HTML report.
 
 pub(super) mod answers;
 pub(super) mod columns;
@@ -11,16 +12,17 @@ use glomers_protocol::excerpt;
 use glomers_protocol::segment::{Kind, Segment};
 use glomers_simulator::journal::{Journal, MessageId};
 
-/// The characters of a first line that a sentence quotes.
+/// The maximum number of payload characters quoted in the description of a segment.
 const MAX_LINE: usize = 100;
 
-/// The same for a label.
+/// The maximum number of payload characters quoted in a diagram label.
 const MAX_LABEL: usize = 32;
 
-/// Binary data often has a few printable bytes before a line feed. A shorter line does not count as text there.
+/// The minimum length at which the first line of a binary payload counts as text. Binary data often has a few
+/// printable bytes before a line feed by chance.
 const MIN_LINE_BEFORE_BINARY: usize = 4;
 
-/// A segment with the names of its machines.
+/// A socket segment with the names of its sender and receiver.
 pub struct Addressed<'j> {
     src: &'j str,
     dest: &'j str,
@@ -28,13 +30,13 @@ pub struct Addressed<'j> {
 }
 
 impl<'j> Addressed<'j> {
-    /// A message of the journal, if it is a segment.
+    /// Parses a journal message as a socket segment. Returns `None` for other messages.
     pub fn of(journal: &'j Journal, message: MessageId) -> Option<Addressed<'j>> {
         let segment = Segment::parse(&journal.body(message))?;
         Some(Addressed { src: journal.src(message), dest: journal.dest(message), segment })
     }
 
-    /// The sending machine, with its port if that is the server's.
+    /// The sender's name, followed by its port if the sender is the server.
     pub fn sender(&self) -> String {
         if is_from_server(&self.segment) {
             format!("{}:{}", self.src, self.segment.from)
@@ -43,7 +45,7 @@ impl<'j> Addressed<'j> {
         }
     }
 
-    /// The receiving machine, with its port if that is the server's.
+    /// The receiver's name, followed by its port if the receiver is the server.
     pub fn receiver(&self) -> String {
         if is_from_server(&self.segment) {
             self.dest.into()
@@ -52,7 +54,8 @@ impl<'j> Addressed<'j> {
         }
     }
 
-    /// The start of its first line, its size, or its type if it has no payload.
+    /// A short label for the segment: the start of a text payload, the size of a binary payload, or the type
+    /// of a control segment.
     pub fn label(&self) -> String {
         let kind = match self.segment.kind {
             Kind::Data | Kind::Datagram => {
@@ -63,7 +66,8 @@ impl<'j> Addressed<'j> {
         kind.as_str().unwrap_or_default().to_owned()
     }
 
-    /// What it does, such as `n0 → n1:6222 "PING"` or `n0 connects to n1:7000`. The text is safe for a terminal.
+    /// Describes the segment, as in `n0 → n1:6222 "PING"` or `n0 connects to n1:7000`. The text is safe to
+    /// print on a terminal.
     pub fn sentence(&self) -> String {
         let Addressed { src, dest, segment } = self;
         let (sender, receiver, to) = (self.sender(), self.receiver(), segment.to);
@@ -86,14 +90,14 @@ impl<'j> Addressed<'j> {
         }
     }
 
-    /// The sentence, followed by what happens to the segment, such as `is lost`.
-    pub(super) fn with_fate(&self, predicate: &str) -> String {
+    /// Describes the segment and appends `predicate`, such as `is lost`.
+    pub(super) fn with_outcome(&self, predicate: &str) -> String {
         let noun = if self.segment.kind == Kind::Datagram { "datagram" } else { "segment" };
         format!("{}: the {noun} {predicate}", self.sentence())
     }
 }
 
-/// The text at the start of a payload: all of it if it is text, and otherwise its first line, if that is.
+/// Returns the whole payload if it is text, or else its first line if that is text, or else an empty string.
 pub(super) fn leading_text(segment: &Segment) -> &str {
     let is_binary = |letter: char| letter.is_ascii_control() && !letter.is_ascii_whitespace();
     let whole = str::from_utf8(&segment.bytes).ok().filter(|text| !text.contains(is_binary));
@@ -110,9 +114,9 @@ fn is_from_server(segment: &Segment) -> bool {
     }
 }
 
-fn quoted_line(segment: &Segment, most: usize) -> Option<String> {
+fn quoted_line(segment: &Segment, max_chars: usize) -> Option<String> {
     let line = leading_text(segment).trim().lines().next()?;
-    Some(format!("\"{}\"", excerpt(line, most)))
+    Some(format!("\"{}\"", excerpt(line, max_chars)))
 }
 
 fn size(segment: &Segment) -> String {

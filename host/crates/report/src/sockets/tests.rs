@@ -30,7 +30,8 @@ fn deliver(journal: &mut Journal, time_ms: u64, src: &str, header: (u32, Kind, u
     journal.recv(time_ms * MS, message);
 }
 
-/// A connection stalls from 100 to 300 ms and is reset at 500 ms. Then `refusals` attempts fail before one succeeds.
+/// A connection stalls from 100 to 300 ms and is reset at 500 ms. Then `refusals` attempts fail before one
+/// succeeds.
 fn outage(refusals: u32) -> Journal {
     let mut journal = Journal::default();
     deliver(&mut journal, 0, "n0", (1, Kind::Connect, 0), b"");
@@ -158,9 +159,10 @@ fn a_trace_shows_sentences_and_values_are_not_traced_through_segments() {
     assert!(traffic.trace.is_none() && traffic.untraced.unwrap().contains("sockets"));
 }
 
-/// The servers behind the replies of n0's client program. Each step has its time in milliseconds: a request from `c1` or `c2`,
-/// data from `n0` or `n1`, a keepalive `probe`, or a reply, which is written `to c1`.
-fn answering(steps: &[(u64, &str)]) -> Vec<Option<String>> {
+/// Returns the server to which each reply of n0's client program is attributed. Each step is a time in
+/// milliseconds and an event: a request from `c1` or `c2`, data from `n0` or `n1`, a keepalive `probe`, or a
+/// reply such as `to c1`.
+fn attributed_servers(steps: &[(u64, &str)]) -> Vec<Option<String>> {
     let (mut journal, mut sent) = (Journal::default(), Vec::new());
     let data =
         Segment { kind: Kind::Data, from: 7000, to: 41_000, connection: 1, offset: 0, bytes: b"OK".into() };
@@ -187,13 +189,13 @@ fn answering(steps: &[(u64, &str)]) -> Vec<Option<String>> {
 fn a_reply_is_attributed_to_a_server_only_if_that_is_clear() {
     let [n0, n1] = ["n0", "n1"].map(|name| Some(name.to_owned()));
     let redirect = [(0, "c1"), (1, "n0"), (2, "n1"), (2, "probe"), (3, "to c1")];
-    assert_eq!(answering(&redirect), vec![n1.clone()]);
+    assert_eq!(attributed_servers(&redirect), vec![n1.clone()]);
     let concurrent = [(0, "c1"), (0, "c2"), (1, "n0"), (1, "to c2"), (2, "n1"), (2, "to c1")];
-    assert_eq!(answering(&concurrent), [n0, n1]);
+    assert_eq!(attributed_servers(&concurrent), [n0, n1]);
     let ambiguous = [(0, "c1"), (0, "c2"), (1, "n0"), (2, "n1"), (3, "to c1"), (3, "to c2")];
-    assert_eq!(answering(&ambiguous), [None, None]);
+    assert_eq!(attributed_servers(&ambiguous), [None, None]);
     let timeout = [(0, "n0"), (1, "c1"), (2, "to c1"), (3, "c1"), (4, "n0"), (1000, "to c1")];
-    assert_eq!(answering(&timeout), [None, None]);
+    assert_eq!(attributed_servers(&timeout), [None, None]);
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! `results.edn` and `history.edn`, for scripts and tools that read Maelstrom's store. They repeat `results.json` and
-//! `history.jsonl` with Maelstrom's keywords and layout, and are never compressed.
+//! `results.edn` and `history.edn`, for scripts and tools that read Maelstrom's store. They repeat
+//! `results.json` and `history.jsonl` with Maelstrom's keywords and layout, and are never compressed.
 
 use std::fmt::Write as _;
 use std::fs::{self, File};
@@ -8,19 +8,20 @@ use std::path::Path;
 
 use glomers_checker::history::{History, Op, Process, Value, is_transaction};
 
-/// The verdict.
+/// The file with the verdict and the checkers' results, in EDN.
 pub const RESULTS: &str = "results.edn";
-/// What the clients saw, one operation in a line.
+/// The file with the history of client operations, one EDN record per line.
 pub const HISTORY: &str = "history.edn";
 
-/// A longer history is only written on request: it would slow down the run, and take more room than all other files.
+/// The size limits up to which `history.edn` is written by default. A larger file would slow down the run,
+/// and take more space than all other files together.
 const MAX_RECORDS: usize = 200_000;
 const MAX_HISTORY_BYTES: usize = 32 << 20;
 
-/// The parts of Maelstrom's results, in its order.
+/// The top-level keys of Maelstrom's results, in the order in which Maelstrom prints them.
 const PARTS: [&str; 6] = ["perf", "exceptions", "stats", "availability", "net", "workload"];
 
-/// The keys under which Maelstrom has keywords, not strings.
+/// The result fields whose values Maelstrom writes as keywords rather than strings.
 const KEYWORD_FIELDS: [&str; 8] =
     ["valid?", "type", "f", "anomaly-types", "not", "also-not", "error-types", "bad-error-types"];
 
@@ -29,9 +30,9 @@ const WIDTH: usize = 72;
 
 /// Writes `results.edn`, given the text of `results.json`.
 pub fn write_results(folder: &Path, json: &str) -> io::Result<()> {
-    let all = Value::from_json(json).or_else(|_| verdict_only(json))?;
+    let all = Value::from_json(json).or_else(|_| parsable_fields(json))?;
     let part = |key: &str| Some((key.into(), all.get(key)?.clone()));
-    // The host's own checks appear only where they explain the verdict.
+    // Include a check that Maelstrom lacks only if it did not pass, because it then explains the verdict.
     let is_own_failure = |(key, part): &&(Value, Value)| {
         !PARTS.contains(&key.as_str().unwrap_or_default())
             && part.get("valid?").is_some_and(|it| it.as_bool() != Some(true))
@@ -43,8 +44,9 @@ pub fn write_results(folder: &Path, json: &str) -> io::Result<()> {
     fs::write(folder.join(RESULTS), text + "\n")
 }
 
-/// What remains of results that quote a value too deeply nested to parse.
-fn verdict_only(json: &str) -> io::Result<Value> {
+/// Parses each top-level field of the results separately, and drops those that are nested too deeply to
+/// parse.
+fn parsable_fields(json: &str) -> io::Result<Value> {
     let parts: std::collections::BTreeMap<&str, &serde_json::value::RawValue> = serde_json::from_str(json)?;
     let parts =
         parts.into_iter().filter_map(|(key, part)| Some((key.into(), Value::from_json(part.get()).ok()?)));
@@ -63,7 +65,7 @@ pub fn write_history(folder: &Path, history: &History) -> io::Result<()> {
     out.flush()
 }
 
-/// Writes `history.edn`, unless it would be long.
+/// Writes `history.edn`, unless the history exceeds the size limits.
 pub(super) fn write_short_history(folder: &Path, history: &History) -> io::Result<()> {
     let mut text = String::new();
     let is_short = history.len() <= MAX_RECORDS
@@ -91,7 +93,8 @@ fn write_op(out: &mut String, op: &Op) {
     out.push_str("}\n");
 }
 
-/// An operation's value, if Maelstrom has keywords in it. What clients and nodes sent as data stays as it is.
+/// Converts an operation's value to use EDN keywords where Maelstrom does. Returns `None` if no conversion is
+/// needed. Application data is never converted.
 fn value_with_keywords(op: &Op) -> Option<Value> {
     match (&*op.f, &op.value) {
         (_, value) if op.process == Process::Nemesis => Some(tagged(value)),
@@ -104,7 +107,7 @@ fn value_with_keywords(op: &Op) -> Option<Value> {
     }
 }
 
-/// A name as a keyword, or a list with its first element as one.
+/// Converts a string, or the first element of a list, to an EDN keyword.
 fn tagged(value: &Value) -> Value {
     match value {
         Value::List(parts) => {
@@ -114,7 +117,7 @@ fn tagged(value: &Value) -> Value {
     }
 }
 
-/// A string as a keyword, if it can be one.
+/// Converts a string to an EDN keyword if it is a valid keyword name. Returns other values unchanged.
 fn keyword(value: &Value) -> Value {
     let is_name = |text: &str| {
         text.starts_with(|first: char| first.is_ascii_alphabetic())
@@ -126,7 +129,7 @@ fn keyword(value: &Value) -> Value {
     }
 }
 
-/// Results as Clojure has them: JSON has turned keywords, and keys that are numbers, into strings.
+/// Restores the keywords and numeric map keys that JSON represents as strings.
 fn with_keywords(value: &Value, are_names: bool) -> Value {
     let entry = |(key, value): &(Value, Value)| {
         let name = key.as_str().unwrap_or_default();
@@ -163,7 +166,7 @@ fn write_value(out: &mut String, value: &Value) {
         Value::Name(name) => out.push_str(name),
         Value::Int(number) => _ = write!(out, "{number}"),
         Value::BigInt(number) => _ = write!(out, "{number}N"),
-        // EDN reads JSON's booleans, floats and escapes.
+        // Booleans, floats and strings have the same syntax in EDN as in JSON.
         Value::Bool(_) | Value::Float(_) | Value::Str(_) => _ = write!(out, "{value}"),
         Value::List(_) | Value::Long(_) => {
             write_each(out, ['[', ']'], " ", value.elements().into_iter().flatten(), write_value);
@@ -176,7 +179,7 @@ fn write_value(out: &mut String, value: &Value) {
     }
 }
 
-/// Appends a value that begins in this column. A map that does not fit gets a line for each entry.
+/// Pretty-prints a value that starts at `column`. A map that is too wide gets one line per entry.
 fn write_pretty(out: &mut String, value: &Value, column: usize) {
     let start = out.len();
     write_value(out, value);
@@ -211,8 +214,8 @@ fn write_each<T>(
     write: impl Fn(&mut String, T),
 ) {
     out.push(opening);
-    for (place, item) in items.enumerate() {
-        out.push_str(if place == 0 { "" } else { separator });
+    for (index, item) in items.enumerate() {
+        out.push_str(if index == 0 { "" } else { separator });
         write(out, item);
     }
     out.push(closing);

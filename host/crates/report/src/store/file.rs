@@ -1,5 +1,5 @@
-//! Files of the store. A short one is text, to be read with anything; a long one is compressed with Zstandard and has that in its
-//! name: `zstdcat journal.jsonl.zst`. Whoever reads here need not know which it is.
+//! Reads and writes the files of a stored run. Small files are plain text. Large files are compressed with
+//! Zstandard and get the suffix `.zst`. The read functions accept both forms.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Write};
@@ -10,46 +10,49 @@ use glomers_checker::input;
 use zstd::bulk::Compressor;
 use zstd::zstd_safe::CParameter;
 
-/// What is longer than this is compressed.
+/// Files larger than this many bytes are compressed.
 const SHORT_BYTES: usize = 1 << 20;
 
-/// How far back something may be to be found when it is said again, as a power of two: many reads of everything.
+/// The base-2 logarithm of the compression window. It is large enough to span many replies that each repeat a
+/// node's whole data set.
 const WINDOW_BITS: u32 = 22;
 
-/// So much is compressed at a time. In the next block everything has to be said again once.
+/// The size of an independently compressed block. Matches cannot cross blocks, so large blocks compress
+/// better.
 const BLOCK_BYTES: usize = 8 << 20;
 
-/// A file that is written.
+/// Writes one file of a run, and compresses it if it becomes large.
 pub struct Writer {
     path: PathBuf,
-    /// What is not in the file yet.
+    /// The buffered bytes that have not been written yet.
     block: Vec<u8>,
-    rest: Option<(File, Compressor<'static>)>,
+    output: Option<(File, Compressor<'static>)>,
 }
 
 impl Writer {
-    /// A new file in a folder.
+    /// Creates a writer for the file `name` in `folder`.
     pub fn create(folder: &Path, name: &str) -> Writer {
-        Writer { path: folder.join(name), block: Vec::new(), rest: None }
+        Writer { path: folder.join(name), block: Vec::new(), output: None }
     }
 
-    /// Writes what is not written yet.
+    /// Writes the remaining buffered bytes. The file is incomplete until this is called.
     pub fn finish(mut self) -> io::Result<()> {
-        if self.rest.is_none() && self.block.len() <= SHORT_BYTES {
+        if self.output.is_none() && self.block.len() <= SHORT_BYTES {
             return fs::write(self.path, self.block);
         }
-        self.pack()
+        self.write_frame()
     }
 
-    /// Writes the block as a frame of its own: in one piece it is compressed much faster than as a stream.
-    fn pack(&mut self) -> io::Result<()> {
-        if self.rest.is_none() {
-            let mut packer = Compressor::new(1)?;
-            packer.set_parameter(CParameter::WindowLog(WINDOW_BITS))?;
-            self.rest = Some((File::create(compressed(&self.path))?, packer));
+    /// Compresses the buffer as one Zstandard frame and writes it. This is much faster than streaming
+    /// compression.
+    fn write_frame(&mut self) -> io::Result<()> {
+        if self.output.is_none() {
+            let mut compressor = Compressor::new(1)?;
+            compressor.set_parameter(CParameter::WindowLog(WINDOW_BITS))?;
+            self.output = Some((File::create(compressed(&self.path))?, compressor));
         }
-        let Some((file, packer)) = &mut self.rest else { return Ok(()) };
-        file.write_all(&packer.compress(&self.block)?)?;
+        let Some((file, compressor)) = &mut self.output else { return Ok(()) };
+        file.write_all(&compressor.compress(&self.block)?)?;
         self.block.clear();
         Ok(())
     }
@@ -59,7 +62,7 @@ impl Write for Writer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.block.extend_from_slice(bytes);
         if self.block.len() >= BLOCK_BYTES {
-            self.pack()?;
+            self.write_frame()?;
         }
         Ok(bytes.len())
     }
@@ -69,33 +72,34 @@ impl Write for Writer {
     }
 }
 
-/// The file that was written under this name: itself, or what it was compressed to, by older versions
-/// with LZ4.
+/// Returns the path under which a file is stored: `path` itself, or `path` with the suffix `.zst` or, for
+/// older versions, `.lz4`.
 pub fn find(path: &Path) -> PathBuf {
-    let names = [path.to_owned(), compressed(path), ending(path, ".lz4")];
+    let names = [path.to_owned(), compressed(path), with_suffix(path, ".lz4")];
     names.into_iter().find(|name| name.exists()).unwrap_or_else(|| path.to_owned())
 }
 
-/// Opens the file that was written under this name.
+/// Opens a stored file, and decompresses it if necessary.
 pub fn open(path: &Path) -> io::Result<BufReader<impl Read + use<>>> {
     Ok(BufReader::with_capacity(1 << 18, decompressed(File::open(find(path))?)))
 }
 
-/// All of the file that was written under this name.
+/// Reads a whole stored file, and decompresses it if necessary.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     open(path)?.read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
-/// Reads a JSON file as [text](input::read_text). Fails if parsing it would pass the [memory limit](input::memory).
+/// Reads a JSON file as [text](input::read_text). Fails if parsing it would exceed the [memory
+/// limit](input::memory).
 pub fn read_json(path: &Path) -> io::Result<String> {
     let text = input::read_text(find(path))?;
     ensure_parsable(&text)?;
     Ok(text)
 }
 
-/// Fails if parsing this JSON would pass the memory limit.
+/// Fails if parsing this JSON would exceed the memory limit.
 pub(crate) fn ensure_parsable(json: &str) -> io::Result<()> {
     if json.len() <= SHORT_BYTES {
         return Ok(());
@@ -106,10 +110,10 @@ pub(crate) fn ensure_parsable(json: &str) -> io::Result<()> {
 }
 
 pub(crate) fn compressed(path: &Path) -> PathBuf {
-    ending(path, ".zst")
+    with_suffix(path, ".zst")
 }
 
-fn ending(path: &Path, suffix: &str) -> PathBuf {
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
     name.into()
@@ -120,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn short_and_long_files_are_read_alike_and_long_ones_take_little_room() {
+    fn files_round_trip_and_only_large_ones_are_compressed() {
         let folder = tempfile::tempdir().unwrap();
         for (lines, is_compressed) in [(0, false), (1_000, false), (200_000, true)] {
             let mut file = Writer::create(folder.path(), "a.jsonl");
@@ -137,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_older_versions_have_compressed_is_read() {
+    fn lz4_files_of_older_versions_are_readable() {
         let folder = tempfile::tempdir().unwrap();
         let mut old = lz4_flex::frame::FrameEncoder::new(Vec::new());
         old.write_all(b"{}\n").unwrap();

@@ -1,4 +1,5 @@
-//! The lines of a timeline that concern sockets. A run has thousands of segments, so similar events share one line.
+//! The lines of a timeline that concern sockets. A run has thousands of segments, so similar events share one
+//! line.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -12,13 +13,15 @@ use crate::recording::Recording;
 use crate::sockets::Addressed;
 use crate::sockets::connections::{Connection, Connections, End};
 
-/// With more disturbed segments than this, each link gets one line.
+/// If more segments than this are lost, delayed or duplicated, the timeline summarizes them in one line per
+/// link.
 const MAX_DISTURBED: usize = 12;
 
-/// The lines about connections. The last ones are kept, because the anomaly shows there.
+/// The maximum number of timeline lines about connections. The last lines are kept, because the anomaly
+/// appears at the end.
 const MAX_INCIDENT_LINES: usize = 10;
 
-/// Replaces the events of many lost, delayed or duplicated segments by the first one of each link, and a count.
+/// If many segments were lost, delayed or duplicated, replaces their events with one summary per link.
 pub(super) fn collapse(recording: &Recording, events: &mut Vec<Event>) {
     let journal = &recording.messages;
     let segment_of = |event: &Event| event.message.filter(|id| Addressed::of(journal, *id).is_some());
@@ -33,7 +36,7 @@ pub(super) fn collapse(recording: &Recording, events: &mut Vec<Event>) {
         }
     }
     let link_line =
-        |group| first_of(group, ["disturbed segment on this link", "disturbed segments on this link"]);
+        |group| summarize(group, ["disturbed segment on this link", "disturbed segments on this link"]);
     events.extend(links.into_values().filter_map(link_line));
 }
 
@@ -56,7 +59,8 @@ impl Incident {
     }
 }
 
-/// The stalls, resets, refusals and reconnections in a period of the load: one line for each kind after each fault.
+/// Returns the stalls, resets, refusals and reconnections in a period. Incidents of the same kind that follow
+/// the same fault are merged into one event.
 pub(super) fn incidents(recording: &Recording, period_ns: &RangeInclusive<u64>) -> Vec<Event> {
     let mut groups: BTreeMap<(usize, Incident), Vec<Event>> = BTreeMap::new();
     for (incident, time_ns, message, text) in all_incidents(recording) {
@@ -66,17 +70,19 @@ pub(super) fn incidents(recording: &Recording, period_ns: &RangeInclusive<u64>) 
         let event = Event { message: Some(message), ..Event::context(time_ns, &text) };
         groups.entry((faults, incident)).or_default().push(event);
     }
-    let lines = groups.into_iter().filter_map(|((_, incident), group)| first_of(group, incident.nouns()));
+    let lines = groups.into_iter().filter_map(|((_, incident), group)| summarize(group, incident.nouns()));
     let mut lines: Vec<Event> = lines.collect();
     lines.sort_by_key(|event| event.time_ns);
     lines.split_off(lines.len().saturating_sub(MAX_INCIDENT_LINES))
 }
 
-/// Each incident with its time on the run's clock, its segment and its sentence.
+/// Lists all connection incidents, each with its time on the run's clock, its segment's ID and its
+/// description.
 fn all_incidents(recording: &Recording) -> Vec<(Incident, u64, MessageId, String)> {
     let journal = &recording.messages;
     let mut incidents = Vec::new();
-    // For a dialling machine and a listening port, since when their connections have been reset or refused.
+    // For each client machine and server endpoint, the time of the first reset or refusal since the last
+    // successful connection.
     let mut broken: BTreeMap<(u32, End), u64> = BTreeMap::new();
     for Connection { ends: [(dialler, _), listener], accepted, ended, stalls, .. } in
         Connections::of(journal).all
@@ -113,7 +119,7 @@ fn all_incidents(recording: &Recording) -> Vec<(Incident, u64, MessageId, String
 }
 
 /// The earliest event of a group, with a count of the others.
-fn first_of(mut group: Vec<Event>, [one, many]: [&str; 2]) -> Option<Event> {
+fn summarize(mut group: Vec<Event>, [one, many]: [&str; 2]) -> Option<Event> {
     group.sort_by_key(|event| event.time_ns);
     let (others, last) = (group.len().checked_sub(1)?, seconds(group.last()?.time_ns));
     let mut first = group.swap_remove(0);

@@ -1,5 +1,6 @@
-//! Chooses the few lines of the servers' logs that a timeline shows. It knows no log format. A line matters if it reports a
-//! problem, or if no line like it appeared before the load, which rules out the banner of a restart.
+//! Selects the server log lines that a timeline shows, without assuming a log format. A line is relevant if
+//! it reports a problem, or if no similar line appeared before the load began. The second rule excludes the
+//! startup messages that a restart repeats.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -13,31 +14,32 @@ use crate::recording::Recording;
 
 const MAX_LINES: usize = 10;
 
-/// The characters of a line that are shown.
+/// The maximum number of characters shown of a log line.
 const MAX_TEXT: usize = 160;
 
-/// Logs have whole milliseconds. A line goes to the end of its millisecond, so that it follows the event that caused it.
+/// Log timestamps are truncated to milliseconds. Adding this offset sorts a line after the event that caused
+/// it.
 const REST_OF_MILLISECOND_NS: u64 = 999_999;
 
-/// Lines with the same [`shape`].
+/// A group of log lines that differ only in numbers, addresses and IDs.
 struct Group {
     first: Line,
     time_ns: u64,
     /// The position of the first line in the logs.
-    place: usize,
+    position: usize,
     count: usize,
 }
 
-/// The most relevant lines in a period of the load. Each stands for all lines like it.
+/// Returns the most relevant log lines in a period. Similar lines are merged into one event with a count.
 pub(super) fn lines(recording: &Recording, period_ns: &RangeInclusive<u64>) -> Vec<Event> {
-    let (mut familiar, mut groups) = (BTreeSet::new(), BTreeMap::<String, Group>::new());
+    let (mut startup_shapes, mut groups) = (BTreeSet::new(), BTreeMap::<String, Group>::new());
     let logs = recording.about.nodes.iter().zip(&recording.logs);
-    for (place, entry) in logs.flat_map(|(node, log)| log.entries(node)).enumerate() {
+    for (position, entry) in logs.flat_map(|(node, log)| log.entries(node)).enumerate() {
         let Entry::Line(line) = entry else { continue };
         match u64::try_from(line.time_ns) {
-            Err(_) => _ = familiar.insert(shape(&line.text)),
+            Err(_) => _ = startup_shapes.insert(shape(&line.text)),
             Ok(time_ns) if period_ns.contains(&time_ns) => {
-                let new = || Group { first: (*line).clone(), time_ns, place, count: 0 };
+                let new = || Group { first: (*line).clone(), time_ns, position, count: 0 };
                 let group = groups.entry(shape(&line.text)).or_insert_with(new);
                 if time_ns < group.time_ns {
                     *group = Group { count: group.count, ..new() };
@@ -49,15 +51,15 @@ pub(super) fn lines(recording: &Recording, period_ns: &RangeInclusive<u64>) -> V
     }
     let ranked = groups.into_iter().filter_map(|(shape, group)| {
         let is_problem = severity(&group.first).is_some();
-        let is_new = !shape.is_empty() && !familiar.contains(&shape);
+        let is_new = !shape.is_empty() && !startup_shapes.contains(&shape);
         let rank = (!is_new, !is_problem, since_fault_ns(recording, group.time_ns));
         (is_new || is_problem).then_some((rank, group))
     });
     let mut ranked: Vec<_> = ranked.collect();
     ranked.sort_by_key(|(rank, _)| *rank);
     ranked.truncate(MAX_LINES);
-    // The timeline sorts by time, and keeps this order within a millisecond.
-    ranked.sort_by_key(|(_, group)| group.place);
+    // Restore log order. The timeline's stable sort by time preserves it for lines in the same millisecond.
+    ranked.sort_by_key(|(_, group)| group.position);
     ranked.into_iter().map(|(_, group)| group.event()).collect()
 }
 
@@ -89,7 +91,8 @@ fn shape(text: &str) -> String {
     message.split(|letter: char| !letter.is_alphanumeric()).filter(is_ordinary).collect::<Vec<_>>().join(" ")
 }
 
-/// A line without the time and process ID at its start. Of a structured line, its level, message and error.
+/// Strips the leading timestamp and process ID from a log line. For a JSON line, returns its level, message
+/// and error.
 fn message(text: &str) -> String {
     if let Ok(serde_json::Value::Object(fields)) = serde_json::from_str(text)
         && (fields.contains_key("msg") || fields.contains_key("message"))

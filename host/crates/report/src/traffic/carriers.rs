@@ -1,35 +1,37 @@
-//! Decides which fields carry values. Values are small integers, so counters, offsets and IDs look the same.
+//! Infers which message fields carry broadcast values. The values are small integers, so counters, offsets
+//! and IDs look the same.
 //!
-//! A field cannot be a carrier if a place ever sent a number in it that the place had not received as a value. The remaining
-//! fields must account for every value that a read returned. If they do not, values also travel in a form that cannot be read,
-//! and no path can be trusted.
+//! A field is ruled out if a node or service ever sent a number in it that it had not received as a value.
+//! The remaining fields must account for every value that a read returned. Otherwise values also travel in an
+//! unknown encoding, and no path can be trusted.
 
 use super::fields::{Field, READ, REQUEST};
 use super::sightings::{Log, Sighting};
 use super::value_set::ValueSet;
 
-/// Each trial replays the log.
+/// The maximum number of doubtful fields to test. Each test replays the whole log.
 const MAX_TRIALS: usize = 32;
 
-/// For each place and value, the sighting that first brought the value there, in the journal's order.
-/// `None` if the messages do not explain the reads.
+/// Returns the first arrival of each value at each node or service key, in journal order. Returns `None` if a
+/// read returned a value that no message delivered.
 pub(super) fn first_arrivals(log: &Log) -> Option<Vec<Sighting>> {
-    // Encoders such as Go's `omitempty` leave out a zero, so that one value may travel unseen.
+    // Encoders such as Go's `omitempty` omit zeros, so the value 0 may be delivered without appearing in any
+    // message.
     let zero = log.values.iter().position(|value| *value == 0).filter(|_| log.values.len() > 1);
-    let all = || Hypothesis::settle(log, log.is_refuted.clone(), None);
-    let mut best = all().or_else(|| Hypothesis::settle(log, log.is_refuted.clone(), Some(zero? as u32)))?;
+    let all = || Hypothesis::refine(log, log.is_refuted.clone(), None);
+    let mut best = all().or_else(|| Hypothesis::refine(log, log.is_refuted.clone(), Some(zero? as u32)))?;
     let mut tried = vec![REQUEST];
     while let Some(field) = best.doubtful_field(log, &tried).filter(|_| tried.len() <= MAX_TRIALS) {
         tried.push(field);
         let mut excluded = best.is_excluded.clone();
         excluded[field as usize] = true;
-        // A field that the reads cannot be explained without is a carrier after all.
-        best = Hypothesis::settle(log, excluded, best.unseen).unwrap_or(best);
+        // Keep the field if some read cannot be explained without it.
+        best = Hypothesis::refine(log, excluded, best.unseen).unwrap_or(best);
     }
     Some(best.arrivals)
 }
 
-/// A choice of carriers that is consistent with the log.
+/// A set of fields that are assumed to carry values, and the arrivals that follow from that assumption.
 struct Hypothesis {
     is_excluded: Vec<bool>,
     /// A value that is left out of the trace.
@@ -38,8 +40,9 @@ struct Hypothesis {
 }
 
 impl Hypothesis {
-    /// Excludes further fields until places send only what they have received. `None` if a read is then unexplained.
-    fn settle(log: &Log, mut is_excluded: Vec<bool>, unseen: Option<u32>) -> Option<Hypothesis> {
+    /// Excludes fields until every node and service sends only values that it has received. Returns `None` if
+    /// the remaining fields cannot explain a read.
+    fn refine(log: &Log, mut is_excluded: Vec<bool>, unseen: Option<u32>) -> Option<Hypothesis> {
         loop {
             let mut known = vec![ValueSet::default(); log.places.all().len()];
             let (mut arrivals, mut is_settled) = (Vec::new(), true);
@@ -64,8 +67,9 @@ impl Hypothesis {
         }
     }
 
-    /// A field that seems to bring values first, but may not hold any: reads lacked what it had brought, as after a digest, or it
-    /// held only the run's early values, as a slow counter does.
+    /// Finds an untested field that appears to deliver values but may not. Either a later read lacked a value
+    /// from the field, which suggests a digest, or the field held only early values, which suggests a
+    /// counter.
     fn doubtful_field(&self, log: &Log, tried: &[Field]) -> Option<Field> {
         let mut has_late_values = vec![false; self.is_excluded.len()];
         for sighting in

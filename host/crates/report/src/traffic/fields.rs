@@ -1,27 +1,29 @@
-//! Finds the integers in a message body, each with its field: its path in the body, starting with the message type.
+//! Extracts the integers from a message body. Each is tagged with its field, which is the message type plus
+//! the path within the body.
 //!
-//! The items of a list share a field, and so do the members of a map whose keys contain digits, such as `n1` or `17`. An integer
-//! may be a number, a key, or part of a string that holds JSON or a list of numbers.
+//! The items of a list share a field, and so do the members of a map whose keys contain digits, such as `n1`
+//! or `17`. An integer may be a number, a key, or part of a string that holds JSON or a list of numbers.
 
 use glomers_protocol::json::closing_quote;
 use rustc_hash::FxHashMap;
 
-/// The number of a field.
+/// The ID of a field, which is a path within the bodies of one message type.
 pub(super) type Field = u32;
 
-/// The value in a client's request.
+/// The pseudo-field for the value in a client's request.
 pub(super) const REQUEST: Field = 0;
-/// The values in the reply to a client's read.
+/// The pseudo-field for the values in the reply to a client's read.
 pub(super) const READ: Field = 1;
-/// Message IDs, and fields beyond the limit. Nothing is found in or below it.
+/// The pseudo-field for message IDs and for fields beyond [`MAX_FIELDS`]. Its integers are not reported.
 const IGNORED: Field = 2;
-/// The parent of all message types.
+/// The root of the field tree. Its children are the message types.
 pub(super) const ROOT: Field = 3;
 
-/// Bounds the memory for bodies whose keys are data.
+/// The maximum number of distinct fields. This bounds memory use if message bodies use data as keys.
 const MAX_FIELDS: usize = 4096;
 
-/// A list inside a list or a map may be a tuple such as `[value, ttl]`, so its first positions are separate fields.
+/// A list inside a list or a map may be a tuple such as `[value, ttl]`, so its first positions are separate
+/// fields.
 const POSITIONS: [&str; 4] = ["[0]", "[1]", "[2]", "[3]"];
 
 /// Every field seen so far, as a tree.
@@ -29,7 +31,7 @@ pub(super) struct Fields {
     children: Vec<FxHashMap<Box<str>, Field>>,
 }
 
-/// An open object or list.
+/// A JSON object or array whose closing bracket the scanner has not reached yet.
 #[derive(Clone, Copy)]
 enum Container {
     Object(Field),
@@ -61,11 +63,13 @@ impl Fields {
         child
     }
 
-    /// Appends the integers of a JSON text to `found`. Malformed text yields some of its integers, and never panics.
+    /// Appends the integers of a JSON text to `found`. Malformed text yields some of its integers, and never
+    /// panics.
     pub fn scan(&mut self, text: &str, mut field: Field, found: &mut Vec<(Field, i64)>) {
         let (bytes, mut at) = (text.as_bytes(), 0);
         let mut open = Vec::new();
-        // The object whose key comes next, and whether the next value is an item of a list or a map.
+        // `keyed` is the enclosing object if the next string is a key. `is_item` is true if the next value is
+        // an element of a list or a map.
         let (mut keyed, mut is_item) = (None, false);
         while let Some(&byte) = bytes.get(at) {
             at += 1;
@@ -114,7 +118,7 @@ impl Fields {
         }
     }
 
-    /// The field of an object's member, and whether the object is a map.
+    /// Returns the field of an object's member, and whether its key looks like data rather than a fixed name.
     fn member(&mut self, object: Field, key: &str, found: &mut Vec<(Field, i64)>) -> (Field, bool) {
         if matches!(key, "msg_id" | "in_reply_to") {
             return (IGNORED, false);
@@ -128,7 +132,8 @@ impl Fields {
         (self.child(object, "*"), true)
     }
 
-    /// `quoted` includes its quotes. Each level of nesting doubles the escapes, which bounds the recursion.
+    /// Scans a string that contains JSON or a list of numbers. `quoted` includes the quotation marks. Each
+    /// level of nesting doubles the escapes, which bounds the recursion.
     fn scan_string(&mut self, quoted: &str, field: Field, found: &mut Vec<(Field, i64)>) {
         let text = &quoted[1..quoted.len() - 1];
         if text.starts_with(['[', '{']) {
@@ -141,13 +146,14 @@ impl Fields {
     }
 }
 
-/// The integer that a whole text spells.
+/// Parses all of `text` as an integer.
 pub(super) fn integer(text: &str) -> Option<i64> {
     let (number, length) = leading_integer(text);
     number.filter(|_| length == text.len())
 }
 
-/// The number at the start of a text if it is an integer, such as `11` or `11.0`, and its length in any case.
+/// Parses the number at the start of `text`. Returns its value if it is an integer, such as `11` or `11.0`,
+/// and its length in bytes.
 fn leading_integer(text: &str) -> (Option<i64>, usize) {
     let (bytes, mut number, mut digits) = (text.as_bytes(), 0_i64, 0);
     while let Some(digit @ b'0'..=b'9') = bytes.get(digits) {

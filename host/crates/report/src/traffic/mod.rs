@@ -1,8 +1,10 @@
-//! Where the messages of a run went: counts by type and by link, and how broadcast values spread over the nodes.
+//! Analyses a run's messages: counts them by type and by link, and traces how broadcast values spread between
+//! nodes.
 //!
-//! The explanation of a missed target and the report both show this analysis. It reads the journal once, and knows no node's
-//! protocol: `fields` finds the integers in a body, `sightings` records where each was first sent and received, `carriers`
-//! decides which fields really hold values, and `spread` assembles the paths.
+//! The HTML report and the explanation of a missed performance target both show this analysis. It reads the
+//! journal once, and assumes no particular protocol: `fields` finds the integers in a body, `sightings`
+//! records where each was first sent and received, `carriers` infers which fields hold values, and `spread`
+//! assembles the paths.
 
 mod carriers;
 mod fields;
@@ -24,17 +26,17 @@ use glomers_simulator::journal::{Happening, Journal};
 use self::routes::Routes;
 use self::sightings::Sightings;
 
-/// Whether the values of a workload must reach every node, so that it has stable latencies.
+/// Whether the workload requires every value to reach every node, as `broadcast` does.
 pub fn spreads_values(workload: &str) -> bool {
     Descriptor::named(workload).is_some_and(|workload| workload.spread_request.is_some())
 }
 
-/// The messages between servers, which are nodes and services.
+/// Statistics about the messages between servers. Both nodes and services count as servers.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct Traffic {
-    /// How many were sent.
+    /// The number of messages sent between servers.
     pub sent: usize,
     /// The most frequent types, in descending order.
     pub types: Vec<TypeCount>,
@@ -42,22 +44,22 @@ pub struct Traffic {
     pub links: Vec<LinkCount>,
     /// How many links carried a message.
     pub link_count: usize,
-    /// What the messages carried, if the workload spreads values and they could be traced.
+    /// The propagation of broadcast values, if the workload has such values and they could be traced.
     pub trace: Option<Trace>,
     /// Why the values could not be traced.
     pub untraced: Option<&'static str>,
 }
 
-/// How the values travelled.
+/// Statistics and sample paths of the propagation of broadcast values.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct Trace {
-    /// Messages that servers delivered to nodes.
+    /// The number of messages delivered from servers to nodes.
     pub delivered: usize,
-    /// Those that held no value that was new to the node.
+    /// The number of delivered messages that contained no value new to the receiver.
     pub redundant: usize,
-    /// The new values that the other deliveries held.
+    /// The total number of delivered values that were new to their receiver.
     pub new_values: usize,
     /// The paths of a few values: lost ones, the slowest ones, and the median.
     pub spreads: Vec<Spread>,
@@ -88,14 +90,15 @@ impl Untraced {
 }
 
 impl Traffic {
-    /// Analyses a journal. `checked` is the JSON result of the workload's checker, which names the slowest and the lost values.
+    /// Analyses a journal. `checked` is the JSON result of the workload's checker, which names the slowest
+    /// and the lost values.
     pub fn of(journal: &Journal, workload: &str, nodes: &[String], checked: &str) -> Traffic {
-        let adding = Descriptor::named(workload).and_then(|workload| workload.spread_request);
+        let add_request = Descriptor::named(workload).and_then(|workload| workload.spread_request);
         let mut routes = Routes::new(journal, nodes);
-        // The ports and offsets of segments would pass for values.
-        let is_opaque = adding.is_some() && journal.has_segments();
+        // Do not trace socket traffic, because its ports and offsets would be mistaken for values.
+        let is_opaque = add_request.is_some() && journal.has_segments();
         let mut sightings =
-            adding.filter(|_| !is_opaque).map(|(kind, key)| Sightings::new(journal, nodes, kind, key));
+            add_request.filter(|_| !is_opaque).map(|(kind, key)| Sightings::new(journal, nodes, kind, key));
         for page in journal.pages() {
             for moment in &page.moments {
                 if moment.happening == Happening::Sent {
@@ -121,15 +124,15 @@ impl Traffic {
     }
 }
 
-/// Traces the values, and credits each delivery that brought a node a new one to its route.
+/// Traces the broadcast values, and counts in `routes` each delivery that gave a node a new value.
 fn trace(sightings: Sightings<'_>, routes: &mut Routes<'_>, checked: &str) -> Result<Trace, Untraced> {
     let log = sightings.finish()?;
     let arrivals = carriers::first_arrivals(&log).ok_or(Untraced::Opaque)?;
     let mut new_values = 0;
-    // The values of one delivery are adjacent.
-    for news in arrivals.chunk_by(|a, b| a.delivery == b.delivery) {
-        if routes.credit(log.delivery(news[0]).message) {
-            new_values += news.len();
+    // Arrivals from the same message delivery are adjacent, so each chunk is one delivery.
+    for delivered_values in arrivals.chunk_by(|a, b| a.delivery == b.delivery) {
+        if routes.credit(log.delivery(delivered_values[0]).message) {
+            new_values += delivered_values.len();
         }
     }
     let (delivered, redundant) = routes.deliveries();

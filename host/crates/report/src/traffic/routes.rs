@@ -8,37 +8,40 @@ use glomers_simulator::journal::{Happening, Journal, Message, MessageId, Moment}
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 
-/// A protocol with more types than this puts data into their names.
+/// The maximum number of message types to report. A protocol with more probably encodes data in its type
+/// names.
 const MAX_TYPES: usize = 24;
 
-/// All links of 40 servers, the most that the report draws as a matrix.
+/// The maximum number of links to report. It covers 40 servers, the largest cluster that the report draws as
+/// a matrix.
 const MAX_LINKS: usize = 40 * 40;
 
-/// The messages of one type.
+/// The message counts for one message type.
 #[derive(Debug, Serialize)]
 #[non_exhaustive]
 pub struct TypeCount {
-    /// Empty for messages without a type.
+    /// The name of the type, or an empty string for messages without one.
     pub name: String,
-    /// How many were sent.
+    /// The number of messages of this type that were sent.
     pub sent: usize,
-    /// How many were delivered to nodes, as opposed to services.
+    /// The number of messages delivered to nodes, excluding those delivered to services.
     pub delivered: usize,
-    /// How many of those held no value that was new to the node. `None` unless values were traced.
+    /// The number of delivered messages that contained no value new to the receiver. `None` unless values
+    /// were traced.
     pub redundant: Option<usize>,
 }
 
-/// The messages from one server to another.
+/// The message counts for the link from one server to another.
 #[derive(Debug, Serialize)]
 #[non_exhaustive]
 pub struct LinkCount {
-    /// The sender.
+    /// The name of the sending server.
     pub from: String,
-    /// The receiver.
+    /// The name of the receiving server.
     pub to: String,
-    /// How many were sent.
+    /// The number of messages sent on this link.
     pub sent: usize,
-    /// How many were lost.
+    /// The number of messages lost on this link.
     pub lost: usize,
 }
 
@@ -47,7 +50,7 @@ pub struct LinkCount {
 pub(super) struct Envelope<'r> {
     pub src: u32,
     pub dest: u32,
-    /// Empty for a message to a client.
+    /// The message type, or an empty string for a message to a client.
     pub kind: &'r str,
 }
 
@@ -57,13 +60,13 @@ struct Route {
     dest: u32,
     kind: u32,
     is_between_servers: bool,
-    /// Whether it leads from a server to a node.
+    /// Whether the route leads from a server to a node.
     is_to_node: bool,
     sent: usize,
     lost: usize,
-    /// Only counted if `is_to_node`.
+    /// The number of deliveries. It stays zero unless `is_to_node` is set.
     delivered: usize,
-    /// Deliveries that brought a new value.
+    /// The number of deliveries that gave the receiver a new value.
     useful: usize,
 }
 
@@ -92,7 +95,8 @@ impl<'j> Routes<'j> {
     /// Registers the journal's next message.
     pub fn add(&mut self, Message { src, dest, .. }: Message, body: &str) {
         let (from, to) = (&self.names[src as usize], &self.names[dest as usize]);
-        // Replies to reads are most of a large journal, and finding a type means scanning the body.
+        // Skip the type of replies to clients. They make up most of a large journal, and finding the type
+        // requires a scan of the body.
         let name = if is_client(to) { None } else { kind(body) };
         let kind = self.kinds.number(&name.unwrap_or_default());
         let number = self.numbers.entry((src, dest, kind)).or_insert_with(|| {
@@ -113,7 +117,8 @@ impl<'j> Routes<'j> {
         }
     }
 
-    /// Counts a delivery of this message as useful. Returns false, and does not, unless it went from a server to a node.
+    /// Counts a delivery as useful if the message went from a server to a node. Returns whether it was
+    /// counted.
     pub fn credit(&mut self, message: MessageId) -> bool {
         let route = self.route_mut(message);
         route.useful += usize::from(route.is_to_node);
@@ -137,7 +142,7 @@ impl<'j> Routes<'j> {
         self.between_servers().map(|route| route.sent).sum()
     }
 
-    /// The deliveries to nodes, and how many of them were not credited.
+    /// Returns the number of deliveries to nodes, and the number of those that contained no new value.
     pub fn deliveries(&self) -> (usize, usize) {
         let delivered = self.routes.iter().map(|route| route.delivered).sum();
         (delivered, delivered - self.routes.iter().map(|route| route.useful).sum::<usize>())

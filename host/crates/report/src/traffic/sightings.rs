@@ -1,7 +1,7 @@
-//! Reduces a journal to first sightings: when each place first sent, and first received, each value in each field.
+//! Extracts sightings from a journal. A sighting is the first time that a place sent or received a value in a
+//! given message field. A place is a node, or one key of a key-value service.
 //!
-//! Repetitions are dropped, so the log stays small even if every body holds the whole set. A place is a node, or one key of a
-//! key-value service.
+//! Repetitions are dropped, so the log stays small even if every message contains all values.
 
 use glomers_protocol::{Names, is_client, json, kind};
 use glomers_simulator::journal::{Happening, Journal, MessageId, Moment, Page};
@@ -13,17 +13,19 @@ use super::routes::Envelope;
 use super::value_set::ValueSet;
 use crate::participants::is_service;
 
-/// At 16 bytes each. A run of 25 nodes and 20,000 operations has about a million.
+/// The maximum number of sightings, which take 16 bytes each. A run of 25 nodes and 20,000 operations has
+/// about a million.
 const MAX_SIGHTINGS: usize = 8 << 20;
 
-/// Reads only verify the trace, and each returns the whole set. Beyond this many bytes, one byte in `READ_SAMPLING` is scanned.
+/// The number of bytes of read replies that are scanned before sampling starts. After that, one in
+/// `READ_SAMPLING` is scanned. Reads are large, and serve only to verify the trace.
 const ALL_READS_BYTES: usize = 16 << 20;
 const READ_SAMPLING: usize = 16;
 
-/// The number of a place. The nodes come first, in the cluster's order.
+/// The index of a node or of a service's key. The nodes come first, in cluster order.
 pub(super) type Place = u32;
 
-/// The first time that a place sent or received a value in a field.
+/// The first time that a node or service key sent or received a value in a given message field.
 #[derive(Clone, Copy)]
 pub(super) struct Sighting {
     pub field: Field,
@@ -42,37 +44,38 @@ impl Sighting {
     }
 }
 
-/// A message that reached a place.
+/// The delivery of a message to a node or service key.
 #[derive(Clone, Copy)]
 pub(super) struct Delivery {
     pub message: MessageId,
-    /// `None` for a client.
+    /// The sender, or `None` if it is a client.
     pub from: Option<Place>,
     pub sent_ns: u64,
     pub arrived_ns: u64,
 }
 
-/// What the reads at one node returned.
+/// A summary of the client reads that one node answered.
 #[derive(Clone, Default)]
 struct Reads {
-    /// When the node received each read that was scanned.
-    asked_ns: Vec<u64>,
-    /// For each value, how many of those reads preceded the first that returned it.
+    /// The arrival time of each read request whose reply was scanned.
+    requested_ns: Vec<u64>,
+    /// For each value, the number of scanned reads before the first one that returned it.
     misses: FxHashMap<u32, u32>,
-    /// The latest reply and when its read was received, if sampling skipped it.
+    /// The latest read reply and the arrival time of its request, if sampling skipped that reply.
     skipped: Option<(MessageId, u64)>,
     /// How often the node was initialized.
     inits: u32,
 }
 
-/// The first sightings of a run.
+/// Records when each node or service key first sent and received each value in a run.
 #[derive(Default)]
 pub(super) struct Log {
     /// The values, in the order in which clients sent them.
     pub values: Vec<i64>,
-    /// In the journal's order.
+    /// All sightings, in journal order.
     pub sightings: Vec<Sighting>,
-    /// For each field, whether it held a number that no client had sent.
+    /// For each message field, whether it is ruled out as a carrier of values because it held a number that
+    /// no client had sent.
     pub is_refuted: Vec<bool>,
     pub places: Names,
     /// When each lost message was sent.
@@ -86,60 +89,63 @@ impl Log {
         self.reads.len()
     }
 
-    /// The delivery of a sighting that is not a send.
+    /// Returns the delivery that caused a sighting. The sighting must be a receipt, not a send.
     pub fn delivery(&self, sighting: Sighting) -> Delivery {
         self.deliveries[sighting.delivery as usize]
     }
 
-    /// Whether a place is a node that restarted, and so may have forgotten values.
+    /// Whether `place` is a node that restarted, and so may have lost values.
     pub fn has_restarted(&self, place: Place) -> bool {
         self.reads.get(place as usize).is_some_and(|reads| reads.inits > 1)
     }
 
-    /// When a node received a read that lacked a value, although the value had already arrived there.
+    /// Returns the time of the last read that missed a value although the value had already arrived at the
+    /// node.
     pub fn late_read_ns(&self, arrival: Sighting) -> Option<u64> {
         let reads = self.reads.get(arrival.place as usize)?;
-        let misses = reads.misses.get(&arrival.value).map_or(reads.asked_ns.len(), |misses| *misses as usize);
-        let asked_ns = *reads.asked_ns[..misses].last()?;
-        (asked_ns > self.delivery(arrival).arrived_ns).then_some(asked_ns)
+        let misses =
+            reads.misses.get(&arrival.value).map_or(reads.requested_ns.len(), |misses| *misses as usize);
+        let requested_ns = *reads.requested_ns[..misses].last()?;
+        (requested_ns > self.delivery(arrival).arrived_ns).then_some(requested_ns)
     }
 }
 
-/// A message on its way.
-struct Flight {
+/// A message in flight.
+struct InFlight {
     from: Option<Place>,
     to: Place,
     sent_ns: u64,
-    /// Its values that had not reached `to` in the same field when it was sent.
-    cargo: Vec<(Field, u32)>,
+    /// The values in the message that the receiver had not yet received in the same field at send time.
+    payload: Vec<(Field, u32)>,
     /// Set for a request to a service that expects a reply.
     call: Option<Call>,
 }
 
 struct Call {
     msg_id: i64,
-    /// The key without its digits, which tells a log's entries from its counter.
+    /// The request's key without its digits. It distinguishes kinds of key, such as a log's entries and its
+    /// counter.
     key_pattern: String,
 }
 
-/// Builds a [`Log`] from the moments of a journal.
+/// Builds a [`Log`] from the events of a journal.
 pub(super) struct Sightings<'j> {
     journal: &'j Journal,
-    /// The type and the key of the request that adds a value.
-    adding: (&'j str, &'j str),
-    /// The place of each of the journal's names that is a node.
+    /// The message type of a client's request to add a value, and the JSON key that holds the value.
+    add_request: (&'j str, &'j str),
+    /// Maps each index in the journal's name table to a node's index, or to `None` for clients and services.
     nodes: Vec<Option<Place>>,
     log: Log,
     numbers: FxHashMap<i64, u32>,
     fields: Fields,
     sent: FxHashMap<(Field, Place), ValueSet>,
     received: FxHashMap<(Field, Place), ValueSet>,
-    flights: FxHashMap<MessageId, Flight>,
+    flights: FxHashMap<MessageId, InFlight>,
     /// Requests that a service has received and not yet answered, by caller, service and `msg_id`.
-    calls: FxHashMap<(u32, u32, i64), (Flight, Delivery)>,
+    calls: FxHashMap<(u32, u32, i64), (InFlight, Delivery)>,
     /// When each client's latest read was received.
-    asked_ns: FxHashMap<u32, u64>,
-    /// The bytes of all replies to reads, and of those that were scanned.
+    requested_ns: FxHashMap<u32, u64>,
+    /// The total size of all read replies, and the size of those that were scanned, in bytes.
     read_bytes: (usize, usize),
     found: Vec<(Field, i64)>,
     failure: Option<Untraced>,
@@ -154,7 +160,7 @@ impl<'j> Sightings<'j> {
         log.reads = vec![Reads::default(); log.places.all().len()];
         Sightings {
             journal,
-            adding: (kind, key),
+            add_request: (kind, key),
             nodes: journal.names().iter().map(|name| log.places.known(name)).collect(),
             log,
             numbers: FxHashMap::default(),
@@ -163,14 +169,14 @@ impl<'j> Sightings<'j> {
             received: FxHashMap::default(),
             flights: FxHashMap::default(),
             calls: FxHashMap::default(),
-            asked_ns: FxHashMap::default(),
+            requested_ns: FxHashMap::default(),
             read_bytes: (0, 0),
             found: Vec::new(),
             failure: None,
         }
     }
 
-    /// Takes the journal's next moment, with the page that holds it.
+    /// Processes the next journal event. `page` is the journal page that contains it.
     pub fn observe(&mut self, moment: &Moment, page: &Page, envelope: Envelope<'_>) {
         if self.log.sightings.len() > MAX_SIGHTINGS {
             self.failure = Some(Untraced::TooLarge);
@@ -182,7 +188,7 @@ impl<'j> Sightings<'j> {
                 self.reply(message, envelope, page.body(message))
             }
             Happening::Sent => {
-                let flight = self.launch(envelope, page.body(message), time_ns);
+                let flight = self.record_send(envelope, page.body(message), time_ns);
                 self.flights.extend(flight.map(|flight| (message, flight)));
             }
             Happening::Received => self.receive(message, envelope, time_ns),
@@ -195,11 +201,11 @@ impl<'j> Sightings<'j> {
     pub fn finish(mut self) -> Result<Log, Untraced> {
         self.failure.map_or(Ok(()), Err)?;
         for node in 0..self.log.node_count() {
-            if let Some((message, asked_ns)) = self.log.reads[node].skipped {
-                self.scan_read(node as Place, &self.journal.body(message), asked_ns);
+            if let Some((message, requested_ns)) = self.log.reads[node].skipped {
+                self.scan_read(node as Place, &self.journal.body(message), requested_ns);
             }
         }
-        if self.log.reads.iter().all(|reads| reads.asked_ns.is_empty()) {
+        if self.log.reads.iter().all(|reads| reads.requested_ns.is_empty()) {
             return Err(Untraced::NoReads);
         }
         self.log.is_refuted.resize(self.fields.count(), false);
@@ -214,15 +220,16 @@ impl<'j> Sightings<'j> {
         is_client(self.name(number))
     }
 
-    /// Records the values that a message sends. `None` if it does not travel between places, or adds no value from a client.
-    fn launch(&mut self, envelope: Envelope<'_>, body: &str, sent_ns: u64) -> Option<Flight> {
+    /// Records the values in a sent message. Returns `None` unless the message travels between servers or is
+    /// a client's request to add a value.
+    fn record_send(&mut self, envelope: Envelope<'_>, body: &str, sent_ns: u64) -> Option<InFlight> {
         let Envelope { src, dest, kind } = envelope;
         let (mut call, mut root) = (None, self.fields.child(ROOT, kind));
         let (from, to) = match (self.nodes[src as usize], self.nodes[dest as usize]) {
             (Some(from), Some(to)) => (from, to),
-            (None, Some(to)) if self.is_client(src) && kind == self.adding.0 => {
-                let cargo = vec![(REQUEST, self.register(body)?)];
-                return Some(Flight { from: None, to, sent_ns, cargo, call });
+            (None, Some(to)) if self.is_client(src) && kind == self.add_request.0 => {
+                let payload = vec![(REQUEST, self.register(body)?)];
+                return Some(InFlight { from: None, to, sent_ns, payload, call });
             }
             (Some(from), None) if is_service(self.name(dest)) => {
                 let key = json::field(body, "key").unwrap_or_default();
@@ -237,20 +244,26 @@ impl<'j> Sightings<'j> {
                     self.calls.remove(&(dest, src, integer_at(body, "in_reply_to")?))?;
                 // A refused request, such as a failed compare-and-set, stores nothing.
                 if kind == "error" {
-                    return Some(Flight { from: Some(request.to), to, sent_ns, cargo: Vec::new(), call });
+                    return Some(InFlight { from: Some(request.to), to, sent_ns, payload: Vec::new(), call });
                 }
-                self.unload(&request, delivery);
+                self.record_received_values(&request, delivery);
                 root = self.fields.child(root, &request.call?.key_pattern);
                 (request.to, to)
             }
             _ => return None,
         };
-        Some(Flight { from: Some(from), to, sent_ns, cargo: self.load(body, root, from, to), call })
+        Some(InFlight {
+            from: Some(from),
+            to,
+            sent_ns,
+            payload: self.record_sent_values(body, root, from, to),
+            call,
+        })
     }
 
-    /// The number of the value in a client's request.
+    /// Registers the value in a client's request, and returns its index in [`Log::values`].
     fn register(&mut self, body: &str) -> Option<u32> {
-        let Some(value) = integer_at(body, self.adding.1) else {
+        let Some(value) = integer_at(body, self.add_request.1) else {
             self.failure = Some(Untraced::NotIntegers);
             return None;
         };
@@ -261,11 +274,11 @@ impl<'j> Sightings<'j> {
     }
 
     /// Records the values in a body as sent, and returns those that may be new to the receiver.
-    fn load(&mut self, body: &str, root: Field, from: Place, to: Place) -> Vec<(Field, u32)> {
+    fn record_sent_values(&mut self, body: &str, root: Field, from: Place, to: Place) -> Vec<(Field, u32)> {
         self.found.clear();
         self.fields.scan(body, root, &mut self.found);
         self.log.is_refuted.resize(self.fields.count(), false);
-        let mut cargo = Vec::new();
+        let mut payload = Vec::new();
         for numbers in self.found.chunk_by(|a, b| a.0 == b.0) {
             let field = numbers[0].0;
             if self.log.is_refuted[field as usize] {
@@ -283,11 +296,11 @@ impl<'j> Sightings<'j> {
                     self.log.sightings.push(Sighting { field, place: from, value, delivery: SENT });
                 }
                 if !received.contains(value) {
-                    cargo.push((field, value));
+                    payload.push((field, value));
                 }
             }
         }
-        cargo
+        payload
     }
 
     fn receive(&mut self, message: MessageId, envelope: Envelope<'_>, arrived_ns: u64) {
@@ -298,28 +311,29 @@ impl<'j> Sightings<'j> {
         if let Some(node) = self.nodes[dest as usize].filter(|_| self.is_client(src)) {
             self.log.reads[node as usize].inits += u32::from(kind == "init");
             match kind {
-                "read" => self.asked_ns.insert(src, arrived_ns),
-                _ => self.asked_ns.remove(&src),
+                "read" => self.requested_ns.insert(src, arrived_ns),
+                _ => self.requested_ns.remove(&src),
             };
         }
         let flight = self.flights.remove(&message).or_else(|| {
-            // This is a duplicate. It matters if the first copy was lost, or if a service will reply to it again.
+            // The message is no longer in flight, so this is a duplicate. Process it only if the first copy
+            // was lost, or if a service will reply to it again.
             let again = is_service(self.name(dest)).then_some(arrived_ns);
             let sent_ns = self.log.lost.remove(&message).or(again)?;
-            self.launch(envelope, &self.journal.body(message), sent_ns)
+            self.record_send(envelope, &self.journal.body(message), sent_ns)
         });
         let Some(flight) = flight else { return };
         let delivery = Delivery { message, from: flight.from, sent_ns: flight.sent_ns, arrived_ns };
         match &flight.call {
             Some(call) => drop(self.calls.insert((src, dest, call.msg_id), (flight, delivery))),
-            None => self.unload(&flight, delivery),
+            None => self.record_received_values(&flight, delivery),
         }
     }
 
     /// Records the values of a message as received.
-    fn unload(&mut self, flight: &Flight, delivery: Delivery) {
+    fn record_received_values(&mut self, flight: &InFlight, delivery: Delivery) {
         let (before, index) = (self.log.sightings.len(), self.log.deliveries.len() as u32);
-        for &(field, value) in &flight.cargo {
+        for &(field, value) in &flight.payload {
             if self.received.entry((field, flight.to)).or_default().insert(value) {
                 self.log.sightings.push(Sighting { field, place: flight.to, value, delivery: index });
             }
@@ -329,22 +343,23 @@ impl<'j> Sightings<'j> {
         }
     }
 
-    /// Takes a message to a client.
+    /// Processes a reply to a client. If it answers a read, it is scanned unless sampling skips it.
     fn reply(&mut self, message: MessageId, Envelope { src, dest, .. }: Envelope<'_>, body: &str) {
-        let (Some(node), Some(&asked_ns)) = (self.nodes[src as usize], self.asked_ns.get(&dest)) else {
+        let (Some(node), Some(&requested_ns)) = (self.nodes[src as usize], self.requested_ns.get(&dest))
+        else {
             return;
         };
         let (all, scanned) = &mut self.read_bytes;
         *all += body.len();
         if *scanned > ALL_READS_BYTES + *all / READ_SAMPLING {
-            self.log.reads[node as usize].skipped = Some((message, asked_ns));
+            self.log.reads[node as usize].skipped = Some((message, requested_ns));
             return;
         }
         *scanned += body.len();
-        self.scan_read(node, body, asked_ns);
+        self.scan_read(node, body, requested_ns);
     }
 
-    fn scan_read(&mut self, node: Place, body: &str, asked_ns: u64) {
+    fn scan_read(&mut self, node: Place, body: &str, requested_ns: u64) {
         if kind(body).as_deref() != Some("read_ok") {
             return;
         }
@@ -354,11 +369,11 @@ impl<'j> Sightings<'j> {
             (&mut self.log.reads[node as usize], self.sent.entry((READ, node)).or_default());
         for &value in self.found.iter().filter_map(|(_, number)| self.numbers.get(number)) {
             if returned.insert(value) {
-                reads.misses.insert(value, reads.asked_ns.len() as u32);
+                reads.misses.insert(value, reads.requested_ns.len() as u32);
                 self.log.sightings.push(Sighting { field: READ, place: node, value, delivery: SENT });
             }
         }
-        reads.asked_ns.push(asked_ns);
+        reads.requested_ns.push(requested_ns);
         reads.skipped = None;
     }
 }

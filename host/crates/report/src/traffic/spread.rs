@@ -1,4 +1,5 @@
-//! How one value spread: the tree of the messages that first brought it to each place.
+//! Reconstructs how one broadcast value spread, as the tree of messages that first delivered it to each node
+//! or service key.
 
 use std::cmp::Reverse;
 
@@ -10,41 +11,44 @@ use super::routes::Routes;
 use super::sightings::{Delivery, Log, Sighting};
 
 /// How many lost values, and how many slow ones, are traced.
-const MAX_EACH: usize = 3;
+const MAX_VALUES_PER_ROLE: usize = 3;
 
-/// Why a value was chosen.
+/// The reason why a value was selected for display.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Role {
-    /// The final reads lack it.
+    /// The value is missing from the final reads.
     Lost,
-    /// It has the highest stable latency. If no read was stale, it took longest to reach its last node.
+    /// The value has the highest stable latency or, if no read was stale, took longest to reach its last
+    /// node.
     Slowest,
-    /// It is among the next slowest.
+    /// The value is one of the next slowest after [`Role::Slowest`].
     Slow,
-    /// Half of the values reached their last node sooner.
+    /// The value took the median time to reach its last node.
     Median,
 }
 
-/// The way of one value. Times are milliseconds since a node first received it from a client.
+/// The propagation of one broadcast value. Times are in milliseconds since a node first received it from a
+/// client.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct Spread {
-    /// The value itself.
+    /// The broadcast value.
     pub value: i64,
-    /// Why it was chosen.
+    /// The reason why this value was selected for display.
     pub role: Role,
-    /// Its stable latency, if the checker lists it.
+    /// The value's stable latency, if the checker reports it.
     pub stable_ms: Option<u64>,
-    /// Its first arrival at each place, earliest first.
+    /// The value's first arrival at each node or service key, earliest first.
     pub arrivals: Vec<Arrival>,
-    /// The index of the last arrival at a node.
+    /// The index in `arrivals` of the last arrival at a node.
     pub last: usize,
-    /// The nodes that no message brought it to.
+    /// The nodes that never received the value.
     pub unreached: Vec<String>,
-    /// The latest read that lacked the value although it had arrived, if that was after the last arrival.
+    /// The latest read that missed the value although its node had received it. Set only if that read came
+    /// after the value's last arrival at any node.
     pub late_read: Option<LateRead>,
 }
 
@@ -55,20 +59,21 @@ pub struct Spread {
 pub struct Arrival {
     /// A node, or a service with a key, such as `lin-kv[log]`.
     pub place: String,
-    /// The index of the arrival at the sender. `None` if the sender is a client.
+    /// The index in [`Spread::arrivals`] of the value's arrival at the sender, or `None` if the sender is a
+    /// client.
     pub parent: Option<usize>,
-    /// The message that brought it.
+    /// The message that delivered the value.
     pub message: MessageId,
-    /// That message's type.
+    /// The type of the message that delivered the value.
     #[serde(rename = "type")]
     pub kind: String,
-    /// How long the sender held the value before it sent that message.
+    /// The time for which the sender held the value before forwarding it.
     pub wait_ms: f64,
     /// How long the message was in flight.
     pub flight_ms: f64,
-    /// When it arrived.
+    /// The arrival time, in milliseconds since the first node received the value.
     pub at_ms: f64,
-    /// How many messages on the same link were lost during the wait.
+    /// The number of messages lost on the same link while the sender held the value.
     pub lost: usize,
 }
 
@@ -79,12 +84,13 @@ pub struct Arrival {
 pub struct LateRead {
     /// The node that was read.
     pub node: String,
-    /// When it received the read.
+    /// The time at which the node received the read request.
     pub at_ms: f64,
 }
 
 impl Spread {
-    /// The hops from the first node to the last, each as the arrivals at its sender and its receiver.
+    /// Returns the value's path from the first node to the last. Each hop is a pair of the arrivals at its
+    /// sender and its receiver.
     pub fn path(&self) -> Vec<(&Arrival, &Arrival)> {
         let (mut hops, mut to) = (Vec::new(), &self.arrivals[self.last]);
         while let Some(from) = to.parent.map(|parent| &self.arrivals[parent]) {
@@ -99,7 +105,7 @@ impl Spread {
 /// The parts of the set checker's result that name values.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
-struct Checked {
+struct CheckerResult {
     lost: Vec<i64>,
     worst_stale: Vec<Stale>,
 }
@@ -111,9 +117,9 @@ struct Stale {
     stable_latency: Option<u64>,
 }
 
-/// The spreads of the first lost values, the slowest values and the median value.
+/// Reconstructs the propagation of the first lost values, the slowest values and the median value.
 pub(super) fn notable(log: &Log, arrivals: &[Sighting], routes: &Routes<'_>, checked: &str) -> Vec<Spread> {
-    let Checked { lost, worst_stale } = serde_json::from_str(checked).unwrap_or_default();
+    let CheckerResult { lost, worst_stale } = serde_json::from_str(checked).unwrap_or_default();
     let lost_set: FxHashSet<i64> = lost.iter().copied().collect();
     let mut ranked = slowest_first(log, arrivals);
     let traced: FxHashSet<i64> = ranked.iter().copied().collect();
@@ -123,23 +129,23 @@ pub(super) fn notable(log: &Log, arrivals: &[Sighting], routes: &Routes<'_>, che
     if slow.is_empty() {
         slow.extend(ranked.first());
     }
-    let lost = lost.into_iter().filter(|value| traced.contains(value)).take(MAX_EACH);
-    let roles = std::iter::once(Role::Slowest).chain([Role::Slow; MAX_EACH - 1]);
+    let lost = lost.into_iter().filter(|value| traced.contains(value)).take(MAX_VALUES_PER_ROLE);
+    let roles = std::iter::once(Role::Slowest).chain([Role::Slow; MAX_VALUES_PER_ROLE - 1]);
     let median = ranked.get(ranked.len() / 2).map(|value| (*value, Role::Median));
     let chosen = lost.map(|value| (value, Role::Lost)).chain(slow.into_iter().zip(roles)).chain(median);
     let spread = |(value, role)| {
-        let own = arrivals.iter().filter(|arrival| log.values[arrival.value as usize] == value);
-        let own = without_dead_ends(log, own.copied().collect());
+        let sightings = arrivals.iter().filter(|arrival| log.values[arrival.value as usize] == value);
+        let sightings = without_dead_ends(log, sightings.copied().collect());
         let stale = worst_stale.iter().find(|stale| stale.element == value);
         Spread {
             stable_ms: stale.and_then(|stale| stale.stable_latency),
-            ..assemble(log, &own, routes, role)
+            ..assemble(log, &sightings, routes, role)
         }
     };
     chosen.map(spread).collect()
 }
 
-/// The traced values, by the time from their first node to their last.
+/// Returns the traced values, sorted by the time that they took to reach their last node, slowest first.
 fn slowest_first(log: &Log, arrivals: &[Sighting]) -> Vec<i64> {
     let mut spans: Vec<Option<(u64, u64)>> = vec![None; log.values.len()];
     for arrival in arrivals.iter().filter(|arrival| (arrival.place as usize) < log.node_count()) {
@@ -152,7 +158,7 @@ fn slowest_first(log: &Log, arrivals: &[Sighting]) -> Vec<i64> {
     spans.into_iter().map(|(_, value)| value).collect()
 }
 
-/// Removes the keys of services from which no node first got the value.
+/// Removes arrivals at service keys that were not the first source of the value for any node.
 fn without_dead_ends(log: &Log, mut arrivals: Vec<Sighting>) -> Vec<Sighting> {
     let senders: FxHashSet<_> = arrivals.iter().filter_map(|arrival| log.delivery(*arrival).from).collect();
     arrivals
@@ -160,12 +166,13 @@ fn without_dead_ends(log: &Log, mut arrivals: Vec<Sighting>) -> Vec<Sighting> {
     arrivals
 }
 
-/// `own` holds the arrivals of one value, starting with the one from a client.
-fn assemble(log: &Log, own: &[Sighting], routes: &Routes<'_>, role: Role) -> Spread {
+/// Builds the [`Spread`] of one value. `sightings` lists its arrivals, starting with the client's request.
+fn assemble(log: &Log, sightings: &[Sighting], routes: &Routes<'_>, role: Role) -> Spread {
     let name = |place: u32| log.places.all()[place as usize].clone();
     let between = |from_ns: u64, to_ns: u64| to_ns.saturating_sub(from_ns) as f64 / 1e6;
-    let began_ns = log.delivery(own[0]).arrived_ns;
-    let index_of: FxHashMap<_, _> = own.iter().enumerate().map(|(at, arrival)| (arrival.place, at)).collect();
+    let began_ns = log.delivery(sightings[0]).arrived_ns;
+    let index_of: FxHashMap<_, _> =
+        sightings.iter().enumerate().map(|(at, arrival)| (arrival.place, at)).collect();
     let mut losses: FxHashMap<_, Vec<u64>> = FxHashMap::default();
     for (message, sent_ns) in &log.lost {
         let envelope = routes.envelope(*message);
@@ -175,7 +182,7 @@ fn assemble(log: &Log, own: &[Sighting], routes: &Routes<'_>, role: Role) -> Spr
         let Delivery { message, from, sent_ns, arrived_ns } = log.delivery(*sighting);
         let (parent, envelope) =
             (from.and_then(|from| index_of.get(&from).copied()), routes.envelope(message));
-        let held_ns = parent.map_or(sent_ns, |parent| log.delivery(own[parent]).arrived_ns);
+        let held_ns = parent.map_or(sent_ns, |parent| log.delivery(sightings[parent]).arrived_ns);
         let losses = losses.get(&(envelope.src, envelope.dest)).into_iter().flatten();
         Arrival {
             place: name(sighting.place),
@@ -189,17 +196,21 @@ fn assemble(log: &Log, own: &[Sighting], routes: &Routes<'_>, role: Role) -> Spr
         }
     };
     let nodes = 0..log.node_count() as u32;
-    let last = own.iter().rposition(|arrival| nodes.contains(&arrival.place)).unwrap_or_default();
-    let late_reads = own.iter().filter_map(|arrival| Some((log.late_read_ns(*arrival)?, arrival.place)));
-    let late_read = late_reads.max().filter(|(asked_ns, _)| *asked_ns > log.delivery(own[last]).arrived_ns);
+    let last = sightings.iter().rposition(|arrival| nodes.contains(&arrival.place)).unwrap_or_default();
+    let late_reads =
+        sightings.iter().filter_map(|arrival| Some((log.late_read_ns(*arrival)?, arrival.place)));
+    let late_read =
+        late_reads.max().filter(|(requested_ns, _)| *requested_ns > log.delivery(sightings[last]).arrived_ns);
     Spread {
-        value: log.values[own[0].value as usize],
+        value: log.values[sightings[0].value as usize],
         role,
         stable_ms: None,
-        arrivals: own.iter().map(arrival).collect(),
+        arrivals: sightings.iter().map(arrival).collect(),
         last,
         unreached: nodes.filter(|node| !index_of.contains_key(node)).map(name).collect(),
-        late_read: late_read
-            .map(|(asked_ns, node)| LateRead { node: name(node), at_ms: between(began_ns, asked_ns) }),
+        late_read: late_read.map(|(requested_ns, node)| LateRead {
+            node: name(node),
+            at_ms: between(began_ns, requested_ns),
+        }),
     }
 }

@@ -7,7 +7,8 @@ use super::*;
 const MS: u64 = 1_000_000;
 const NODES: [&str; 4] = ["n0", "n1", "n2", "n3"];
 
-/// Enough for values such as 1, 11 and 111 to coincide with each other and with counters.
+/// The number of broadcast values. It is large enough that values such as 1, 11 and 111 share digits and
+/// collide with counters.
 const VALUES: i64 = 120;
 
 /// Writes a journal in which one thing happens at a time.
@@ -64,7 +65,8 @@ impl Cluster {
     }
 }
 
-/// Each value starts at n0, and `pass` takes it down the line. Value 11 is the slowest: it waits 500 ms at n1.
+/// Simulates a line topology. Each value starts at n0, and `pass` forwards it by one hop. Value 11 is the
+/// slowest, because it waits 500 ms at n1.
 fn line(mut pass: impl FnMut(&mut Cluster, usize, usize, i64)) -> Traffic {
     let mut cluster = Cluster::default();
     for value in 0..VALUES {
@@ -78,7 +80,8 @@ fn line(mut pass: impl FnMut(&mut Cluster, usize, usize, i64)) -> Traffic {
     cluster.traffic(json!({}))
 }
 
-/// A line whose nodes send one message for each hop. `body` gets the value and the sender's whole set.
+/// Simulates a line topology with one message per hop. `body` builds that message from the value and the
+/// sender's whole set.
 fn pushed(body: impl Fn(i64, &[i64]) -> Value) -> Traffic {
     line(|cluster, from, to, value| {
         let mut body = body(value, &cluster.sets[from]);
@@ -122,7 +125,7 @@ fn values_are_traced_in_any_json_shape() {
         |_, set| json!({"by_origin": {"n0": set, "n1": []}}),
         |value, _| json!({"items": [[value + 7, "n0", value]]}),
         |value, set| json!({"message": value, "count": set.len(), "hops": 1, "clock": value * 3}),
-        // As Go's `omitempty` writes it.
+        // Omit a zero, as Go's `omitempty` does.
         |value, _| if value == 0 { json!({}) } else { json!({"message": value}) },
     ];
     for shape in shapes {
@@ -143,7 +146,7 @@ fn an_opaque_encoding_gives_counts_and_no_path() {
         |value, _| json!({"bytes": format!("x{value:x}")}),
         |value, _| json!({"ranges": [[0, value + 1]]}),
         |value, _| json!({"message": value + 1000, "hops": 1}),
-        // Only some values are readable.
+        // This encoding hides every tenth value in a bitmap.
         |value, _| if value % 10 == 5 { json!({"bitmap": "ff"}) } else { json!({"message": value}) },
     ];
     for shape in shapes {
@@ -155,7 +158,7 @@ fn an_opaque_encoding_gives_counts_and_no_path() {
 }
 
 #[test]
-fn an_acknowledgement_that_repeats_the_value_tells_nothing_new() {
+fn an_acknowledgement_that_repeats_the_value_is_redundant() {
     let traffic = line(|cluster, from, to, value| {
         cluster.call(
             NODES[from],

@@ -1,8 +1,9 @@
-//! A set of value numbers as a bitmap. It stores only the span of its members, because a run may have a set for every key.
+//! A bitmap of value indices. It stores only the range between its smallest and largest members, because a
+//! run may need one set for every key.
 
 #[derive(Clone, Default)]
 pub(super) struct ValueSet {
-    /// How many empty words precede `words`.
+    /// The number of leading all-zero words of the bitmap, which are not stored.
     skipped: usize,
     words: Vec<u64>,
 }
