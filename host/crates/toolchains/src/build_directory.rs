@@ -8,17 +8,17 @@ use anyhow::{Context, Result};
 use glomers_runtime::guest::{Cache, cache};
 use glomers_runtime::sandbox::file_lock::FileLock;
 
-/// A directory in the cache for the builds of one source. It is locked for as long as this value lives, and safe from
-/// eviction for the rest of the command.
+/// A directory in the cache for the builds of one source. It is locked for as long as this value lives, and
+/// safe from eviction for the rest of the command.
 pub(super) struct BuildDirectory {
     pub path: PathBuf,
-    /// Its size before this build.
+    /// The size of the directory before this build.
     bytes: u64,
     _lock: FileLock,
 }
 
 impl BuildDirectory {
-    /// Where the directory is, whether or not it exists.
+    /// Returns the path of the build directory for `source`, without creating it.
     pub fn path_of(source: &Path) -> Result<PathBuf> {
         let path = cache::build_directory(&Cache::for_user(), source);
         Ok(std::path::absolute(path.context("there is no cache directory to build in; set GLOMERS_CACHE")?)?)
@@ -29,7 +29,8 @@ impl BuildDirectory {
         let lock = || -> std::io::Result<FileLock> {
             cache::hold(&path);
             fs::create_dir_all(&path)?;
-            // It holds copies of sources, which may lie in a directory that other users cannot enter.
+            // Keep the directory private, because it holds copies of sources that other users may not be
+            // allowed to read.
             #[cfg(unix)]
             fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
             let lock = FileLock::acquire(&path.join("lock"), "to build the same code")?;

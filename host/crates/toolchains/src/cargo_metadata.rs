@@ -20,12 +20,12 @@ pub(crate) struct Metadata {
 pub(crate) struct Package {
     pub name: String,
     pub version: String,
-    /// `None` for a local package.
+    /// The registry or Git source of the package, or `None` for a local package.
     pub source: Option<String>,
     pub manifest_path: PathBuf,
     pub default_run: Option<String>,
     pub targets: Vec<Target>,
-    /// Each feature with those that it enables.
+    /// Maps each feature to the features that it enables.
     #[serde(default)]
     pub features: BTreeMap<String, Vec<String>>,
 }
@@ -44,14 +44,15 @@ impl Target {
         self.kind.iter().any(|own| own == kind)
     }
 
-    /// The place of its output below the profile's directory.
+    /// The path of the target's output, relative to the profile's directory.
     pub fn output(&self) -> PathBuf {
         Path::new(if self.is("example") { "examples" } else { "" }).join(&self.name)
     }
 }
 
 impl Metadata {
-    /// Reads the members of the workspace around `directory`, and writes no lock file. The inner error is Cargo's message.
+    /// Reads the members of the workspace around `directory`, and writes no lock file. The inner error is
+    /// Cargo's message.
     pub fn of_workspace(directory: &Path) -> Result<Result<Metadata, String>> {
         let output = run(cargo(directory).args(["metadata", "--no-deps", "--format-version=1"]));
         match output.context("Rust code needs Cargo; install Rust through rustup")? {

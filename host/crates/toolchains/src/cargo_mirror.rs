@@ -1,7 +1,9 @@
-//! A copy of a Cargo project in the cache. Cargo can then update the lock file and run build scripts without touching the original.
+//! A copy of a Cargo project in the cache. Cargo can then update the lock file and run build scripts without
+//! touching the original.
 //!
-//! The workspace and its local dependencies are copied. The files around them appear as symbolic links to the originals, so that
-//! a relative path in a source or a build script leads to the same contents as in a native build.
+//! The workspace and its local dependencies are copied. The files around them appear as symbolic links to the
+//! originals, so that a relative path in a source or a build script leads to the same contents as in a native
+//! build.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -15,11 +17,12 @@ use super::inputs::Inputs;
 use super::local_dependencies::with_local_dependencies;
 use super::sources::files_below;
 
-/// The directory of the copies. It must not be `source`: release 725df5b shares the cache, follows links there, and deletes the files
-/// that it finds.
+/// The name of the cache subdirectory for the copies. It must not be `source`, because an earlier release
+/// that may share the cache follows links in that directory and deletes the files that it finds.
 const DIRECTORY: &str = "mirror";
 
-/// Larger files are linked instead of copied. Solutions often keep Maelstrom's release and its results in the repository.
+/// The size in bytes above which a file is linked instead of copied. Users often keep Maelstrom and its
+/// results in their repository.
 const MAX_FILE: u64 = 8 << 20;
 
 /// The copy of one workspace and of the local packages that it depends on.
@@ -28,17 +31,19 @@ pub(super) struct Mirror {
 }
 
 impl Mirror {
-    /// The place for copies, without copying anything.
+    /// Returns the mirror in `cache` without copying any files.
     pub fn empty(cache: &Path) -> Mirror {
-        // Cargo reports paths without links.
+        // Canonicalize the path, because Cargo reports canonical paths.
         Mirror { base: dunce::canonicalize(cache).unwrap_or_else(|_| cache.to_owned()).join(DIRECTORY) }
     }
 
-    /// Brings the copy of the workspace at `root` up to date. Unchanged files keep their times, so Cargo does not rebuild them.
-    /// The Rust sources among `inputs` are copied wherever they are, so that they can be instrumented.
+    /// Brings the copy of the workspace at `root` up to date. Unchanged files keep their times, so Cargo does
+    /// not rebuild them. The Rust sources among `inputs` are copied wherever they are, so that they can be
+    /// instrumented.
     pub fn of(root: &Path, cache: &Path, inputs: Option<&Inputs>) -> Result<Mirror> {
         let mirror = Mirror::empty(cache);
-        // This adds patches from configurations above the workspace. The root is copied first.
+        // The local dependencies include patches from Cargo configurations above the workspace. Reverse the
+        // list, so that the root is copied first.
         let mut pending: Vec<_> = with_local_dependencies(root).into_iter().rev().collect();
         let mut copied = Vec::<PathBuf>::new();
         let Listing { mut files, mut links } = Listing::default();
@@ -52,7 +57,7 @@ impl Mirror {
             pending.extend(listing.links.values().filter(|target| !directory.starts_with(target)).cloned());
             files.extend(listing.files);
             links.extend(listing.links);
-            // Settings and inherited manifests apply from the directories above.
+            // Cargo also reads settings and workspace manifests from ancestor directories.
             let names = [
                 "Cargo.toml",
                 ".cargo/config.toml",
@@ -70,20 +75,21 @@ impl Mirror {
             inputs.into_iter().flat_map(Inputs::files).filter(|file| file.extension() == Some("rs".as_ref()));
         files.extend(sources.filter(|file| file.is_file()).map(Path::to_owned));
         let lock = root.join("Cargo.lock");
-        // Cargo reads the user's own configuration anyway, and it may hold tokens.
+        // Do not copy the configuration in `~/.cargo`: Cargo reads it anyway, and it may contain tokens.
         let home = dirs::home_dir().unwrap_or_default().join(".cargo");
         files.retain(|file| file.parent() != Some(&home));
-        // A path through a link has its copy below the link's target.
+        // Skip paths that lead through a symbolic link. Those files are copied under the link's target.
         files.retain(|file| !file.ancestors().any(|above| links.contains_key(above)));
         files.insert(lock.clone());
-        mirror.arrange(&files, &links)?;
+        mirror.create_layout(&files, &links)?;
         files.remove(&lock);
         for file in &files {
             let mut bytes = match mirror.with_mirrored_paths(file) {
                 Some(text) => text.into_bytes(),
                 None => fs::read(file).with_context(|| format!("cannot read {}", file.display()))?,
             };
-            // Cargo would otherwise look for a workspace above the cache.
+            // Make the copy its own workspace, so that Cargo does not search the cache's parent directories
+            // for one.
             if *file == root.join("Cargo.toml")
                 && parse(file).is_some_and(|manifest| !manifest.contains_key("workspace"))
             {
@@ -93,22 +99,25 @@ impl Mirror {
             #[cfg(unix)]
             copy_permissions(file, &mirror.path(file))?;
         }
-        mirror.follow_lock_file(&lock, &cache.join("mirrored.lock"))?;
+        mirror.sync_lock_file(&lock, &cache.join("mirrored.lock"))?;
         Ok(mirror)
     }
 
-    /// Creates the directories for the copies of `files`, and in them a link for each other entry of the original directory. Removes
-    /// everything else. Afterwards no path of a copy leads through a link, so writing a copy cannot change an original.
-    fn arrange(&self, files: &BTreeSet<PathBuf>, links: &BTreeMap<PathBuf, PathBuf>) -> Result<()> {
+    /// Creates the mirror's directories for `files`, links all other entries of the original directories into
+    /// them, and removes stale entries. Afterwards no copy lies behind a symbolic link, so writing a copy
+    /// cannot change an original.
+    fn create_layout(&self, files: &BTreeSet<PathBuf>, links: &BTreeMap<PathBuf, PathBuf>) -> Result<()> {
         let originals: BTreeSet<_> =
             files.iter().chain(links.keys()).flat_map(|file| file.ancestors().skip(1)).collect();
         let directories: BTreeSet<_> = originals.iter().map(|directory| self.path(directory)).collect();
         let copies: BTreeSet<_> = files.iter().map(|file| self.path(file)).collect();
-        // Cargo would read a linked `~/.cargo` twice, and a build script must not write to the native target directory.
+        // Do not link `.cargo`, which Cargo would read twice, or output directories, which a build script
+        // must not modify.
         let is_omitted = |path: &Path| {
             path.ends_with(".cargo") || path.ends_with("target") && is_output(path) || is_cache(path)
         };
-        // A tool that follows links in the cache must not reach the whole home directory or the whole machine.
+        // Do not link the entries of the home directory or its ancestors. A tool that follows links in the
+        // cache could otherwise reach all of the user's files.
         let home = dirs::home_dir().and_then(|home| dunce::canonicalize(home).ok()).unwrap_or_default();
         let linked =
             originals.iter().filter(|directory| directory.parent().is_some() && !home.starts_with(directory));
@@ -119,7 +128,7 @@ impl Mirror {
             wanted.insert(self.path(link), if directories.contains(&copy) { copy } else { target.clone() });
         }
         wanted.retain(|path, _| !directories.contains(path) && !copies.contains(path));
-        // Parents come first.
+        // The set is sorted, so each directory is visited before its children.
         for directory in &directories {
             fs::create_dir_all(directory)
                 .with_context(|| format!("cannot create {}", directory.display()))?;
@@ -149,14 +158,15 @@ impl Mirror {
         files_below(&self.base, &|path| !path.is_symlink()).iter().for_each(|file| touch(file));
     }
 
-    /// The place of a file's copy. The whole absolute path is repeated, so relative paths between packages still work.
+    /// Returns the path of a file's copy. It contains the original's whole absolute path, so relative paths
+    /// between packages still work.
     pub fn path(&self, original: &Path) -> PathBuf {
         self.base.join(
             original.components().filter(|part| matches!(part, Component::Normal(_))).collect::<PathBuf>(),
         )
     }
 
-    /// The file that `copy` is a copy of. Any other absolute path is returned as it is.
+    /// Maps a path in the mirror back to the original file. Other absolute paths are returned unchanged.
     pub fn original(&self, copy: &Path) -> PathBuf {
         let root = self.base.ancestors().last().unwrap_or(&self.base);
         root.join(copy.strip_prefix(&self.base).unwrap_or(copy))
@@ -167,7 +177,8 @@ impl Mirror {
         messages.replace(&*self.base.to_string_lossy(), "")
     }
 
-    /// The text of a Cargo file whose absolute paths lead to the copies. `None` if it has no such paths.
+    /// Rewrites the absolute paths in a Cargo manifest or configuration to point into the mirror. Returns the
+    /// new text, or `None` if the file has no such paths.
     fn with_mirrored_paths(&self, file: &Path) -> Option<String> {
         let mut has_changed = false;
         let table = visit_directories(file, |path, directory| {
@@ -179,8 +190,9 @@ impl Mirror {
         has_changed.then(|| table.to_string())
     }
 
-    /// Replaces the copy's lock file only when the user's has changed, because the build may have updated the copy.
-    fn follow_lock_file(&self, lock: &Path, last_seen: &Path) -> Result<()> {
+    /// Replaces the copy's lock file only when the user's has changed, because the build may have updated the
+    /// copy.
+    fn sync_lock_file(&self, lock: &Path, last_seen: &Path) -> Result<()> {
         let Ok(current) = fs::read(lock) else { return Ok(()) };
         if fs::read(last_seen).ok().as_ref() != Some(&current) || !self.path(lock).is_file() {
             update(&self.path(lock), &current)?;
@@ -194,12 +206,14 @@ impl Mirror {
 #[derive(Default)]
 struct Listing {
     files: BTreeSet<PathBuf>,
-    /// Links to directories, with their targets. They stay links, because `link/..` is the parent of the target.
+    /// Links to directories, with their targets. They stay links, because `link/..` is the parent of the
+    /// target.
     links: BTreeMap<PathBuf, PathBuf>,
 }
 
 impl Listing {
-    /// Adds the files below a directory that may be sources. `parents` holds the directories being listed, to stop at cycles of links.
+    /// Adds the files below a directory that may be sources. `parents` holds the directories being listed, to
+    /// stop at cycles of links.
     fn add(&mut self, directory: &Path, parents: &mut Vec<PathBuf>) -> Result<()> {
         let real = dunce::canonicalize(directory)?;
         if parents.iter().any(|parent| parent.starts_with(&real)) {
@@ -234,7 +248,8 @@ fn copy_permissions(original: &Path, copy: &Path) -> std::io::Result<()> {
     fs::set_permissions(copy, fs::Permissions::from_mode(original.metadata()?.permissions().mode() | 0o600))
 }
 
-/// Whether a directory holds a tool's output. `store` and `target` are also ordinary names of modules.
+/// Whether a directory holds a tool's output. The names `store` and `target` are not enough to decide,
+/// because source modules use them too.
 pub(super) fn is_output(directory: &Path) -> bool {
     let has = |name: &str| directory.join(name).symlink_metadata().is_ok();
     let name = directory.file_name().unwrap_or_default();
@@ -250,15 +265,16 @@ fn is_cache(directory: &Path) -> bool {
     directory.ends_with("programs") && real().as_deref() == directory.parent()
 }
 
-/// The directories that a manifest or a Cargo configuration names. Any other file names none.
+/// Returns the local directories that a Cargo manifest or configuration refers to. The list is empty for
+/// other files.
 fn local_paths(file: &Path) -> Vec<PathBuf> {
     let mut paths = Vec::new();
     visit_directories(file, |_, directory| paths.push(directory));
     paths
 }
 
-/// Parses a manifest or a Cargo configuration. Calls `visit` with each `path` value or workspace member that names a directory, and
-/// with that directory.
+/// Parses a manifest or a Cargo configuration. Calls `visit` with each `path` value or workspace member that
+/// names a directory, and with that directory.
 fn visit_directories(file: &Path, mut visit: impl FnMut(&mut String, PathBuf)) -> Option<toml::Table> {
     let is_configuration = file.ends_with(".cargo/config.toml") || file.ends_with(".cargo/config");
     if !is_configuration && !file.ends_with("Cargo.toml") {

@@ -1,7 +1,8 @@
 //! Removes the builds from Cargo's target directory that Cargo would wrongly take for up to date.
 //!
 //! Cargo identifies a member by its name and its path within the workspace, and compares only the times of
-//! files. It therefore misses a backdated source, and confuses the crates of workspaces that share the directory.
+//! files. It therefore misses a backdated source, and confuses the crates of workspaces that share the
+//! directory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -22,17 +23,20 @@ use super::wasm32::TARGET;
 /// The manifest from which each crate was last built, by the crate's name.
 type Owners = BTreeMap<String, PathBuf>;
 
-/// Tells backup tools to skip a directory. Cargo writes it only into one that it has created itself.
+/// The contents of `CACHEDIR.TAG`, which tells backup tools to skip a directory. Cargo writes that file only
+/// if it creates the target directory itself.
 const CACHE_TAG: &str = "Signature: 8a477f597d28d172789f06886806bc55\n";
 
-/// A target directory that is ready for a build. Keep it until the new components have been read.
+/// A lock on a Cargo target directory from which stale builds have been removed. Hold it until the new
+/// components have been read.
 pub(super) struct Claim {
     pub backdating: Backdating,
     _lock: FileLock,
 }
 
 impl Claim {
-    /// Returns `None` if Cargo cannot list the members of the workspace. The build then fails too, and says why.
+    /// Locks the target directory and removes stale builds. Returns `None` if Cargo cannot list the workspace
+    /// members; the build then reports that error.
     pub fn new(root: &Path, profile: &CargoProfile) -> Result<Option<Claim>> {
         let Ok(Metadata { packages, target_directory, .. }) = Metadata::of_workspace(root)? else {
             return Ok(None);
@@ -64,7 +68,8 @@ impl Claim {
                     anyhow!("Cargo cannot prepare {}:\n{error}", target_directory.display())
                 })?;
             }
-            // Cargo refuses the name of an unused patch.
+            // Clean the other packages one at a time and ignore failures, because Cargo rejects the name of
+            // an unused patch.
             suspects.into_iter().try_for_each(|name| clean(&[name]).map(drop))?;
         }
         owners.extend(packages.into_iter().map(|member| (member.name, member.manifest_path)));
@@ -73,7 +78,8 @@ impl Claim {
     }
 }
 
-/// The local packages that may include a backdated file. The SDK, which compiles slowly, includes only its own.
+/// Returns the local packages that may depend on a backdated file. The SDK compiles slowly, so it is listed
+/// only if one of its own files is backdated.
 fn suspects(members: &[Package], backdating: &Backdating) -> BTreeSet<String> {
     let members = members.iter().filter(|_| backdating.is_suspected());
     let local = members.filter_map(|member| member.manifest_path.parent()).flat_map(with_local_dependencies);

@@ -1,4 +1,5 @@
-//! The released functions that predate process models. They build for the first one.
+//! Build functions that are kept for API compatibility. They take no process model, and always use
+//! `ProcessModel::V1`.
 
 use std::path::Path;
 

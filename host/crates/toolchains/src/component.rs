@@ -1,5 +1,5 @@
-//! From a core module, which is what most compilers make, to a component: the last step of every toolchain that does
-//! not make components itself.
+//! Converts a core WebAssembly module into a component. This is the last build step for compilers that cannot
+//! produce components.
 
 use anyhow::{Context, Result};
 use glomers_runtime::guest::module::wrap;
@@ -8,16 +8,17 @@ use wasmparser::{Parser, Payload};
 use wit_component::{StringEncoding, embed_component_metadata};
 use wit_parser::Resolve;
 
-/// The contract of workloads.
+/// The WIT definition of the workload interface.
 pub(super) const WORKLOAD_CONTRACT: &str = include_str!("../../../../wit/workload.wit/package.wit");
 
-/// The contract's package, as names of its interfaces begin.
+/// The prefix of all interface names in the plugin's WIT package.
 const PACKAGE: &str = "glomers:node/";
 
-/// The optional import. Only a plugin that uses it may have it, so that all others run on older hosts too.
+/// The name of the optional `jobs` interface. A plugin imports it only if it uses it, so that other plugins
+/// still run on older hosts.
 pub(super) const JOBS: &str = "jobs";
 
-/// The name by which a JavaScript or Python plugin uses [`JOBS`].
+/// The name of the JavaScript and Python SDK function that requires the `jobs` interface.
 pub(super) const UNINTERRUPTED: &str = "uninterrupted";
 
 /// The optional interfaces, each with the world that adds it.
@@ -33,11 +34,11 @@ const OPTIONAL: [(&str, &str); 9] = [
     ("variables", "variable-listing"),
 ];
 
-/// The world that [`with_whole_world`] adds.
+/// The name of the combined WIT world that [`with_whole_world`] generates.
 pub(super) const WHOLE_WORLD: &str = "whole";
 
-/// The contract's text with one more world, for toolchains that take one: `plugin` and the optional interfaces in use. A
-/// project's own copy may be older than some of it.
+/// Appends a WIT world that combines `plugin` with the optional interfaces in use, for toolchains that accept
+/// only one world. A project's copy of the SDK may predate some of these interfaces.
 pub(super) fn with_whole_world(contract: &str, is_used: impl Fn(&str) -> bool) -> String {
     let added = OPTIONAL.iter().filter(|(interface, _)| is_used(interface)).map(|(_, world)| *world);
     let worlds: String =
@@ -45,16 +46,19 @@ pub(super) fn with_whole_world(contract: &str, is_used: impl Fn(&str) -> bool) -
     format!("{contract}\nworld {WHOLE_WORLD} {{ {worlds}}}\n")
 }
 
-/// Makes a component of a core module that exports a world of the contract (`responder` or `plugin`) by the canonical
-/// ABI: `glomers:node/node@0.1.1#init` and so on. A module that exports functions of an optional interface, such as
-/// `migrate`, gets the world of that interface added. Imports of WASI preview 1 are bridged to WASI 0.2; imports of the world that
-/// the module does not use are left out. Errors name the first function that is missing or has the wrong type.
+/// Converts a core module into a component of the WIT world `responder` or `plugin`. The module must export
+/// that world's functions under their canonical ABI names, such as `glomers:node/node@0.1.1#init`.
+///
+/// Optional interfaces such as `migrate` are added if the module exports their functions. WASI preview 1
+/// imports are adapted to WASI 0.2, and unused imports are omitted. An error names the first function that is
+/// missing or has the wrong type.
 pub fn componentize(module: &[u8], world: &str) -> Result<Vec<u8>> {
     let mut resolve = Resolve::default();
     let mut module = without_dwarf(module).context("cannot read the compiled WebAssembly module")?;
     let exports = exports(&module)?;
-    let version =
-        exports.iter().find_map(|(_, version)| Some(version.as_str()).filter(|text| is_version(text)));
+    let version = exports
+        .iter()
+        .find_map(|(_, version)| Some(version.as_str()).filter(|text| is_supported_version(text)));
     let contract = version.map_or_else(|| CONTRACT.to_owned(), contract_at);
     let package = resolve.push_str("node.wit", &contract).context("cannot parse node.wit")?;
     let has =
@@ -67,7 +71,7 @@ pub fn componentize(module: &[u8], world: &str) -> Result<Vec<u8>> {
     wrap(&module).context("the compiled module does not implement the plugin interface (node.wit)")
 }
 
-/// The interfaces of the contract of which the module exports functions, with the version that each is named by.
+/// Returns the interface name and version of each plugin function that the module exports.
 fn exports(module: &[u8]) -> Result<Vec<(String, String)>> {
     let mut found = Vec::new();
     for payload in Parser::new(0).parse_all(module) {
@@ -82,14 +86,14 @@ fn exports(module: &[u8]) -> Result<Vec<(String, String)>> {
     Ok(found)
 }
 
-/// Whether this is a version of the track that this host knows. Any other is not replaced, so that the error says what
-/// is needed.
-fn is_version(text: &str) -> bool {
+/// Whether `text` is an interface version of the form `0.1.x`. A module with any other version is checked
+/// against the current interface, so that the error names the required version.
+fn is_supported_version(text: &str) -> bool {
     text.strip_prefix("0.1.").is_some_and(|patch| patch.parse::<u32>().is_ok())
 }
 
-/// The module without its DWARF sections, which nothing here uses and which are many times as large as the code. The
-/// names of functions are in a section of their own, and stay for backtraces. Not every linker can do this.
+/// Strips a module's DWARF sections, which not every linker can do. The host does not use them, and they are
+/// much larger than the code. The name section is kept for backtraces.
 fn without_dwarf(module: &[u8]) -> Result<Vec<u8>> {
     let mut kept = Vec::with_capacity(module.len());
     let mut start = 0;
@@ -103,7 +107,8 @@ fn without_dwarf(module: &[u8]) -> Result<Vec<u8>> {
             },
         };
         if !is_dwarf {
-            // The parser tells of a section's end before it has seen it.
+            // The parser reports a section's declared end, which may lie beyond the end of a truncated
+            // module.
             kept.extend_from_slice(module.get(start..end).context("a section is cut short")?);
         }
         start = end;
@@ -116,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_module_without_the_exports_of_the_world_is_told_what_it_lacks() {
+    fn the_error_names_a_missing_export() {
         let module = wat::parse_str("(module (memory (export \"memory\") 1))").unwrap();
         let error = format!("{:#}", componentize(&module, "responder").unwrap_err());
         assert!(error.contains("glomers:node/node@0.1.1"), "{error}");
@@ -137,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_module_with_half_of_migrate_is_told_the_other_half() {
+    fn the_error_names_the_missing_function_of_migrate() {
         let module = wat::parse_str(
             r#"(module
                 (memory (export "memory") 1)
@@ -150,7 +155,8 @@ mod tests {
         assert!(error.contains("load") && error.contains("glomers:node/migrate@0.1.1"), "{error}");
     }
 
-    /// Projects have a copy of the SDK that was there when they were made.
+    /// A project keeps the copy of the SDK that it was created with, so it may use an older interface
+    /// version.
     #[test]
     fn a_module_made_for_an_older_version_becomes_a_component_of_that_version() {
         let module = |version: &str| {

@@ -13,15 +13,15 @@ use super::instrumentation::{go, rust};
 use super::{Profile, has_checks, language_of, source_of};
 pub use crate::compat::program;
 
-/// A build with probes.
+/// A plugin or program that was built with coverage probes.
 pub struct Instrumented {
     /// The component or the WASI command.
     pub wasm: Vec<u8>,
-    /// Where its probes are.
+    /// The source locations of the coverage probes.
     pub probes: Probes,
 }
 
-/// Builds the source of the plugin whose ordinary build is the file `component`.
+/// Finds the source of the plugin file `component`, and rebuilds it with coverage probes.
 pub fn plugin(component: &Path) -> Result<Instrumented> {
     let directory = source_of(component).with_context(|| {
         format!(
@@ -43,7 +43,7 @@ pub fn plugin(component: &Path) -> Result<Instrumented> {
     finish(wasm, probes)
 }
 
-/// Builds the source of a stdio program, for any process model.
+/// Builds a stdio program with coverage probes for the given process model.
 pub fn program_for(path: &Path, model: ProcessModel) -> Result<Instrumented> {
     let mut probes = Probes::default();
     let wasm = super::program::instrumented::build(path, model, &mut probes)?;

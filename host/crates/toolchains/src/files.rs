@@ -1,4 +1,5 @@
-//! Text files on their way into a new project or a build, and the files that are found in one.
+//! File system functions for builds and new projects: writing files, listing directories and displaying
+//! paths.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -15,18 +16,18 @@ use serde::de::DeserializeOwned;
 /// A file that is to be written.
 #[derive(Clone)]
 pub(super) struct File {
-    /// Where it goes, from the project's directory.
+    /// The path relative to the project's directory.
     pub path: PathBuf,
-    /// What it says.
+    /// The contents of the file.
     pub text: String,
 }
 
-/// A path without links. The error names it.
+/// Canonicalizes a path. The error message includes the path.
 pub fn canonical(path: &Path) -> Result<PathBuf> {
     dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))
 }
 
-/// Writes a file, in directories that need not exist.
+/// Writes a file, and creates its parent directories if necessary.
 pub(super) fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     fs::create_dir_all(path.parent().context("a file lies in a directory")?)?;
     fs::write(path, bytes).with_context(|| format!("cannot write {}", path.display()))
@@ -37,8 +38,8 @@ pub(super) fn update(path: &Path, bytes: &[u8]) -> Result<()> {
     if fs::read(path).is_ok_and(|old| old == bytes) { Ok(()) } else { write(path, bytes) }
 }
 
-/// Replaces a file in one step, so that a crash or a full disk leaves the old contents. Links and permissions are kept.
-/// A pipe or a device is written to instead.
+/// Replaces a file in one step, so that a crash or a full disk leaves the old contents. Links and permissions
+/// are kept. A pipe or a device is written to instead.
 pub fn replace_file(path: &Path, bytes: &[u8]) -> Result<()> {
     let replace = || -> io::Result<()> {
         if path.exists() && !path.is_file() {
@@ -64,7 +65,8 @@ pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> Option<T> {
     serde_json::from_slice(&fs::read(path).ok()?).ok()
 }
 
-/// Writes a record that its readers can do without. If that fails, it removes the outdated one.
+/// Writes an optional record as JSON. If the write fails, removes the old file so that it is not read as
+/// current.
 pub(super) fn write_json(path: &Path, record: &impl Serialize) {
     let _ = path.parent().map(fs::create_dir_all);
     if !serde_json::to_vec(record).is_ok_and(|json| replace_file(path, &json).is_ok()) {
@@ -72,8 +74,8 @@ pub(super) fn write_json(path: &Path, record: &impl Serialize) {
     }
 }
 
-/// For what is made under another name first. Where there are modes it gets this one, as far as the user's mask allows, and not
-/// one for its owner alone.
+/// Returns a builder for a temporary file or directory that will be renamed into place. On Unix it gets
+/// `mode`, subject to the umask, instead of owner-only permissions.
 pub(super) fn unfinished(mode: u32) -> tempfile::Builder<'static, 'static> {
     let mut builder = tempfile::Builder::new();
     builder.prefix(".unfinished");
@@ -112,7 +114,7 @@ pub(super) fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<>
 /// Whether a file is an editor's lock, backup or swap file, or the metadata that macOS stores beside a file.
 pub fn is_editor_file(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    // Vim counts down from `.swp`.
+    // Vim names its swap files `.swp`, `.swo`, `.swn` and so on.
     let is_swap = name.rsplit_once(".sw").is_some_and(|(_, rest)| rest.len() == 1);
     [".#", "._", ".~"].iter().any(|prefix| name.starts_with(prefix))
         || name.ends_with('~')

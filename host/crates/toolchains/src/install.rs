@@ -1,4 +1,4 @@
-//! A component's last steps: checked against the contract, then put in place whole.
+//! Validates a built component against the host's interface, and installs it atomically.
 
 use std::fs;
 use std::io::Write;
@@ -19,15 +19,15 @@ use super::{files, test_component};
 pub struct Built {
     /// The plugin's name.
     pub name: String,
-    /// The component.
+    /// The path of the component file.
     pub wasm: PathBuf,
-    /// Its size in bytes.
+    /// The size of the component in bytes.
     pub bytes: u64,
-    /// Whether it differs from what was there before.
+    /// Whether the build created or changed the component file.
     pub is_new: bool,
 }
 
-/// Whether a component does for what it was made: as a node's algorithm, or as a workload.
+/// Checks that a component loads as a plugin or, if it is meant to be one, as a workload.
 pub(super) fn check(name: &str, wasm: &[u8]) -> Result<()> {
     let sandbox =
         &Sandbox::new().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))?;
@@ -40,7 +40,7 @@ pub(super) fn check(name: &str, wasm: &[u8]) -> Result<()> {
     draft::load_for_node(sandbox, &cache, wasm).map(drop).with_context(|| format!("{name} is not a plugin"))
 }
 
-/// Checks a component and writes it to `file`, unless it is there already.
+/// Validates a component and writes it to `file`, unless the file already has the same contents.
 pub(super) fn install(file: &Path, wasm: &[u8]) -> Result<Built> {
     let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let is_new = fs::read(file).map_or(true, |old| old != wasm);
@@ -48,7 +48,7 @@ pub(super) fn install(file: &Path, wasm: &[u8]) -> Result<Built> {
         check(&name, wasm)?;
         let plugins = file.parent().context("a file lies in a directory")?;
         create_ignored(plugins, "*.wasm").with_context(|| format!("cannot create {}", plugins.display()))?;
-        // A node that starts meanwhile must find the old file or the new one, never half of one.
+        // Replace the file atomically, so that a node that is starting never reads a partial component.
         let mut new = files::unfinished(0o666).tempfile_in(plugins)?;
         new.write_all(wasm)?;
         new.persist(file).with_context(|| format!("cannot write {}", file.display()))?;
@@ -56,7 +56,8 @@ pub(super) fn install(file: &Path, wasm: &[u8]) -> Result<Built> {
     Ok(Built { name, wasm: file.to_owned(), bytes: wasm.len() as u64, is_new })
 }
 
-/// Installs a plugin's build as each of its `components`, and records it. Returns the first.
+/// Writes a built plugin to each path in `components`, and records the build's inputs. Returns the result for
+/// the first path.
 pub(super) fn publish(
     source: &Source,
     components: &[PathBuf],
@@ -66,7 +67,8 @@ pub(super) fn publish(
     let (mut first, newest) = (None, inputs.files().filter_map(modified).max());
     for file in components {
         first.get_or_insert(install(file, wasm)?);
-        // Without the record, only its time shows that an unchanged file is up to date.
+        // Touch an unchanged component. If the build record is lost, only the modification time shows that
+        // the file is up to date.
         if modified(file) < newest {
             files::touch(file);
         }

@@ -1,5 +1,5 @@
-//! Detects damage to the files that a compiler left in the cache. Go and Cargo trust their earlier output without reading it, so
-//! a file that a power failure cut short would break every later build.
+//! Detects damage to the files that a compiler left in the cache. Go and Cargo trust their earlier output
+//! without reading it, so a file that a power failure cut short would break every later build.
 
 use std::fs::{self, Metadata};
 use std::path::{Path, PathBuf};
@@ -10,11 +10,11 @@ use crate::compiler::is_final;
 use crate::files::entries;
 use crate::subprocess::Interrupted;
 
-/// Follows the checksum if the products may have been damaged before the first checksum was taken.
+/// The suffix of a stored checksum whose files may already have been damaged when it was computed.
 const UNVERIFIED: &str = " unverified";
 
-/// Runs `build`, which updates the files and directories `products`. They are removed first if they have changed since the last
-/// call, whose checksum is in `record`. The caller holds a lock on all of them.
+/// Runs `build`, which updates the files and directories `products`. They are removed first if they have
+/// changed since the last call, whose checksum is in `record`. The caller holds a lock on all of them.
 pub(crate) fn guard<T>(
     record: &Path,
     products: &[PathBuf],
@@ -29,7 +29,8 @@ pub(crate) fn guard<T>(
                 true
             }
         },
-        // The last build was interrupted, or an earlier release made it. Most of its work is probably intact.
+        // There is no checksum, so the last build was interrupted or made by an earlier release. Remove its
+        // modules, but keep the intermediate files, which are probably intact.
         Err(_) => {
             files.iter().filter(|(file, _)| is_module(file)).for_each(|(file, _)| _ = fs::remove_file(file));
             files.iter().all(|(file, _)| is_module(file))
@@ -73,7 +74,8 @@ fn files_of(products: &[PathBuf]) -> Vec<(PathBuf, Metadata)> {
     files
 }
 
-/// Covers the contents of modules. Intermediate files can fill hundreds of megabytes, so it covers only their sizes and times.
+/// Hashes the path, size and modification time of each file, and the contents of `.wasm` files. Intermediate
+/// files are not read, because they can total hundreds of megabytes.
 fn checksum(files: &[(PathBuf, Metadata)]) -> String {
     let mut hasher = blake3::Hasher::new();
     for (file, metadata) in files {

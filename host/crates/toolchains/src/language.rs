@@ -1,5 +1,5 @@
-//! What the rest of the host needs to know of a language that plugins are written in. Each language says it in a file of
-//! its own.
+//! Describes a plugin language to the rest of the host. Each supported language defines its [`Language`] in
+//! its own module.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,58 +18,60 @@ use super::{cargo, files, js, language_of};
 /// A component, and the files that the compiler has read.
 pub(super) type Compiled = (Vec<u8>, Inputs);
 
-/// A language, as data.
+/// The tools, templates and build function of a plugin language.
 pub struct Language {
-    /// As in `host new --lang`.
+    /// The name that `host new --lang` accepts.
     pub name: &'static str,
-    /// As people write it.
+    /// The display name of the language.
     pub title: &'static str,
-    /// The files one of which marks a plugin's directory as one of this language; in a new one it is the first.
+    /// The file names that identify a directory as a plugin in this language. Any one suffices, and a new
+    /// project has the first.
     pub markers: &'static [&'static str],
-    /// What it takes to build a plugin.
+    /// The tools that are required to build a plugin.
     pub tools: &'static [&'static Tool],
     /// The command that runs a new plugin's own test, in its directory.
     pub own_test: &'static str,
-    /// What a plugin is to the tools around it.
+    /// Whether a plugin is a Cargo crate or a plain directory.
     pub(super) packaging: Packaging,
-    /// Whether its template is one of a workload, and not of a node.
+    /// Whether the language's template creates a workload rather than a node.
     pub(super) makes_workloads: bool,
-    /// The folders of `guest-sdk` that make up its SDK. `rust` stands for the crate itself.
+    /// The directories of `guest-sdk` that make up this language's SDK. `rust` means the `guest-sdk` crate
+    /// itself.
     pub(super) sdk_folders: &'static [&'static str],
-    /// Makes a component of a plugin's sources.
+    /// Compiles a plugin's sources into a component.
     pub(super) compile: fn(&Source) -> Result<Compiled>,
-    /// The files of a new plugin, by their paths in its directory.
+    /// Generates the files of a new plugin, with paths relative to its directory.
     pub(super) template: fn(&Place) -> Result<Vec<files::File>>,
 }
 
-/// Who names a plugin, says where its component goes, and keeps two builds of it apart.
+/// How a plugin is packaged. This determines its name, its output path and how concurrent builds are locked.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Packaging {
-    /// Cargo: the plugin is a crate of a workspace.
+    /// The plugin is a crate, which Cargo names and locks.
     Crate,
-    /// Nobody but `host`: the plugin is a directory of sources.
+    /// The plugin is a plain directory of sources, which the host names and locks.
     Directory,
 }
 
 /// A plugin's sources.
 pub struct Source {
-    /// The directory, as an absolute path.
+    /// The absolute path of the plugin's directory.
     pub dir: PathBuf,
-    /// What the plugin is called.
+    /// The name of the plugin.
     pub name: String,
-    /// What it is built for.
+    /// The build profile.
     pub profile: Profile,
 }
 
-/// Where a new plugin is going to be.
+/// The name and location of a plugin that is about to be created.
 pub(super) struct Place {
     /// The plugin's name.
     pub name: String,
-    /// Its directory, which does not exist yet.
+    /// The plugin's directory, which does not exist yet.
     pub dir: PathBuf,
-    /// The workspace with the SDK around it, if there is one.
+    /// The enclosing workspace that contains the SDK, if there is one.
     pub workspace: Option<PathBuf>,
-    /// The crate of a plugin around it that stands alone, if it shares that one's SDK and build.
+    /// The enclosing standalone plugin crate, if the new plugin will share its SDK and its build.
     pub sibling: Option<PathBuf>,
 }
 
@@ -80,12 +82,12 @@ impl Language {
         tool.find().ok_or_else(|| Missing::new(tool, toolchain, format!("{} plugins need", self.title)))
     }
 
-    /// The files that mark a directory as a plugin of this language, if it is one.
+    /// Returns this language's marker files that exist in `dir`.
     pub(super) fn markers_in(&self, dir: &Path) -> Vec<&'static str> {
         self.markers.iter().copied().filter(|marker| dir.join(marker).is_file()).collect()
     }
 
-    /// Whether a directory with this language's marker is a plugin, rather than something else that is written in it.
+    /// Whether a directory with this language's marker file is a plugin rather than another kind of project.
     pub(super) fn is_plugin(&self, dir: &Path) -> bool {
         match self.packaging {
             Packaging::Crate => cargo::is_plugin(dir),
@@ -108,7 +110,7 @@ impl Language {
         }
     }
 
-    /// Where a new plugin goes in a workspace with the SDK.
+    /// Returns the directory for a new plugin in a workspace that contains the SDK.
     pub(super) fn home(&self, workspace: &Path, name: &str) -> PathBuf {
         match self.packaging {
             Packaging::Crate => workspace.join("plugins").join(name),
@@ -116,7 +118,8 @@ impl Language {
         }
     }
 
-    /// A key for [`glomers_runtime::guest::Cache::component_once`]: the parts are all that the component depends on.
+    /// Computes a key for [`glomers_runtime::guest::Cache::component_once`]. `parts` must include everything
+    /// that the component depends on.
     pub(super) fn cache_key<'a>(&self, parts: impl IntoIterator<Item = &'a [u8]>) -> String {
         let mut hasher = blake3::Hasher::new();
         for part in parts {
@@ -127,7 +130,8 @@ impl Language {
     }
 }
 
-/// A directory for intermediate files, inside the plugin's own. It is below `build`, which may hold the user's files too.
+/// Returns a plugin's directory for intermediate files. It is a subdirectory of `build`, because `build` may
+/// also hold the user's files.
 pub(super) fn scratch_of(dir: &Path) -> PathBuf {
     dir.join("build").join("host-scratch")
 }
@@ -138,10 +142,10 @@ impl Source {
         Ok(Source { dir: dir.to_owned(), name: language_of(dir)?.name_of(dir)?, profile })
     }
 
-    /// Calls the compiler, while no other process does.
+    /// Compiles the plugin under a lock that excludes concurrent builds of it.
     pub(super) fn compile(&self) -> Result<Compiled> {
         let language = language_of(&self.dir)?;
-        // Cargo has a lock of its own.
+        // A crate needs no lock here, because Cargo locks its own builds.
         let _lock = (language.packaging == Packaging::Directory).then(|| self.lock()).transpose()?;
         let began = watch::now();
         let compiled = (language.compile)(self);
@@ -166,8 +170,8 @@ impl Source {
         Ok(scratch)
     }
 
-    /// Warns while the component of the directory's former name remains beside `current`. Commands and scenarios with that name would
-    /// silently test old code.
+    /// Warns if the plugin's directory was renamed and a component with the old name still exists next to
+    /// `current`. Commands and scenarios that use the old name would silently test old code.
     pub(super) fn warn_if_renamed(&self, current: &Path) -> Result<()> {
         if language_of(&self.dir)?.packaging == Packaging::Crate {
             return Ok(());
@@ -186,7 +190,7 @@ impl Source {
         Ok(())
     }
 
-    /// Keeps other builds of the same plugin waiting. They would write to the same directory.
+    /// Takes the plugin's build lock. Concurrent builds would write to the same directory.
     fn lock(&self) -> Result<FileLock> {
         let path = self.scratch()?.join("lock");
         let locked = FileLock::acquire(&path, &format!("to build {}", self.name));

@@ -1,4 +1,5 @@
-//! Maps a plugin's directory to its component, and a name or a component to the directories that it may mean.
+//! Maps a plugin's source directory to its component files, and finds the source directory for a plugin name
+//! or a component.
 
 use std::path::{Path, PathBuf};
 
@@ -10,18 +11,19 @@ use super::local_dependencies::workspace_of;
 use super::sources::{concerns_sources, directories_below};
 use super::{Inputs, Language, cargo, cargo_mirror, files, language_of, program};
 
-/// The files to which the plugin in `dir` is written, the main one first.
+/// Returns the output paths of the plugin in `dir`, the main one first.
 ///
-/// A plugin's file is in its own `plugins`. `plugins/NAME` and `plugins/lang/NAME` use the directory around them,
-/// and a member of a Cargo workspace also uses the one in the root, unless that file is another plugin's.
+/// By default, the component goes into the plugin's own `plugins` subdirectory. A plugin in `plugins/NAME` or
+/// `plugins/lang/NAME` uses the enclosing `plugins` directory. A member of a Cargo workspace also uses
+/// `plugins` in the workspace root, unless another plugin owns that file.
 pub(super) fn components_of(dir: &Path) -> Result<Vec<PathBuf>> {
     let dir = &*files::canonical(dir)?;
     let language = language_of(dir)?;
     let (name, is_crate) = (language.name_of(dir)?, language.packaging == Packaging::Crate);
     let file_in = |root: &Path| root.join("plugins").join(format!("{name}.wasm"));
     let workspace = || cargo::workspace_root(dir).unwrap_or_else(|_| workspace_of(dir).to_owned());
-    let around = dir.ancestors().skip(2).find(|root| owners(root, &name).iter().any(|it| it == dir));
-    let root = if is_crate { Some(workspace()) } else { around.map(Path::to_owned) };
+    let enclosing_root = dir.ancestors().skip(2).find(|root| owners(root, &name).iter().any(|it| it == dir));
+    let root = if is_crate { Some(workspace()) } else { enclosing_root.map(Path::to_owned) };
     let may_share = |root: &PathBuf| {
         let is_inside = match repository::root_of(dir) {
             Some(repository) => root.starts_with(repository),
@@ -38,7 +40,7 @@ pub(super) fn components_of(dir: &Path) -> Result<Vec<PathBuf>> {
     })
 }
 
-/// The directories to which `plugins/NAME.wasm` in `root` may belong, in the order of their claims.
+/// Returns the possible source directories of `plugins/NAME.wasm` in `root`, in order of precedence.
 fn owners(root: &Path, name: &str) -> [PathBuf; 3] {
     [root.to_owned(), root.join("plugins").join(name), root.join("plugins/lang").join(name)]
 }
@@ -48,14 +50,15 @@ pub fn existing_component(source: &Path) -> Option<PathBuf> {
     components_of(source).ok()?.into_iter().find(|file| file.is_file())
 }
 
-/// Whether a build has written `file`, but the plugin in `source` has its component elsewhere.
+/// Whether `file` is the leftover of an earlier build, because the plugin in `source` now has its component
+/// at another path.
 pub fn is_superseded(file: &Path, source: &Path) -> bool {
     let is_elsewhere =
         |all: Vec<PathBuf>| dunce::canonicalize(file).is_ok_and(|it| all[0].is_file() && !all.contains(&it));
     source_of(file).is_some() && components_of(source).is_ok_and(is_elsewhere)
 }
 
-/// Where a test puts its build of `source` if it must not replace `component`.
+/// Returns the output path for a test build of `source` that must not overwrite `component`.
 pub fn test_component(source: &Path, component: &Path) -> PathBuf {
     source.join("plugins/.test").join(component.file_name().unwrap_or_default())
 }
@@ -74,8 +77,8 @@ fn has_name(dir: &Path, name: &str) -> bool {
     dir.ends_with(name) && (super::is_plugin(dir) || cargo::has_malformed_manifest(dir) || was_built())
 }
 
-/// The plugins that the name `name` means in the directory `plugins`: the one that contains it, or else those
-/// in it and beside it.
+/// Finds the source directories for the plugin `name` near the directory `plugins`. The project that contains
+/// `plugins` takes precedence over directories inside it or next to it.
 pub fn plugins_at(plugins: &Path, name: &str) -> Vec<PathBuf> {
     let root = plugins.parent().filter(|_| plugins.ends_with("plugins")).unwrap_or(plugins);
     let mut found = vec![plugins.join(name), plugins.join("lang").join(name), root.join(name)];
@@ -85,8 +88,9 @@ pub fn plugins_at(plugins: &Path, name: &str) -> Vec<PathBuf> {
 
 /// The plugins and workloads below `root` whose name or directory is `name`.
 pub fn plugins_named(root: &Path, name: &str, is_searched: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
-    let may_hold_plugins =
-        |dir: &Path| (!dir.is_symlink() || dir.ends_with(name)) && !is_foreign(dir) && is_searched(dir);
+    let may_hold_plugins = |dir: &Path| {
+        (!dir.is_symlink() || dir.ends_with(name)) && !is_excluded_from_search(dir) && is_searched(dir)
+    };
     let mut found = directories_below(vec![root.to_owned()], &may_hold_plugins);
     found.retain(|dir| match dir.ends_with(name) && super::is_plugin(dir) {
         true => is_project(dir),
@@ -96,21 +100,22 @@ pub fn plugins_named(root: &Path, name: &str, is_searched: &dyn Fn(&Path) -> boo
 }
 
 /// Whether a directory is hidden, or holds dependencies, output or another Git worktree.
-fn is_foreign(dir: &Path) -> bool {
+fn is_excluded_from_search(dir: &Path) -> bool {
     dir.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
         || ["vendor", "testdata", "target", "site-packages"].iter().any(|name| dir.ends_with(name))
         || cargo_mirror::is_output(dir)
         || std::fs::read_to_string(dir.join(".git")).is_ok_and(|link| link.contains("/worktrees/"))
 }
 
-/// Whether a directory is the project of a plugin or a workload. Go marks programs with the same file.
+/// Whether a directory is a plugin or workload project. A marker file is not enough, because ordinary Go
+/// programs have a `go.mod` too.
 pub fn is_project(dir: &Path) -> bool {
-    // A plugin crate is never a program, and asking Cargo takes time.
+    // Skip the slow `is_program` check for crates, because a plugin crate is never a program.
     super::is_plugin(dir) && (dir.join("Cargo.toml").is_file() || !program::is_program(dir))
 }
 
-/// The directory from which `host build` makes a component, such as `plugins/echo` for `plugins/echo.wasm`; none if there
-/// is none. The component need not exist.
+/// Finds the source directory of a component, such as `plugins/echo` for `plugins/echo.wasm`. The component
+/// need not exist.
 pub fn source_of(wasm: &Path) -> Option<PathBuf> {
     let wasm = std::path::absolute(wasm).ok()?;
     let (name, plugins) = (wasm.file_stem()?.to_str()?, wasm.parent()?);

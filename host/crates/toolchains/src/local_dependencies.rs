@@ -1,5 +1,5 @@
-//! Finds the directories outside a plugin whose code is compiled into it: Cargo's path dependencies and patches, and Go's `replace`
-//! directives. It reads manifests and runs no tool. Unused patches are included.
+//! Finds the directories outside a plugin whose code is compiled into it: Cargo's path dependencies and
+//! patches, and Go's `replace` directives. It reads manifests and runs no tool. Unused patches are included.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,8 @@ use crate::project::go_manifest::Manifest;
 /// `dir` and its local dependencies, direct and indirect.
 pub(super) fn with_local_dependencies(dir: &Path) -> Vec<PathBuf> {
     let mut found = vec![dir.to_owned()];
-    // Only the workspace that is being built can replace dependencies.
+    // Read patches and `replace` directives only from the root project, because Cargo and Go ignore those of
+    // dependencies.
     let mut named = [cargo_patches(dir), go_replacements(dir)].concat();
     let mut next = 0;
     while let Some(dir) = found.get(next) {
@@ -26,7 +27,8 @@ pub(super) fn with_local_dependencies(dir: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// The files that may hold patches for the crate in `dir`, each with the directory that its paths are relative to.
+/// The files that may hold patches for the crate in `dir`, each with the directory that its paths are
+/// relative to.
 pub(super) fn patch_files(dir: &Path) -> Vec<(PathBuf, &Path)> {
     if !dir.join("Cargo.toml").is_file() {
         return Vec::new();
@@ -78,7 +80,7 @@ fn go_replacements(dir: &Path) -> Vec<PathBuf> {
     paths.map(|path| dir.join(path)).collect()
 }
 
-/// A TOML file, or an empty table. Cargo reports what is wrong with it.
+/// Parses a TOML file. Returns an empty table on failure, because Cargo reports the error during the build.
 fn read(file: &Path) -> Table {
     fs::read_to_string(file).ok().and_then(|text| toml::from_str(&text).ok()).unwrap_or_default()
 }

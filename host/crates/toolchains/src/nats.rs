@@ -1,14 +1,15 @@
-//! The server that clusters on real machines talk over. Not a language's, but found as their tools are.
+//! Locates the NATS server, which connects the nodes of a real cluster. It is found in the same way as a
+//! language's tools.
 
 use super::tool::{Found, Missing, Registry, Tool};
 
-/// What `host toolchains` calls it.
+/// The name of the NATS toolchain in `host toolchains`.
 pub const NAME: &str = "nats";
 
-/// As people write it.
+/// The display name of the NATS toolchain.
 pub const TITLE: &str = "NATS";
 
-/// The server, with JetStream, which can say up to where a read is true since 2.11.
+/// The NATS server. The key-value services need the batched direct reads of version 2.11 or later.
 pub const SERVER: Tool = Tool {
     name: "nats-server",
     registry: Registry::Own("see https://nats.io/download; on macOS, `brew install nats-server`"),
@@ -20,7 +21,7 @@ pub const SERVER: Tool = Tool {
     version_arguments: &["--version"],
 };
 
-/// Finds the server for somebody who needs it: the beginning of a sentence, such as `this test needs`.
+/// Finds the NATS server. `who` starts the error message if it is missing, as in `this test needs`.
 pub fn require(who: &'static str) -> Result<Found, Missing> {
     SERVER.find().ok_or_else(|| Missing::new(&SERVER, NAME, who.to_owned()))
 }

@@ -1,5 +1,6 @@
-//! What a plugin is built for, and the Cargo settings that follow. A Go draft differs only in how the host compiles it. Other
-//! languages have one build: C and C++ always keep `assert`, and Zig its safety checks.
+//! Defines the build profiles of plugins and their Cargo settings. For Go, the profile changes only how the
+//! host compiles the component. Other languages ignore it: C and C++ always keep `assert`, and Zig keeps its
+//! safety checks.
 
 use std::env;
 use std::path::Path;
@@ -12,19 +13,22 @@ use wasmparser::{Parser, Payload};
 use super::cargo;
 use super::cargo_metadata::{Metadata, Package};
 
-/// What a plugin is built for.
+/// The build profile of a plugin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Profile {
-    /// For production: the workspace's profile as it is written.
+    /// For production: uses the workspace's Cargo profile unchanged.
     Release,
-    /// For `host build` and `host dev`: the same, but incremental, and with debug assertions and overflow checks.
+    /// For `host build` and `host dev`: like `Release`, but incremental, and with debug assertions and
+    /// overflow checks.
     Test,
-    /// For the bundled plugins: less optimized, so that a first build is quicker. It has the same checks.
+    /// For the bundled plugins: has the checks of `Test`, but optimizes less, so that the first build is
+    /// faster.
     Draft,
 }
 
-/// Incremental, without LTO. The level is that of dependencies, which are compiled once; see [`CargoProfile::arguments`].
+/// The Cargo settings of [`Profile::Draft`]. The optimization level applies to dependencies, which are
+/// compiled only once; [`CargoProfile::arguments`] lowers it for workspace members.
 const DRAFT: [&str; 6] = [
     r#"profile.draft.inherits="release""#,
     "profile.draft.opt-level=2",
@@ -34,32 +38,32 @@ const DRAFT: [&str; 6] = [
     r#"profile.draft.lto="off""#,
 ];
 
-/// What [`Profile::Test`] changes in the workspace's profile. `lto=false` still inlines between the codegen units of a crate; with
-/// `"off"`, a hunt takes half as long again.
+/// The settings that [`Profile::Test`] overrides in the workspace's profile. `lto=false` still inlines across
+/// the codegen units of a crate; with `lto="off"`, `host hunt` takes 50% longer.
 const INCREMENTAL: [&str; 3] = ["incremental=true", "lto=false", "codegen-units=256"];
 
-/// The keys of a Cargo profile that enable checks.
+/// The Cargo profile keys that enable debug assertions and overflow checks.
 const CHECKS: [&str; 2] = ["debug-assertions", "overflow-checks"];
 
-/// The name of the custom section that marks a component with checks.
-const MARK: &str = "glomers-checks";
+/// The name of the custom section that marks a component built with debug assertions or overflow checks.
+const CHECKS_SECTION: &str = "glomers-checks";
 
-/// How Cargo builds a crate.
+/// The Cargo profile and settings with which a crate is built.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct CargoProfile {
     pub name: &'static str,
     /// The arguments that select and configure the profile.
     arguments: Vec<String>,
     pub profile: Profile,
-    /// Whether they enable a check.
+    /// Whether the build enables debug assertions or overflow checks.
     pub has_checks: bool,
 }
 
 impl CargoProfile {
     /// Arguments for `cargo build` in the workspace at `root`.
     ///
-    /// [`Profile::Draft`] lowers the optimization level of each member. Raising the level of `package."*"` instead would also optimize the
-    /// crates of macros, which takes longer than the rest of a first build.
+    /// [`Profile::Draft`] lowers the optimization level of each member. Raising the level of `package."*"`
+    /// instead would also optimize the crates of macros, which takes longer than the rest of a first build.
     pub(super) fn arguments(&self, root: &Path) -> Result<Vec<String>> {
         let mut arguments = self.arguments.clone();
         // If Cargo cannot list the members, the build fails too and says why.
@@ -86,16 +90,16 @@ impl Profile {
 
     /// The settings for the crate in `dir`, a member of the workspace at `root`.
     pub(super) fn for_crate(self, root: &Path, dir: &Path) -> CargoProfile {
-        let own = if cargo::profile(root, "plugin").is_some() { "plugin" } else { "release" };
+        let base = if cargo::profile(root, "plugin").is_some() { "plugin" } else { "release" };
         let (name, mut settings): (_, Vec<_>) = match self {
-            Profile::Release => (own, Vec::new()),
-            Profile::Test => (own, INCREMENTAL.map(|setting| format!("profile.{own}.{setting}")).into()),
+            Profile::Release => (base, Vec::new()),
+            Profile::Test => (base, INCREMENTAL.map(|setting| format!("profile.{base}.{setting}")).into()),
             Profile::Draft => ("draft", DRAFT.map(str::to_owned).into()),
         };
         let mut has_checks = false;
         if self != Profile::Release && cargo::wants_checks(dir) {
             for key in CHECKS {
-                let is_on = explicit(root, own, key).unwrap_or(true);
+                let is_on = user_setting(root, base, key).unwrap_or(true);
                 settings.push(format!("profile.{name}.{key}={is_on}"));
                 has_checks |= is_on;
             }
@@ -110,29 +114,32 @@ impl Profile {
     }
 }
 
-/// The value that the user gave a key of a profile, in the environment or in the manifest.
-fn explicit(root: &Path, profile: &str, key: &str) -> Option<bool> {
+/// Returns the value that the user has set for a Cargo profile key, in the environment or in the manifest.
+fn user_setting(root: &Path, profile: &str, key: &str) -> Option<bool> {
     let variable = format!("CARGO_PROFILE_{profile}_{key}").replace('-', "_").to_uppercase();
     let in_environment = env::var(variable).ok().and_then(|value| value.parse().ok());
     in_environment.or_else(|| cargo::profile(root, profile)?.get(key)?.as_bool())
 }
 
-/// Records in a component that it has checks, so that a build with coverage probes gets them too.
+/// Marks a component as built with debug assertions or overflow checks, so that a coverage build can enable
+/// them too.
 pub(super) fn mark_checks(wasm: &mut Vec<u8>) {
-    Mark(MARK).append_to(wasm);
+    Mark(CHECKS_SECTION).append_to(wasm);
 }
 
-/// Whether a component was built with [`Profile::Test`] or [`Profile::Draft`], and has debug assertions or overflow checks.
+/// Whether a component was built with [`Profile::Test`] or [`Profile::Draft`], and has debug assertions or
+/// overflow checks.
 pub fn has_checks(wasm: &[u8]) -> bool {
     let mut payloads = Parser::new(0).parse_all(wasm).map_while(Result::ok);
-    payloads.any(|payload| matches!(payload, Payload::CustomSection(section) if section.name() == MARK))
+    payloads
+        .any(|payload| matches!(payload, Payload::CustomSection(section) if section.name() == CHECKS_SECTION))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// The checks that a crate with this manifest gets.
+    /// Returns the settings for debug assertions and overflow checks that a crate with this manifest gets.
     fn checks(profile: Profile, manifest: &str) -> Vec<String> {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("Cargo.toml"), format!("[package]\nname = 'a'\n{manifest}")).unwrap();

@@ -1,4 +1,4 @@
-//! A new plugin: a directory with a handler to fill in, a README and a test, that builds as it is.
+//! Creates new plugin projects. Each has an example handler, a README and a test, and builds without changes.
 
 mod adoption;
 mod checksums;
@@ -23,7 +23,7 @@ use super::cargo::{self, workspace_with_sdk};
 use super::files::{self, File};
 use super::language::{Language, Packaging, Place};
 
-/// An example of a test that needs no load: `host test --schedule 'scenarios/*.json'`.
+/// The example scenario of a new project, which `host test --schedule 'scenarios/*.json'` runs.
 const SCENARIO: &str = r#"{
   "about": "two concurrent clients, on opposite sides of a partition",
   "plugin": {"name": "."},
@@ -37,7 +37,7 @@ const SCENARIO: &str = r#"{
 }
 "#;
 
-/// What `host dev` runs in a new plugin's directory.
+/// The `host.toml` of a new project, which lists the tests that `host dev` runs.
 const TESTS: &str = r#"# `host dev` runs these tests on every save. Each is a list of `host test` flags.
 tests = [
     "-w echo --time-limit 10",
@@ -45,8 +45,11 @@ tests = [
 ]
 "#;
 
-/// Makes a plugin's directory and returns it. A bare name means a directory in the working directory; inside a workspace
-/// with the SDK, or inside another plugin that is a crate, one in its `plugins`. Refuses a directory that exists; leaves nothing behind when it fails.
+/// Creates a plugin project and returns its directory. Fails if the directory exists, and leaves no partial
+/// project behind.
+///
+/// A bare name creates a subdirectory of the working directory. Inside a workspace that contains the SDK, or
+/// inside another plugin crate, the project goes into that project's `plugins` directory instead.
 pub fn create(path: &Path, language: &Language) -> Result<PathBuf> {
     create_plugin(path, language, |files| {
         if !language.makes_workloads {
@@ -59,10 +62,12 @@ pub fn create(path: &Path, language: &Language) -> Result<PathBuf> {
 /// The files of the templates that test their echo handler.
 const ECHO_TESTS: [&str; 4] = ["conversation.txt", "plugin.test.js", "plugin_test.go", PYTHON_TEST];
 
-/// A project names this file after its plugin, because pytest refuses two test modules of one name.
+/// The name of the Python template's test file. Each project renames it after its plugin, because pytest
+/// rejects two test modules with the same name.
 const PYTHON_TEST: &str = "test_plugin.py";
 
-/// Like [`create`], but `own` files, given as path and text, replace those of the template, and its echo tests are left out.
+/// Like [`create`], but `own` files, given as path and text, replace those of the template, and its echo
+/// tests are left out.
 // Shared with `host new --challenge`; not a stable API.
 #[doc(hidden)]
 pub fn create_with(path: &Path, language: &Language, own: Vec<(&str, String)>) -> Result<PathBuf> {
@@ -74,7 +79,8 @@ pub fn create_with(path: &Path, language: &Language, own: Vec<(&str, String)>) -
     })
 }
 
-/// Creates a directory with exactly these files, given as path and text. Refuses one that exists, as [`create`] does.
+/// Creates a directory with exactly these files, given as path and text. Refuses one that exists, as
+/// [`create`] does.
 // Shared with `host new --challenge`; not a stable API.
 #[doc(hidden)]
 pub fn create_plain(dir: &Path, files: Vec<(&str, String)>) -> Result<()> {
@@ -86,7 +92,7 @@ fn into_files(files: Vec<(&str, String)>) -> Vec<File> {
     files.into_iter().map(|(path, text)| File { path: path.into(), text }).collect()
 }
 
-/// `adapt` may change the template's files.
+/// Creates a plugin from the language's template. `adapt` may change the files before they are written.
 fn create_plugin(path: &Path, language: &Language, adapt: impl FnOnce(&mut Vec<File>)) -> Result<PathBuf> {
     let name = path
         .file_name()
@@ -137,7 +143,7 @@ fn write_directory(dir: &Path, files: Vec<File>) -> Result<()> {
     Ok(())
 }
 
-/// Maelstrom runs a script directly. Everyone who may read it may execute it.
+/// Makes a script executable for everyone who can read it, because Maelstrom runs scripts directly.
 #[cfg(unix)]
 fn make_executable(script: &Path) -> std::io::Result<()> {
     use std::os::unix::fs::PermissionsExt;
@@ -146,7 +152,7 @@ fn make_executable(script: &Path) -> std::io::Result<()> {
     fs::set_permissions(script, fs::Permissions::from_mode(mode | ((mode & 0o444) >> 2)))
 }
 
-/// Names that every language's packages may have.
+/// Checks that a plugin name is usable as a package name in every supported language.
 fn check_name(name: &str) -> Result<()> {
     let is_word = |word: &str| {
         !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
@@ -156,7 +162,7 @@ fn check_name(name: &str) -> Result<()> {
             "invalid plugin name {name:?}: use lower-case letters, digits and single hyphens, as in tree-broadcast"
         );
     }
-    // A plugin needs packages of these names, and two of one name are not told apart.
+    // Rust plugins depend on these packages, so a plugin with the same name would be ambiguous.
     if ["guest-sdk", "serde", "wit-bindgen"].contains(&name) {
         bail!("invalid plugin name {name:?}: a dependency of every plugin has that name; choose another");
     }
@@ -186,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_such_that_every_language_s_packages_may_have_them() {
+    fn a_name_must_be_a_valid_package_name_in_every_language() {
         for good in ["echo", "tree-broadcast", "x2", "3c", "03-broadcast"] {
             assert!(check_name(good).is_ok(), "{good}");
         }

@@ -16,24 +16,26 @@ use serde::de::DeserializeOwned;
 use super::build_directory::BuildDirectory;
 use super::files::replace_file;
 
-/// The right to build a source.
+/// An exclusive lock on building one source, shared between processes.
 pub(super) struct Turn {
     file: PathBuf,
-    /// A hash of all that two builds must have in common, apart from files.
+    /// A hash of the settings and environment that must match for one build to reuse another's result.
     key: String,
     began: Duration,
     _lock: FileLock,
 }
 
 impl Turn {
-    /// Returns `None` without a writable cache. Each process then builds by itself.
+    /// Waits for the build lock. Returns `None` if the cache is not writable, in which case each process
+    /// builds independently.
     pub fn wait(source: &Path, variant: &str) -> Option<Turn> {
         let directory = BuildDirectory::path_of(source).ok()?;
         cache::hold(&directory);
         fs::create_dir_all(&directory).ok()?;
         let purpose = format!("to build {}", source.file_name().unwrap_or_default().display());
         let lock = FileLock::acquire(&directory.join("plugin.lock"), &purpose).ok()?;
-        // `host test` gives each node a variable of its own.
+        // Exclude the `GLOMERS_` variables from the key, because `host test` sets one of them differently for
+        // each node.
         let variables = env::vars_os().filter(|(name, _)| !name.as_encoded_bytes().starts_with(b"GLOMERS_"));
         let key = format!(
             "{:?}",
@@ -43,7 +45,7 @@ impl Turn {
         Some(Turn { file: directory.join("result"), key, began: watch::now(), _lock: lock })
     }
 
-    /// When the previous build ran, and what it passed on, if it had the same settings.
+    /// Returns the time span, result and output bytes of the previous build, if it had the same settings.
     pub fn previous<T: DeserializeOwned>(&self) -> Option<(Range<Duration>, T, Vec<u8>)> {
         let mut header = fs::read(&self.file).ok()?;
         let bytes = header.split_off(memchr::memchr(b'\n', &header)? + 1);
@@ -51,7 +53,8 @@ impl Turn {
         (key == self.key && period.end <= self.began).then_some((period, result, bytes))
     }
 
-    /// If this fails, the next process builds too.
+    /// Saves the build's result for waiting processes. Errors are ignored, because those processes can build
+    /// it themselves.
     pub fn pass_on(&self, result: impl Serialize, bytes: &[u8]) {
         if let Ok(header) = serde_json::to_vec(&(&self.key, self.began..watch::now(), result)) {
             let _ = replace_file(&self.file, &[&header, &b"\n"[..], bytes].concat());

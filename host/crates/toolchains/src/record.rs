@@ -1,4 +1,5 @@
-//! The record of a source's latest successful build, in the cache, and what it says about a component.
+//! Records the latest successful build of each source in the cache, and uses that record to detect stale
+//! components.
 
 use std::path::{Path, PathBuf};
 
@@ -15,7 +16,7 @@ const FILE: &str = "build.json";
 #[derive(Serialize, Deserialize)]
 pub(super) struct Record {
     pub inputs: Inputs,
-    /// The hash of the component. A program has none.
+    /// The hash of the built component, or `None` if the source is a stdio program.
     pub component: Option<String>,
 }
 
@@ -41,10 +42,10 @@ impl Inputs {
     }
 }
 
-/// What is known of a component without a build.
+/// Whether a component is up to date, as far as can be determined without building it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Freshness {
-    /// No known input has changed. A compiler may still produce something else.
+    /// No recorded input has changed. A rebuild could still differ, for example because of other settings.
     Unchanged,
     /// Something other than the latest build has written the file, and no input has changed since.
     CopiedIn,
@@ -71,13 +72,14 @@ impl Freshness {
         if changed.is_empty() { otherwise } else { Freshness::Stale(changed) }
     }
 
-    /// An input that has changed.
+    /// Returns the first changed input, if the component is stale.
     pub fn change(&self) -> Option<&Path> {
         if let Freshness::Stale(changed) = self { changed.first().map(PathBuf::as_path) } else { None }
     }
 }
 
-/// A source of a component that has changed since it was built. If the cache has no record of the build, this goes by file names.
+/// Returns a source file that has changed since the component was built. If the cache has no record of the
+/// build, the sources are guessed from file names.
 pub fn newer_source(wasm: &Path) -> Option<PathBuf> {
     let source = dunce::canonicalize(source_of(wasm).filter(|_| wasm.exists())?).ok()?;
     Freshness::of(&source, wasm).change().map(Path::to_owned)

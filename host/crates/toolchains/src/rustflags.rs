@@ -1,5 +1,6 @@
-//! The flags that a project's configuration and the environment give rustc, carried over to a build for WebAssembly. Cargo would drop
-//! `build.rustflags` as soon as the host sets flags for the target, and with them the project's `--cfg` options.
+//! The flags that a project's configuration and the environment give rustc, carried over to a build for
+//! WebAssembly. Cargo would drop `build.rustflags` as soon as the host sets flags for the target, and with
+//! them the project's `--cfg` options.
 
 use std::env;
 use std::path::Path;
@@ -8,10 +9,10 @@ use std::process::Command;
 use anyhow::{Context, Result};
 use cargo_config2::{Config, Flags, ResolveOptions};
 
-/// The variables that replace all configured flags.
+/// The environment variables that override all rustc flags in Cargo's configuration.
 pub(super) const VARIABLES: [&str; 2] = ["CARGO_ENCODED_RUSTFLAGS", "RUSTFLAGS"];
 
-/// The beginnings of options that concern only the native processor, linker or profiler.
+/// The prefixes of rustc options that apply only to the native CPU, linker or profiler.
 const NATIVE: &str = "-L -l -Ctarget- -Clink -Cdefault-linker-libraries -Crelocation-model -Crelro-level -Ccode-model \
     -Cprefer-dynamic -Crpath -Csplit-debuginfo -Cforce- -Ccontrol-flow-guard -Cno-redzone -Cinstrument-coverage -Cprofile- \
     -Cllvm-args -Cpanic -Zsanitizer -Ztune-cpu -Zcodegen-backend -Zlinker-features";
@@ -38,7 +39,8 @@ const WITH_VALUE: [(&str, &str); 13] = [
 pub(super) struct Rustflags(Vec<String>);
 
 impl Rustflags {
-    /// The portable flags of a native build in `directory`, followed by those that the project configures only for `target`.
+    /// The portable flags of a native build in `directory`, followed by those that the project configures
+    /// only for `target`.
     pub fn of_project(directory: &Path, target: &str) -> Result<Rustflags> {
         let read = || -> Result<Rustflags> {
             let config = Config::load_with_cwd(directory)?;
@@ -58,10 +60,9 @@ impl Rustflags {
         read().with_context(|| format!("cannot read Cargo's configuration for {}", directory.display()))
     }
 
-    /// Removes the options that start with one of the words of `beginnings`.
-    pub fn without(mut self, beginnings: &str) -> Rustflags {
-        self.0
-            .retain(|option| !beginnings.split(' ').any(|start| option.replace('_', "-").starts_with(start)));
+    /// Removes the options that start with any of the space-separated `prefixes`.
+    pub fn without(mut self, prefixes: &str) -> Rustflags {
+        self.0.retain(|option| !prefixes.split(' ').any(|start| option.replace('_', "-").starts_with(start)));
         self
     }
 
@@ -71,7 +72,7 @@ impl Rustflags {
         self
     }
 
-    /// Makes these the only flags of a call of Cargo.
+    /// Sets these flags on a Cargo command, overriding all configured rustc flags.
     pub fn apply(&self, cargo: &mut Command) {
         cargo.env(VARIABLES[0], self.0.join("\x1f"));
     }

@@ -1,6 +1,6 @@
-//! The SDKs and the templates of new plugins: `guest-sdk/`, embedded, so that `host new` and `host build` need no network
-//! and no checkout. A language's SDK is in the folder of its name, its template in `template` below that; the Rust SDK
-//! is the folder itself.
+//! Embeds `guest-sdk/` in the executable, so that `host new` and `host build` need neither a network nor a
+//! checkout. Each language has its SDK in a subdirectory, and its project template in `template` below that.
+//! The Rust SDK is `guest-sdk/` itself.
 
 use anyhow::{Context, Result};
 use glomers_protocol::with_command_name;
@@ -19,7 +19,7 @@ pub(super) fn folder(path: &str) -> Result<Vec<File>> {
     Ok(files)
 }
 
-/// One file of `guest-sdk`.
+/// Returns the contents of one embedded file of `guest-sdk`.
 pub(super) fn text(path: &str) -> Result<String> {
     let file =
         SDK.get_file(path).with_context(|| format!("guest-sdk/{path} is not embedded in this executable"))?;
@@ -31,7 +31,8 @@ pub(super) fn template(path: &str, name: &str) -> Result<Vec<File>> {
     let mut files = folder(path)?;
     for file in &mut files {
         file.text = with_command_name(&file.text).replace("{{name}}", name);
-        // Cargo parses every `Cargo.toml` in a git dependency, and would print an error for the placeholder.
+        // The template's manifest has the suffix `.in`, because Cargo parses every `Cargo.toml` in a Git
+        // dependency and would report the placeholder as an error.
         if file.path.ends_with("Cargo.toml.in") {
             file.path.set_extension("");
         }

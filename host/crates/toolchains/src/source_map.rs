@@ -1,5 +1,5 @@
-//! Where the author wrote what is in a bundle: source maps (ECMA-426) by line, which is as much as people see of a
-//! stack.
+//! Maps lines of a JavaScript bundle back to the user's source files through a source map (ECMA-426). Columns
+//! are dropped, because stack traces show only lines.
 
 use std::path::{self, Path, PathBuf};
 
@@ -8,18 +8,20 @@ use serde::Serialize;
 use sourcemap::SourceMap;
 use url::Url;
 
-/// Of each line of a bundle, where it comes from. Written into the bundle, for the SDK's `places.js`.
+/// The original location of each line of a bundle. This table is embedded in the bundle for the SDK's
+/// `places.js`.
 #[derive(Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Places {
-    /// The author's files, by their paths in the plugin's directory.
+    /// The paths of the user's source files, relative to the plugin's directory.
     pub sources: Vec<String>,
-    /// For each line of the bundle the index of a source, or -1, and the line there.
+    /// Two numbers for each line of the bundle: an index into `sources`, or -1 if there is none, and the line
+    /// number in that source.
     pub lines: Vec<i64>,
 }
 
 impl Places {
-    /// Reads the source map of a bundle, which lies in the directory `bundle_dir`. Only files below `dir` that `is_own` are
-    /// kept.
+    /// Parses the source map of a bundle in `bundle_dir`. Keeps only the source files below `dir` that
+    /// satisfy `is_own`.
     pub fn read(
         bundle: &str,
         map: &str,
@@ -42,41 +44,48 @@ impl Places {
         let mut tokens = map.tokens().filter(|token| token.has_source()).peekable();
         for (line, text) in (0..).zip(bundle.split('\n')) {
             let indentation = text.len() - text.trim_start().len();
-            let mut place = [-1, 0];
+            let mut location = [-1, 0];
             while let Some(token) = tokens.next_if(|token| token.get_dst_line() == line) {
                 let own = kept.get(token.get_src_id() as usize).copied().flatten();
-                // The first place of a line is where its statement begins; but the white space before that can be part of
-                // what came last.
-                if place[0] < 0 || token.get_dst_col() as usize <= indentation {
-                    place = own.map_or([-1, 0], |own| [own, i64::from(token.get_src_line()) + 1]);
+                // Use the mapping at the start of the line's code. A mapping within the indentation may still
+                // belong to the previous statement.
+                if location[0] < 0 || token.get_dst_col() as usize <= indentation {
+                    location = own.map_or([-1, 0], |own| [own, i64::from(token.get_src_line()) + 1]);
                 }
             }
-            places.lines.extend(place);
+            places.lines.extend(location);
         }
         Ok(places)
     }
 
-    /// What was said of an error in the bundle, with the author's places, and without the functions of others.
-    pub fn authored(&self, said: &str) -> String {
-        let lines = said.lines().filter_map(|line| match line.trim_start().strip_prefix("at ") {
+    /// Rewrites the stack trace in an error message to point to the user's sources, and drops all other
+    /// frames.
+    pub fn authored(&self, message: &str) -> String {
+        let lines = message.lines().filter_map(|line| match line.trim_start().strip_prefix("at ") {
             Some(frame) => self.frame(frame),
             None => Some(line.to_owned()),
         });
         lines.collect::<Vec<_>>().join("\n")
     }
 
-    /// `NAME (FILE:LINE:COLUMN)` or the place alone.
+    /// Translates a stack frame of the form `NAME (FILE:LINE:COLUMN)` or `FILE:LINE:COLUMN`. Returns `None`
+    /// if it is not in the user's code.
     fn frame(&self, frame: &str) -> Option<String> {
-        let (name, place) =
+        let (name, location) =
             frame.strip_suffix(')').and_then(|frame| frame.split_once(" (")).unwrap_or(("", frame));
-        let line: usize = place.rsplit(':').nth(1)?.parse().ok()?;
+        let line: usize = location.rsplit(':').nth(1)?.parse().ok()?;
         let [source, line] = self.lines.get(2 * line.checked_sub(1)?..)?.first_chunk()?;
-        let place = format!("{}:{line}", self.sources.get(usize::try_from(*source).ok()?)?);
-        Some(if name.is_empty() { format!("    at {place}") } else { format!("    at {name} ({place})") })
+        let location = format!("{}:{line}", self.sources.get(usize::try_from(*source).ok()?)?);
+        Some(if name.is_empty() {
+            format!("    at {location}")
+        } else {
+            format!("    at {name} ({location})")
+        })
     }
 }
 
-/// The file that a source map names. Its sources are URLs relative to its directory, so they are percent-encoded.
+/// The file that a source map names. Its sources are URLs relative to its directory, so they are
+/// percent-encoded.
 fn source_path(directory: &Path, source: &str) -> Option<PathBuf> {
     Url::from_directory_path(path::absolute(directory).ok()?).ok()?.join(source).ok()?.to_file_path().ok()
 }
@@ -85,7 +94,7 @@ fn source_path(directory: &Path, source: &str) -> Option<PathBuf> {
 mod tests {
     use super::*;
 
-    /// The bundle has five lines, the last of them indented.
+    /// Reads these mappings for a bundle of five lines, the last of which is indented.
     fn read(mappings: &str) -> Result<Places> {
         let bundle = "sdk()\n\ntwo(one)\none()\n  table()";
         let map = format!(
@@ -97,20 +106,21 @@ mod tests {
 
     #[test]
     fn lines_lead_to_the_author_s_files_and_to_no_others() {
-        // A line of the SDK, one of nobody, two of plugin.js (lines 3 and 1), one of table.js (line 20).
+        // The bundle has one SDK line, one unmapped line, lines 3 and 1 of plugin.js, and line 20 of
+        // table.js.
         let places = read("AAAA;;ACEA,IAAI;AAFA;ACmBA").unwrap();
         assert_eq!(places.sources, ["plugin.js", "lib/table.js"]);
         assert_eq!(places.lines, [-1, 0, -1, 0, 0, 3, 0, 1, 1, 20]);
-        // White space that belongs to the line before.
+        // Here the indentation of the last line maps to the previous statement.
         assert_eq!(read("AAAA;;ACEA,IAAI;AAFA;AAAA,ECmBA").unwrap(), places);
     }
 
     #[test]
-    fn a_stack_is_told_in_the_author_s_places() {
+    fn a_stack_trace_points_to_the_original_sources() {
         let places = read("AAAA;;ACEA,IAAI;AAFA;ACmBA").unwrap();
-        let said = "Error: no\n    at look (/build/_bundle.js:5:13)\n    at on (/build/_bundle.js:1:2)\n    \
+        let message = "Error: no\n    at look (/build/_bundle.js:5:13)\n    at on (/build/_bundle.js:1:2)\n    \
             at call (native)\n    at /build/_bundle.js:3:1\n    at f (<input>:0:1)\n    at x:99:1\n";
-        assert_eq!(places.authored(said), "Error: no\n    at look (lib/table.js:20)\n    at plugin.js:3");
+        assert_eq!(places.authored(message), "Error: no\n    at look (lib/table.js:20)\n    at plugin.js:3");
     }
 
     #[test]

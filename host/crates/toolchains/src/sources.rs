@@ -7,23 +7,24 @@ use std::path::{Path, PathBuf};
 use super::files;
 use super::local_dependencies::{self, with_local_dependencies};
 
-/// The most directories that a search visits, the nearest first.
+/// The maximum number of directories that a breadth-first search visits.
 const MAX_DIRECTORIES: usize = 10_000;
 
-/// Directories without sources.
+/// The names of directories that normally contain no source files.
 const NOT_SOURCES: [&str; 7] =
     ["target", "build", "store", "plugins", "scenarios", "node_modules", "__pycache__"];
 
-/// Endings of files that go into a component. A project's own settings and invariants do not.
+/// The suffixes of source files. Test settings and invariants are not listed, because they do not affect the
+/// component.
 pub(super) const SOURCES: [&str; 17] = [
     ".rs", ".c", ".h", ".cc", ".cpp", ".hpp", ".zig", ".go", ".mod", ".js", ".mjs", ".cjs", ".ts", ".mts",
     ".cts", ".py", ".wit",
 ];
 
-/// Other files that do.
+/// The names of manifest files that affect a build.
 pub(super) const MANIFESTS: [&str; 3] = ["Cargo.toml", "pyproject.toml", "requirements.txt"];
 
-/// Directories of a dependency that are not compiled into its users.
+/// The directories of a library that are not compiled into its dependents.
 const NOT_LIBRARY: [&str; 3] = ["benches", "examples", "tests"];
 
 /// The files that the plugin in `dir` is probably built from.
@@ -35,7 +36,7 @@ pub(super) fn likely_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
     })
 }
 
-/// Whether a source or directory below a crate or Go module may be compiled into its users.
+/// Whether a file or directory in a crate or Go module may be compiled into that library's dependents.
 fn is_part_of_library(library: &Path, path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let (manifest, extension) =
@@ -46,24 +47,25 @@ fn is_part_of_library(library: &Path, path: &Path) -> bool {
     name == manifest || name.ends_with(extension) && !name.ends_with("_test.go")
 }
 
-/// The files that can replace dependencies of the plugin in a directory with local copies.
+/// Returns the Cargo manifests and configurations that may patch the dependencies of the plugin in `dir`.
 pub fn patch_files(dir: &Path) -> Vec<PathBuf> {
     local_dependencies::patch_files(dir).into_iter().map(|(file, _)| file).collect()
 }
 
-/// Every directory with sources of the plugin in a directory: its own, and those of the crates that are compiled into it.
+/// Returns all source directories of the plugin in `dir`, including those of its local dependencies.
 pub fn source_dirs(dir: &Path) -> Vec<PathBuf> {
     directories_below(with_local_dependencies(dir), &concerns_sources)
 }
 
-/// The wanted files in `root` and in the wanted directories below it.
+/// Lists the files below `root` recursively. Skips the files and directories that `is_wanted` rejects.
 pub(super) fn files_below(root: &Path, is_wanted: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
     let directories = directories_below(vec![root.to_owned()], is_wanted);
     let entries = directories.iter().flat_map(|directory| files::source_entries(directory));
     entries.filter(|path| path.is_file() && is_wanted(path)).collect()
 }
 
-/// The `roots` and the wanted directories below them, each once, even if links lead to it again.
+/// Lists `roots` and, recursively, the subdirectories that satisfy `is_wanted`. Each directory appears once,
+/// even if symbolic links lead to it again.
 pub(super) fn directories_below(roots: Vec<PathBuf>, is_wanted: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
     let (mut pending, mut seen, mut found) = (VecDeque::from(roots), HashSet::new(), Vec::new());
     while let Some(dir) = pending.pop_front().filter(|_| found.len() < MAX_DIRECTORIES) {
@@ -80,18 +82,19 @@ pub(super) fn directories_below(roots: Vec<PathBuf>, is_wanted: &dyn Fn(&Path) -
     found
 }
 
-/// Whether a path is, by its name, that of a source or of a directory in which sources are.
+/// Whether a path looks like a source file, or like a directory that may contain source files.
 pub fn concerns_sources(path: &Path) -> bool {
     let name = path.file_name().and_then(|name| name.to_str()).filter(|name| !name.starts_with('.'));
     name.is_some_and(|name| {
         if !path.is_dir() {
-            return MANIFESTS.contains(&name) || SOURCES.iter().any(|ending| name.ends_with(ending));
+            return MANIFESTS.contains(&name) || SOURCES.iter().any(|suffix| name.ends_with(suffix));
         }
         !path.join("pyvenv.cfg").is_file() && (!NOT_SOURCES.contains(&name) || is_module(path))
     })
 }
 
-/// Whether a directory is a Rust module or a Go package, which may well be called `store`.
+/// Whether a directory contains Rust or Go files. Such a directory is source even if it has a name like
+/// `store`.
 fn is_module(dir: &Path) -> bool {
     ["rs", "go"]
         .iter()

@@ -1,5 +1,6 @@
-//! Runs the tools of a build. A tool never inherits the terminal: its messages are captured as plain text, and its progress and
-//! its waits go to [`diagnostics`]. A tool that a signal ended is `Interrupted`, which is not a compile error.
+//! Runs build tools as subprocesses. A tool never inherits the terminal: its messages are captured as plain
+//! text, and its progress is reported through [`diagnostics`]. A tool killed by a signal yields `Interrupted`
+//! rather than a compile error.
 
 use std::io::{self, BufRead, BufReader, Read};
 use std::process::{Command, ExitStatus, Stdio};
@@ -19,13 +20,15 @@ const SIGNAL_STATUSES: [i32; 3] = [130, 137, 143];
 
 static IS_EXITING: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
-/// The flag that a command must set if it handles Ctrl-C itself. No tool starts afterwards. Go and pip catch the signal, so their
-/// exit status does not show it.
+/// Returns the flag that a command must set if it handles Ctrl-C itself. Once it is set, no further tool
+/// starts. The flag is needed because Go and pip catch the signal, so their exit status does not show the
+/// interruption.
 pub fn exit_flag() -> Arc<AtomicBool> {
     IS_EXITING.clone()
 }
 
-/// A signal ended a tool. This says nothing about the sources, so no fallback may follow.
+/// The error for a tool that was killed by a signal. It does not indicate a problem in the sources, so
+/// callers must not try a fallback build.
 #[derive(Debug)]
 pub(crate) struct Interrupted(pub String);
 
@@ -37,13 +40,13 @@ impl fmt::Display for Interrupted {
 
 impl std::error::Error for Interrupted {}
 
-/// A tool that has exited by itself.
+/// The result of a tool that exited without being interrupted.
 pub struct Finished {
-    /// Its exit status.
+    /// The tool's exit status.
     pub status: ExitStatus,
-    /// Its standard output.
+    /// The tool's standard output.
     pub output: String,
-    /// Its standard error, without control sequences and progress lines.
+    /// The tool's standard error, without control sequences and progress lines.
     pub messages: String,
 }
 
@@ -53,7 +56,7 @@ pub(super) fn run(command: &mut Command) -> Result<Result<String, String>> {
     Ok(if status.success() { Ok(output.trim().to_owned()) } else { Err(messages.trim().to_owned()) })
 }
 
-/// Runs a tool, and shows all that it prints as it arrives. Its standard output counts as messages.
+/// Runs a tool and displays its output as it arrives. Standard output is merged into standard error.
 pub(super) fn show(command: &mut Command) -> Result<Finished> {
     execute(command, true, &mut |line| diagnostics::output(line))
 }
@@ -79,7 +82,7 @@ fn communicate(
     let (reader, writer) = io::pipe()?;
     let stdout = if merges_output { writer.try_clone()?.into() } else { Stdio::piped() };
     let mut child = command.stdin(Stdio::null()).stdout(stdout).stderr(writer).spawn()?;
-    // The command's copies of the writer would keep the pipe open.
+    // Drop the `Command`'s handles to the pipe's write end, or the reader would never see EOF.
     command.stdout(Stdio::null()).stderr(Stdio::null());
     let (stdout, (sender, lines)) = (child.stdout.take(), channel());
     thread::Builder::new().spawn(move || {
@@ -101,7 +104,8 @@ fn dispatch(lines: &Receiver<String>, on_message: &mut dyn FnMut(&str)) -> Strin
     while let Some(line) = next.take().or_else(|| lines.recv().ok()) {
         match LineKind::of(&line) {
             LineKind::Progress => diagnostics::step(line.trim()),
-            // Concurrent builds often block each other for a moment.
+            // Report a wait for a lock only if it lasts, because concurrent builds often block each other
+            // briefly.
             LineKind::Wait => {
                 diagnostics::step(line.trim());
                 match lines.recv_timeout(SILENT_WAIT) {

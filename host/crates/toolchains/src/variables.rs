@@ -1,10 +1,11 @@
-//! What the builds of Go and JavaScript share when they list a plugin's top-level variables for the SDK. A swap
-//! warns if it resets one of them.
+//! Shared code for the Go and JavaScript builds, which list a plugin's top-level variables so that a hot swap
+//! can warn when it resets one.
 
-/// The comment with which an author accepts that a swap resets a variable.
+/// The comment that marks a variable as a cache, which a hot swap may reset without a warning.
 const CACHE_MARK: &str = "glomers:cache";
 
-/// Whether the declaration in this line, counted from 1, has the mark at its end or in the comment above it.
+/// Whether the declaration on this 1-based line has [`CACHE_MARK`] on the same line or in the comment above
+/// it.
 pub(crate) fn is_cache(source: &str, line: usize) -> bool {
     let lines: Vec<_> = source.lines().take(line).map(str::trim_start).collect();
     let Some((declaration, above)) = lines.split_last() else { return false };

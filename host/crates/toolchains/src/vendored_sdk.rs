@@ -1,5 +1,5 @@
-//! Projects with their own copy of the SDK, in `glomers/`: what every language but Rust has, where the SDK is a crate.
-//! A directory without that copy is built with the SDK of this host.
+//! Manages the copy of the SDK in a project's `glomers/` directory. All languages except Rust use this
+//! layout. A project without a copy is built with the SDK embedded in the host.
 
 use std::path::{Path, PathBuf};
 
@@ -10,13 +10,14 @@ use super::language::{Place, Source};
 use super::project::with_checksums;
 use super::sdk;
 
-/// The directory of the copy.
+/// The name of the directory that holds a project's copy of the SDK.
 pub(super) const SDK_DIR: &str = "glomers";
 
-/// The test of a new project. It tests the component, whatever that was compiled from.
+/// The command that tests a new project. It runs the built component, so it works for every language.
 pub(super) const CONVERSATION: &str = "host converse conversation.txt --plugin .";
 
-/// The directory of the SDK to build with: the project's own copy, or else this host's, written to the scratch directory.
+/// The directory of the SDK to build with: the project's own copy, or else this host's, written to the
+/// scratch directory.
 pub(super) fn locate(source: &Source, folders: &[&str]) -> Result<PathBuf> {
     let own = source.dir.join(SDK_DIR);
     if own.is_dir() {
@@ -29,8 +30,7 @@ pub(super) fn locate(source: &Source, folders: &[&str]) -> Result<PathBuf> {
     Ok(place)
 }
 
-/// The SDK that this host carries, from these folders of `guest-sdk`. A language's folder holds its template too, which is
-/// left out.
+/// Returns the embedded SDK files from these directories of `guest-sdk`, excluding the project templates.
 pub(super) fn embedded(folders: &[&str]) -> Result<Vec<File>> {
     let mut found = Vec::new();
     for folder in folders {
@@ -39,8 +39,9 @@ pub(super) fn embedded(folders: &[&str]) -> Result<Vec<File>> {
     Ok(found)
 }
 
-/// A new project: the template of the last of these folders, with the SDK beside it. Inside the workspace there is no need
-/// for a copy, and what the template says of `./glomers/` is said of the workspace's.
+/// Returns the files of a new project: the template from the last of `folders`, and a copy of the SDK. In a
+/// workspace that contains the SDK, the copy is omitted, and references to `./glomers/` point to the
+/// workspace's SDK.
 pub(super) fn project(place: &Place, folders: &[&str]) -> Result<Vec<File>> {
     let language = folders.last().context("a template has a language")?;
     let mut files = sdk::template(&format!("{language}/template"), &place.name)?;
@@ -55,7 +56,7 @@ pub(super) fn project(place: &Place, folders: &[&str]) -> Result<Vec<File>> {
     Ok(files)
 }
 
-/// How files of a new project refer to the SDK.
+/// Returns the path by which the files of a new project refer to the SDK.
 fn sdk_dir(place: &Place, language: &str) -> String {
     match &place.workspace {
         None => "./glomers".to_owned(),
@@ -66,7 +67,7 @@ fn sdk_dir(place: &Place, language: &str) -> String {
     }
 }
 
-/// Has git ignore one more thing in a new project.
+/// Appends a line to the `.gitignore` of a new project.
 pub(super) fn ignore(files: &mut [File], line: &str) {
     for file in files.iter_mut().filter(|file| file.path == Path::new(".gitignore")) {
         file.text += line;

@@ -1,17 +1,19 @@
-//! How Rust becomes a component. The build script of `bundle` reads this file too, so it needs nothing but the standard library.
+//! The target and flags for compiling Rust to a component. The build script of `bundle` includes this file
+//! too, so it may use only the standard library.
 
 use std::path::Path;
 use std::process::Command;
 
-/// The target whose output is a component.
+/// The Rust target that produces WebAssembly components.
 pub const TARGET: &str = "wasm32-wasip2";
 
-/// The guest's stack is part of every instance and every snapshot. serde_json at its depth limit needs 64 KiB; twice that
-/// leaves room for what the plugin itself does there. Vector instructions (the deterministic ones) find the end of a long
-/// string in a fraction of the time.
+/// The rustc flags for plugins. The stack is small because every instance and snapshot contains it:
+/// serde_json needs 64 KiB at its depth limit, which leaves 64 KiB for the plugin. Deterministic SIMD
+/// instructions speed up the scanning of long strings.
 pub const FLAGS: [&str; 2] = ["-Clink-arg=-zstack-size=131072", "-Ctarget-feature=+simd128"];
 
-/// The call of rustup that adds a target, if the toolchain of a directory lacks it.
+/// Returns the rustup command that installs `target`, or `None` if the toolchain used in `root` already has
+/// it.
 pub fn installer(root: &Path, target: &str) -> Result<Option<Command>, String> {
     let libdir = Command::new("rustc")
         .args(["--print", "target-libdir", "--target", target])

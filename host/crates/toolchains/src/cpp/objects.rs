@@ -1,5 +1,6 @@
-//! Compiles C++ files to objects. Zig's cache skips the files of a project that have not changed. All projects share the
-//! precompiled JSON library and the objects of an unmodified SDK, through the host's cache.
+//! Compiles C++ files to objects. Zig's cache skips the files of a project that have not changed. All
+//! projects share the precompiled JSON library and the objects of an unmodified SDK, through the host's
+//! cache.
 
 use std::num::NonZero;
 use std::path::{Path, PathBuf};
@@ -21,7 +22,8 @@ use crate::{c, compiler, subprocess};
 /// The SDK's header that includes nlohmann::json. Older SDKs lack it.
 const JSON_HEADER: &str = "json_library.hpp";
 
-/// Without timestamps, the result stays valid when the same tools are installed again.
+/// The flags for precompiling a header. They omit timestamps, so the result stays valid when the same tools
+/// are reinstalled.
 const PRECOMPILE_FLAGS: &[&str] =
     &["-fpch-instantiate-templates", "-Xclang", "-fno-pch-timestamp", "-x", "c++-header"];
 
@@ -62,7 +64,8 @@ impl<'a> Compiler<'a> {
         Ok(objects)
     }
 
-    /// Backtraces need only the names of functions, which the linker takes from the symbols.
+    /// Creates a compiler command. It omits debug information, because backtraces need only the function
+    /// names from the symbol table.
     fn command(&self) -> Command {
         let mut command = self.zig.command();
         command.args(["c++", "--target=wasm32-wasi", "-c", "-g0"]).args(COMPILE_FLAGS).args(c::TRAP_FLAGS);
@@ -70,7 +73,8 @@ impl<'a> Compiler<'a> {
         command
     }
 
-    /// A locked directory with a copy of these files of the SDK, for what this compiler makes of them.
+    /// Locks a cache directory that is keyed by the compiler and these SDK files, and copies the files into
+    /// it.
     fn shared_directory(&self, inputs: &[File]) -> Result<BuildDirectory> {
         let command = self.command();
         let words = [command.get_program()].into_iter().chain(command.get_args());
@@ -85,11 +89,12 @@ impl<'a> Compiler<'a> {
         Ok(directory)
     }
 
-    /// If this fails, each file reads the header itself, and reports any error in it.
+    /// Precompiles the JSON header. A failure is not fatal: each source file then includes the header
+    /// directly and reports any error in it.
     fn precompile(&self, sdk: &Path) -> Result<PathBuf> {
         let text = fs::read_to_string(sdk.join(JSON_HEADER))?;
         let directory = self.shared_directory(&[File { path: JSON_HEADER.into(), text }])?;
-        // The result refers to the header by its absolute path, so a cache that has moved needs a new one.
+        // A precompiled header contains the header's absolute path, so it must be rebuilt if the cache moves.
         let location = CPP.cache_key([directory.path.as_os_str().as_encoded_bytes()]);
         let [finished, unfinished] =
             [&*location, "unfinished"].map(|name| directory.path.join(format!("{name}.pch")));
@@ -105,12 +110,13 @@ impl<'a> Compiler<'a> {
         Ok(finished)
     }
 
-    /// `None` without a usable cache, and for a modified SDK, which may include files of its project.
+    /// Returns the SDK's object files from the shared cache, and compiles them if necessary. Returns `None`
+    /// if the cache is unusable or the SDK is modified, because a modified SDK may include project files.
     fn shared_sdk(&self, source: &Source, sdk: &Path) -> Result<Option<Vec<PathBuf>>> {
         let embedded = vendored_sdk::embedded(FOLDERS)?;
         let is_intact =
             |file: &File| fs::read_to_string(sdk.join(&file.path)).is_ok_and(|text| text == file.text);
-        // A project's copy also has a text file with its checksums, and attributes for Git.
+        // Ignore the checksum list and `.gitattributes`, which only a project's copy of the SDK has.
         let code = files::source_entries(sdk).filter(|path| {
             path.extension().is_none_or(|it| it != "txt") && !path.ends_with(".gitattributes")
         });
@@ -154,7 +160,7 @@ impl<'a> Compiler<'a> {
             subprocess::capture(command.current_dir(&source.dir), |_| {})
         };
         // Each thread stops at its first error.
-        let compile_some = |units: &[PathBuf]| -> Result<Vec<Finished>> {
+        let compile_chunk = |units: &[PathBuf]| -> Result<Vec<Finished>> {
             let mut all = Vec::new();
             for unit in units {
                 all.push(compile(unit)?);
@@ -164,15 +170,16 @@ impl<'a> Compiler<'a> {
             }
             Ok(all)
         };
-        let share = units.len().div_ceil(thread::available_parallelism().map_or(1, NonZero::get)).max(1);
+        let chunk_size = units.len().div_ceil(thread::available_parallelism().map_or(1, NonZero::get)).max(1);
         let finished = thread::scope(|scope| {
             let workers: Vec<_> =
-                units.chunks(share).map(|units| scope.spawn(|| compile_some(units))).collect();
+                units.chunks(chunk_size).map(|units| scope.spawn(|| compile_chunk(units))).collect();
             let results =
                 workers.into_iter().map(|worker| worker.join().expect("running a compiler does not panic"));
             results.collect::<Result<Vec<_>>>()
         })?;
-        // Report on this thread, whose caller may be collecting the messages.
+        // Print the compiler's messages from the calling thread, because the caller may be capturing that
+        // thread's diagnostics.
         for Finished { status, messages, .. } in finished.into_iter().flatten() {
             messages.lines().for_each(diagnostics::output);
             ensure!(status.success(), compiler::failure(&source.name, &messages));
@@ -187,7 +194,8 @@ fn object_of(unit: &Path, out: &Path) -> PathBuf {
     out.join(name)
 }
 
-/// The SDK's translation units. Its C++ files become one, in `scratch`, so that their templates are compiled once.
+/// Returns the SDK's translation units. Its C++ files are combined into one file in `scratch`, so that their
+/// templates are compiled only once.
 fn sdk_units(sdk: &Path, scratch: &Path) -> Result<Vec<PathBuf>> {
     let whole = scratch.join("sdk.cpp");
     let parts = with_extension(sdk, "cpp")?;

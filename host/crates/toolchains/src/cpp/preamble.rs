@@ -1,13 +1,14 @@
-//! Decides whether a source file can use a precompiled header. The compiler reads such a header before the file's first
-//! line, so it would miss a macro that the file defines for it.
+//! Decides whether a source file can use a precompiled header. The compiler reads such a header before the
+//! file's first line, so it would miss a macro that the file defines for it.
 
 use std::fs;
 use std::path::Path;
 
-/// Ends the search in headers that include each other.
+/// The maximum depth of includes to follow. It ends the search if headers include each other.
 const MAX_DEPTH: usize = 8;
 
-/// Whether `file` includes `header` of the SDK, directly or not, before anything that could change its meaning.
+/// Whether `file` includes `header` of the SDK, directly or not, before anything that could change its
+/// meaning.
 pub(super) fn starts_with(file: &Path, sdk: &Path, header: &str) -> bool {
     let follow = |file: &Path| {
         let text = fs::read_to_string(file).ok()?;

@@ -1,4 +1,5 @@
-//! The inputs of a Cargo build: the sources and `rerun-if-changed` paths of its local packages, their manifests, and Cargo's settings.
+//! The inputs of a Cargo build: the sources and `rerun-if-changed` paths of its local packages, their
+//! manifests, and Cargo's settings.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -8,7 +9,8 @@ use anyhow::Result;
 
 use super::{Inputs, dep_info};
 
-/// Reads the dependency file beside `artefact`, which was built in the workspace at `root`. `original` maps the paths of a mirror back.
+/// Reads the dependency file next to `artefact`, which was built in the workspace at `root`. If a copy of the
+/// project was built, `original` maps its paths to the user's files.
 pub(crate) fn of(artefact: &Path, root: &Path, original: impl Fn(&Path) -> PathBuf) -> Result<Inputs> {
     let rules = fs::read_to_string(artefact.with_extension("d"))?;
     let paths: Vec<_> =
@@ -30,7 +32,8 @@ pub(crate) fn of(artefact: &Path, root: &Path, original: impl Fn(&Path) -> PathB
         .chain(settings.filter(|file| file.is_file()))
         .chain(optional)
         .for_each(|file| inputs.add(&file));
-    // The output of build scripts is in `TARGET_DIRECTORY/TRIPLE`.
+    // Exclude Cargo's target directory, which holds the output of build scripts. It is the parent of the
+    // directory named after the target triple.
     let triple = artefact.ancestors().find(|path| path.iter().next_back().is_some_and(is_triple));
     Ok(inputs.without(triple.and_then(Path::parent).unwrap_or(artefact)))
 }

@@ -12,10 +12,12 @@ use crate::files::with_extension;
 use crate::language::Source;
 use crate::subprocess::capture;
 
-/// The prerequisites of all rules. Cargo and rustc escape only spaces.
+/// Parses the prerequisites of all rules in a dependency file. Spaces are the only characters that Cargo and
+/// rustc escape.
 pub(crate) fn prerequisites(rules: &str) -> Vec<PathBuf> {
     let rules = rules.replace("\\ ", "\0");
-    // Each prerequisite also has an empty rule. If rustc writes no other output, it prints only those.
+    // Also read rules of the form `file:`. rustc writes one for each prerequisite, and writes no other rules
+    // if it emits only dependency information.
     let lines = rules.lines().filter(|line| !line.starts_with("# "));
     let lists =
         lines.filter_map(|line| line.split_once(": ").map(|(_, list)| list).or(line.strip_suffix(':')));
@@ -24,9 +26,11 @@ pub(crate) fn prerequisites(rules: &str) -> Vec<PathBuf> {
     words.map(|word| word.replace('\0', " ").into()).collect()
 }
 
-/// The inputs of a C or C++ plugin, whose sources are its files with this extension. `compiler` has the flags of the build.
+/// Lists the inputs of a C or C++ plugin whose source files have this extension. `compiler` must already have
+/// the build's flags.
 ///
-/// Also returns a flag for the build. It changes if zig's cache would miss a backdated file or a new header.
+/// Also returns a `-D` flag that invalidates zig's cache when a file is backdated or the set of headers
+/// changes.
 pub(crate) fn of_clang(
     compiler: &mut Command,
     source: &Source,
@@ -34,7 +38,8 @@ pub(crate) fn of_clang(
     extension: &str,
 ) -> Result<(Inputs, String)> {
     let directory = &source.dir;
-    // `-MG` lists missing headers, so the caller can hide large libraries. An `#error` does not end the list.
+    // With `-MG`, a missing header is not an error, so the caller can leave large libraries off the include
+    // path. The compiler also continues after an `#error`.
     compiler.args(["-MM", "-MG", "-I"]).arg(sdk).args(with_extension(directory, extension)?);
     let rules = capture(compiler.current_dir(directory), |_| {})?.output;
     let rules = rules.replace("\\\r\n", "").replace("\\\n", "").replace("\\#", "#").replace("$$", "$");

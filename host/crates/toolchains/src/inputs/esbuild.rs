@@ -21,7 +21,7 @@ struct Module {
 
 #[derive(Deserialize)]
 struct Import {
-    /// The path in the source, which may lead through a link.
+    /// The import path as written in the source, before symbolic links are resolved.
     original: Option<String>,
 }
 
@@ -51,7 +51,8 @@ pub(crate) fn of(metafile: &Path, directory: &Path) -> Result<Inputs> {
 }
 
 impl Import {
-    /// The files that a relative import may mean, or the link to its package.
+    /// Returns the files to which a relative import may resolve. For a package import, returns the package's
+    /// symbolic links in `node_modules`.
     fn candidates(&self, importer: &Path) -> Vec<PathBuf> {
         let name = self.original.as_deref().unwrap_or_default();
         let packages = importer.ancestors().map(|above| above.join("node_modules").join(name));

@@ -1,4 +1,5 @@
-//! The files to watch if no compiler has listed them, because the build has failed or has not ended.
+//! Guesses which files to watch when the compiler has not listed its inputs, because the build failed or is
+//! still running.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,8 @@ use crate::program::enclosing;
 use crate::sources::{MANIFESTS, SOURCES, concerns_sources, directories_below, source_dirs};
 
 impl Inputs {
-    /// Adds the present and future files in these directories that look like sources, or have one of `suffixes`.
+    /// Adds the files in these directories that look like sources or end in one of `suffixes`, and watches
+    /// for new ones.
     pub fn add_sources(&mut self, directories: &[PathBuf], suffixes: &[&str]) {
         let suffixes = [&SOURCES[..], &MANIFESTS, &[DIRECTORY], suffixes].concat();
         for directory in directories {
@@ -28,14 +30,14 @@ impl Inputs {
         paths.map(|part| directory.join(part)).filter(|path| !path.is_dir()).collect()
     }
 
-    /// The files in which the fix of a failed build of `source` may be: the inputs of an earlier build, the
-    /// files in the compiler's messages, and the sources around all of these.
+    /// Returns the files that the user may edit to fix a failed build: the inputs of an earlier build, the
+    /// files in the compiler's messages, and the sources near them.
     pub fn after_failure(source: &Path, messages: &str) -> Inputs {
         let scratch = scratch_of(source);
         let mut inputs = Inputs::mentioned(messages, source).without(&scratch);
         inputs.merge(&Inputs::recorded(source).unwrap_or_default().refreshed());
         let parents = inputs.files().filter(|file| concerns_sources(file)).filter_map(Path::parent);
-        // A directory above the project can be very large.
+        // Do not search ancestors of the project recursively, because they can be very large.
         let (above, mut beside): (Vec<_>, Vec<_>) = BTreeSet::from_iter(parents.map(Path::to_owned))
             .into_iter()
             .partition(|directory| source.starts_with(directory));
@@ -43,7 +45,8 @@ impl Inputs {
         let own = source_dirs(source);
         let directories = [above, directories_below(beside, &concerns_sources), own.clone()].concat();
         inputs.add_sources(&directories, &[]);
-        // The missing file may hold data, or be in a package that the messages quote.
+        // The build may have failed because of a missing JSON file, or a missing npm package that the
+        // messages name.
         directories.iter().for_each(|directory| inputs.add_scan(directory, &[".json"]));
         for name in messages.split('"').skip(1).step_by(2).filter(|name| !name.starts_with(['.', '/'])) {
             let package = Path::new("node_modules").join(name.split('/').next().unwrap_or(name));

@@ -1,5 +1,6 @@
-//! The files that a build read, with their versions. They serve watchers and the warning about an old
-//! component; only a compiler decides that a build is unnecessary. Most submodules ask one toolchain.
+//! Tracks the files that a build read, and their versions. File watchers and the warning about a stale
+//! component use this list; only the compiler decides whether to skip a build. Most submodules get the list
+//! from one toolchain.
 
 pub(super) mod cargo;
 pub(super) mod dep_info;
@@ -25,21 +26,23 @@ use super::sources::concerns_sources;
 /// How many files a watcher checks in every poll.
 const RECENT_FILES: usize = 8;
 
-/// The suffix with which a scan includes new directories.
+/// A special suffix that makes a directory scan match new subdirectories.
 pub(super) const DIRECTORY: &str = "/";
 
-/// The inputs of a build. Paths are absolute, and keep their links, because a link can get another target.
+/// The input files of a build. Paths are absolute, but symbolic links are not resolved, so that a retargeted
+/// link counts as a change.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Inputs {
     versions: BTreeMap<PathBuf, Version>,
     scans: BTreeMap<PathBuf, Scan>,
 }
 
-/// A file as the build found it. The default stands for a missing file that the build would read.
+/// The state of an input file at build time. The default value represents a missing file that the build would
+/// read if it existed.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Version {
     target: Option<PathBuf>,
-    /// `None` also if the file was saved during the build.
+    /// The file's metadata, or `None` if the file was missing or was saved during the build.
     stamp: Option<Stamp>,
     hash: Option<String>,
 }
@@ -49,7 +52,8 @@ struct Version {
 struct Scan {
     suffixes: BTreeSet<String>,
     known: BTreeSet<PathBuf>,
-    /// The directory's time, if it is so old that a new entry would change it.
+    /// The directory's modification time. It is `None` if it is so recent that adding an entry might not
+    /// change it.
     modified: Option<SystemTime>,
 }
 
@@ -71,7 +75,8 @@ impl Scan {
 }
 
 impl Inputs {
-    /// Adds the current version of a file, which need not exist. A directory counts only if it is replaced.
+    /// Records the current version of a file, which need not exist. A directory counts as changed only if it
+    /// is replaced.
     pub fn add(&mut self, file: &Path) {
         let target = dunce::canonicalize(file).ok();
         let is_exact = target.as_deref() == Some(file) || file.ancestors().any(Path::is_symlink);
@@ -100,7 +105,8 @@ impl Inputs {
         scan.suffixes.extend(suffixes.iter().map(|suffix| (*suffix).to_owned()));
     }
 
-    /// Adds the inputs of a later build. A file keeps its earlier version.
+    /// Merges in the inputs of a later build. A file that is in both keeps the version recorded by the
+    /// earlier build.
     pub fn merge(&mut self, later: &Inputs) {
         for (path, version) in &later.versions {
             self.versions.entry(path.clone()).or_insert_with(|| version.clone());
@@ -120,8 +126,9 @@ impl Inputs {
         self
     }
 
-    /// Completes the inputs of a build that started at `began`. A file that was saved since counts as changed,
-    /// because the compiler may have read it earlier. Cargo writes its lock file itself.
+    /// Hashes the inputs of a build that started at `began`. A file saved after that time is marked as
+    /// changed, because the compiler may have read its old contents. `Cargo.lock` is exempt, because Cargo
+    /// writes it.
     pub fn read_since(mut self, began: Duration) -> Inputs {
         let is_late = |file: &Path| {
             let is_late = |stamp: Stamp| (began..watch::now()).contains(&stamp.changed);
@@ -133,7 +140,7 @@ impl Inputs {
                 (version.stamp, version.hash) = (None, None);
             }
         }
-        // A scan without a suffix would take a growing log for a new source.
+        // Skip scans that match every file name. They would mistake a growing log file for a new source.
         for (directory, scan) in self.scans.iter_mut().filter(|(_, scan)| !scan.suffixes.contains("")) {
             let count = scan.known.len();
             scan.known.retain(|name| !is_late(&directory.join(name)));
@@ -142,7 +149,7 @@ impl Inputs {
         self
     }
 
-    /// The same paths, with their current versions.
+    /// Returns a copy of these inputs with the current version of each file.
     pub fn refreshed(&self) -> Inputs {
         let mut inputs = Inputs::from_iter(self.versions.keys());
         for (directory, scan) in &self.scans {
@@ -175,7 +182,8 @@ impl Inputs {
         target.is_some() && self.versions.values().any(|version| version.target == target)
     }
 
-    /// An input that has been written, deleted or added since, even if its contents are the same.
+    /// Returns an input that was written, deleted or added after the build, even if its contents are
+    /// unchanged.
     pub fn saved(&self) -> Option<PathBuf> {
         self.changes(|_, _| true).next()
     }
@@ -213,7 +221,7 @@ pub(super) fn modified(path: &Path) -> Option<SystemTime> {
 }
 
 pub(super) fn hash(file: &Path) -> Option<String> {
-    // A compiler's message can name a device or a pipe.
+    // Read only regular files. A path from a compiler's message may name a device or a pipe.
     let contents = file.is_file().then(|| fs::read(file).ok())??;
     Some(blake3::hash(&contents).to_string())
 }

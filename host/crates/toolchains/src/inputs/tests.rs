@@ -15,7 +15,7 @@ impl Tree {
         dunce::canonicalize(self.0.path()).unwrap().join(name)
     }
 
-    /// Replaces a file with one that has this time.
+    /// Replaces a file, and sets its modification time to `time`.
     fn save(&self, name: &str, text: &str, time: Duration) -> PathBuf {
         let next = self.path(name).with_file_name(".next");
         write(&next, text.as_bytes()).unwrap();

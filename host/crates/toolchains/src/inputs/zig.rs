@@ -1,4 +1,5 @@
-//! The inputs of a Zig build. The compiler writes no dependency file, but `@import` takes only string literals, so they can be followed.
+//! The inputs of a Zig build. The compiler writes no dependency file, but `@import` takes only string
+//! literals, so they can be followed.
 
 use std::fs;
 use std::path::PathBuf;
@@ -22,7 +23,8 @@ pub(crate) fn of(mut pending: Vec<PathBuf>) -> Inputs {
     inputs
 }
 
-/// Whether no source computes or escapes the name of a file.
+/// Whether the list of inputs is complete, which requires every `@import` and `@embedFile` to have a string
+/// literal without escapes.
 pub(crate) fn are_complete(inputs: &Inputs) -> bool {
     inputs.files().flat_map(fs::read).all(|contents| {
         let text = String::from_utf8_lossy(&contents);

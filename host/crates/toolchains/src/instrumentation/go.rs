@@ -1,5 +1,6 @@
-//! Go with probes: `go tool cover` marks the blocks of each file, each of its counters becomes a call that reports a probe, and
-//! `go build -overlay` compiles these copies in place of the originals.
+//! Adds coverage probes to Go code. `go tool cover` inserts a counter into each block, this module replaces
+//! each counter with a call to the host, and `go build -overlay` compiles the copies instead of the
+//! originals.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -18,10 +19,10 @@ use crate::go_list::{self, Package};
 use crate::subprocess::run;
 use crate::{componentize, go};
 
-/// The variable in which `go tool cover` counts.
+/// The name of the counter variable that `go tool cover` generates.
 const COUNTERS: &str = "_glomersCounters";
 
-/// The module of the plugin SDK, which projects have a copy of.
+/// The module path of the Go SDK. Projects contain a copy of the SDK, which gets no probes.
 const SDK: &str = "glomers";
 
 #[derive(Default, Serialize, Deserialize)]
@@ -31,17 +32,17 @@ struct Overlay {
 }
 
 /// Whether a package is the user's code.
-fn is_own(package: &Package) -> bool {
+fn is_user_code(package: &Package) -> bool {
     !package.standard && package.module.as_ref().is_none_or(|module| module.path != SDK && module.is_local())
 }
 
-/// Statements without a branch between them. Positions are lines and byte columns, from 1; the end is exclusive.
+/// A basic block of Go code. Positions are 1-based lines and byte columns, and the end is exclusive.
 struct Block {
     start: (u32, u32),
     end: (u32, u32),
 }
 
-/// Builds the plugin in `directory`.
+/// Builds the Go plugin in `directory` with coverage probes.
 pub(crate) fn plugin(directory: &Path, probes: &mut Probes) -> Result<Vec<u8>> {
     let mut compiler = go::Compiler::for_plugin(directory)?;
     let cache = BuildDirectory::open(&directory.join("coverage"))?;
@@ -63,8 +64,9 @@ pub(crate) fn plugin(directory: &Path, probes: &mut Probes) -> Result<Vec<u8>> {
     componentize(&module, "plugin")
 }
 
-/// Writes an overlay that adds probes to the overlay `base`, and returns its index file. `go` makes a command for WebAssembly, and
-/// `selection` has the build flags and the packages.
+/// Writes a Go build overlay that extends `base` with instrumented sources, and returns the path of its JSON
+/// file. `go` creates a `go` command that targets WebAssembly, and `selection` lists the build flags and
+/// packages.
 pub(crate) fn overlay(
     go: &dyn Fn() -> Command,
     selection: &[String],
@@ -87,9 +89,10 @@ pub(crate) fn overlay(
             .map_err(|error| compile_error(&error))
     };
     let directory = cache.join("probes");
-    for package in go_list::parse(&list)?.into_iter().filter(is_own) {
+    for package in go_list::parse(&list)?.into_iter().filter(is_user_code) {
         for path in package.go_files.iter().map(|file| package.dir.join(file)) {
-            // A ported file has the lines of its original, but another text and sometimes another name.
+            // A file that was ported to WASI keeps the line numbers of its original, but its text and
+            // possibly its name differ.
             let compiled = overlay.replace.get(&path).unwrap_or(&path).clone();
             let unported = path.with_file_name(
                 path.file_name().unwrap_or_default().to_string_lossy().replace("_ported.", "."),
@@ -106,7 +109,8 @@ pub(crate) fn overlay(
             probes.count += blocks.len() as u32;
             let (copy, profile) = (directory.join(format!("{first}.go")), directory.join("profile"));
             update(&copy, with_probes(code, first, blocks.len()).with_context(unreadable)?.as_bytes())?;
-            // The tool lists the functions of every file that a profile mentions.
+            // `go tool cover -func` lists the functions of every file in a profile, so write a minimal
+            // profile for this file.
             update(&profile, format!("mode: set\n{}:1.1,1.1 0 0\n", compiled.display()).as_bytes())?;
             let functions = cover(&["-func".as_ref(), &profile])?;
             probes.files.push(SourceFile {
@@ -148,7 +152,8 @@ func _glomersHit{first}(block uint32) {{
     ))
 }
 
-/// The lines and functions of a file whose blocks have the probes from `first` on. `functions` is the output of `-func`.
+/// Maps a file's lines and functions to probes. Its blocks have consecutive probe numbers that start at
+/// `first`. `functions` is the output of `go tool cover -func`.
 fn locate(path: &Path, blocks: &[Block], functions: &str, first: u32) -> Result<SourceFile> {
     let text = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
     let lines: Vec<_> = text.split(|byte| *byte == b'\n').collect();
@@ -158,9 +163,9 @@ fn locate(path: &Path, blocks: &[Block], functions: &str, first: u32) -> Result<
         file.lines.extend(numbers.map(|number| Line { number, probe }));
     }
     let parse = |row: &str| {
-        // For example `/src/main.go:12:  main  0.0%`.
-        let (place, rest) = row.rsplit_once(':')?;
-        let (number, name) = (place.rsplit_once(':')?.1.parse().ok()?, rest.split_whitespace().next()?);
+        // A row looks like `/src/main.go:12:  main  0.0%`.
+        let (location, rest) = row.rsplit_once(':')?;
+        let (number, name) = (location.rsplit_once(':')?.1.parse().ok()?, rest.split_whitespace().next()?);
         let later = (first..).zip(blocks).filter(|(_, block)| block.start.0 >= number);
         let (probe, _) = later.min_by_key(|(_, block)| block.start)?;
         (name != "_").then(|| Function { name: name.to_owned(), entry: Line { number, probe } })

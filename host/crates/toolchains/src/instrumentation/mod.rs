@@ -1,6 +1,8 @@
-//! Inserts coverage probes into Rust and Go source. They go into a copy of the source, so inlining and dead code
-//! removal cannot change what they report, and no count is derived from another, which would be wrong for a node that is killed
-//! in the middle of a function. [`glomers_runtime::coverage`] records them.
+//! Inserts coverage probes into a copy of Rust or Go source. [`glomers_runtime::coverage`] records which
+//! probes run.
+//!
+//! Because the probes are in the source, inlining and dead code removal cannot affect the result. No count is
+//! derived from another, because that would be wrong for a node that is killed in the middle of a function.
 
 pub(super) mod go;
 pub(super) mod rust;
@@ -21,19 +23,19 @@ pub struct Probes {
 /// The probes of one file.
 #[derive(Default)]
 pub struct SourceFile {
-    /// The absolute path of the original.
+    /// The absolute path of the original source file.
     pub path: PathBuf,
-    /// Its functions.
+    /// The functions that the file defines.
     pub functions: Vec<Function>,
-    /// Its lines of code. A line appears once for each probe on it.
+    /// The file's lines of code. A line appears once for each probe on it.
     pub lines: Vec<Line>,
 }
 
-/// A function with a body.
+/// A function that has a coverage probe at its entry.
 pub struct Function {
-    /// Its name; in Rust, with the type or trait that it belongs to.
+    /// The function's name. In Rust, it includes the enclosing type or trait.
     pub name: String,
-    /// The line of its name, and the probe at the start of its body.
+    /// The line of the function's name, and the probe at the start of its body.
     pub entry: Line,
 }
 
@@ -46,7 +48,7 @@ pub struct Line {
     pub probe: u32,
 }
 
-/// The error for a copy that does not compile.
+/// Creates the error for source that fails to compile after probes were inserted.
 pub(super) fn compile_error(messages: &str) -> anyhow::Error {
     anyhow::anyhow!("the source does not compile with coverage probes:\n{messages}")
 }

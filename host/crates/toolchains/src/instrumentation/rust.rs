@@ -1,5 +1,8 @@
-//! Rust with probes: rewrites a copy of the user's packages, links a small crate that reports probes, and learns from rustc which
-//! probes survived `cfg`. Each probe reads an environment variable at compile time, so rustc lists it in its dependency file.
+//! Adds coverage probes to Rust code. It rewrites a copy of the user's packages, and links a small crate that
+//! reports probe hits.
+//!
+//! Each probe reads its own environment variable at compile time, so rustc's dependency file shows which
+//! probes `cfg` did not remove.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -18,13 +21,14 @@ use crate::inputs::{Inputs, dep_info};
 use crate::subprocess::run;
 use crate::{Profile, rust, rustflags, wasm32};
 
-/// The start of the name of a probe's environment variable. Its number follows.
+/// The prefix of each probe's environment variable. The probe's number follows it.
 const VARIABLE: &str = "GLOMERS_PROBE_";
 
-/// The package of the plugin SDK, which projects have a copy of.
+/// The package name of the Rust SDK. Projects contain a copy of the SDK, which gets no probes.
 const SDK: &str = "guest-sdk";
 
-/// The crate that probes call. It uses no atomics, because the simulator switches threads at those.
+/// The source of the crate that probes call. It avoids atomic operations, because the simulator may switch
+/// threads at each one.
 const PROBE_CRATE: &str = r#"#![no_std]
 #[link(wasm_import_module = "INTERFACE")]
 extern "C" {
@@ -59,7 +63,7 @@ macro_rules! hit {
 }
 "#;
 
-/// A build with probes, in progress.
+/// The state of a Rust build with coverage probes.
 pub(crate) struct Build<'a> {
     /// A directory that is used only for builds with probes. Output goes to `target` in it.
     cache: &'a Path,
@@ -67,7 +71,7 @@ pub(crate) struct Build<'a> {
     probes: &'a mut Probes,
 }
 
-/// Builds the plugin crate in `directory`.
+/// Builds the plugin crate in `directory` with coverage probes.
 pub(crate) fn plugin(directory: &Path, profile: Profile, probes: &mut Probes) -> Result<Vec<u8>> {
     let root = workspace_root(directory)?;
     let cache = BuildDirectory::open(&root.join("coverage"))?;
@@ -94,7 +98,8 @@ impl<'a> Build<'a> {
         Build { cache, target, probes }
     }
 
-    /// Inserts probes into the mirrored package in `directory` and its path dependencies. `features` are arguments for Cargo.
+    /// Inserts probes into the mirrored package in `directory` and its path dependencies. `features` are
+    /// arguments for Cargo.
     pub fn instrument_packages(
         &mut self,
         mirror: &Mirror,
@@ -112,19 +117,21 @@ impl<'a> Build<'a> {
         ]);
         command.args(["--package", &package_name(directory)?]).args(features);
         let tree = run(&mut command)?.map_err(|error| compile_error(&mirror.restore_paths(&error)))?;
-        // Cargo prints a directory for path dependencies only. A file outside every package may be a `#[path]` module.
+        // Find the local packages: `cargo tree` prints a directory only for path dependencies. Files outside
+        // all packages are instrumented too, because they may be `#[path]` modules.
         let listed =
             tree.lines().filter_map(|line| line.trim_end_matches(" (*)").strip_suffix(')')?.split_once(" ("));
         let listed: BTreeSet<_> = listed.filter_map(|(_, path)| dunce::canonicalize(path).ok()).collect();
-        let is_own = |directory: &Path| match (package_name(directory), dunce::canonicalize(directory)) {
+        let is_user_code = |directory: &Path| match (package_name(directory), dunce::canonicalize(directory))
+        {
             (Ok(name), Ok(directory)) => name != SDK && listed.contains(&directory),
             _ => true,
         };
         let mut pending = vec![(mirror.path(Path::new("")), true)];
         while let Some((directory, is_wanted)) = pending.pop() {
             let is_wanted =
-                if directory.join("Cargo.toml").is_file() { is_own(&directory) } else { is_wanted };
-            // A link may lead to the user's own files.
+                if directory.join("Cargo.toml").is_file() { is_user_code(&directory) } else { is_wanted };
+            // Skip symbolic links, because writing through one could modify the user's original files.
             for path in entries(&directory).into_iter().filter(|path| !path.is_symlink()) {
                 if path.is_dir() {
                     pending.push((path, is_wanted));
@@ -136,7 +143,8 @@ impl<'a> Build<'a> {
         Ok(())
     }
 
-    /// Copies a program without Cargo, and the files that it includes, and inserts probes. Returns the copy of `main`.
+    /// Copies and instruments a program that has no Cargo project, including all files that it uses. Returns
+    /// the path of the copy of `main`.
     pub fn instrument_program(&mut self, main: &Path) -> Result<PathBuf> {
         let mut command = Command::new("rustc");
         command.current_dir(main.parent().unwrap_or(main)).arg(main);
@@ -173,9 +181,11 @@ impl<'a> Build<'a> {
         Ok(())
     }
 
-    /// Compiles the probe crate with the toolchain of `root`, and returns the flags with which rustc finds it.
+    /// Compiles the probe crate with the toolchain of `root`, and returns the flags with which rustc finds
+    /// it.
     fn flags(&self, root: &Path) -> Result<Vec<String>> {
-        // Every crate with probes is compiled again, because its files were rewritten. Other crates' probes must not count.
+        // Remove old dependency files that list probes, so that crates outside this build are not counted.
+        // The instrumented crates are recompiled, and write new ones.
         for (path, text) in self.dependency_files() {
             if text.contains(VARIABLE) {
                 fs::remove_file(path)?;
@@ -254,7 +264,8 @@ impl<'a> Build<'a> {
     }
 }
 
-/// The entries of a directory in the cache, sorted so that probes keep their numbers from one build to the next.
+/// The entries of a directory in the cache, sorted so that probes keep their numbers from one build to the
+/// next.
 fn entries(directory: &Path) -> BTreeSet<PathBuf> {
     fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }

@@ -1,5 +1,6 @@
-//! Inserts probes into one Rust file: before each statement, match arm and closure body. Line numbers do not change. Code that
-//! may run at compile time gets no probes, and neither do the arguments of macros, which need not be Rust.
+//! Inserts probes into one Rust file: before each statement, match arm and closure body. Line numbers do not
+//! change. Code that may run at compile time gets no probes, and neither do the arguments of macros, which
+//! need not be Rust.
 
 use std::mem;
 
@@ -10,7 +11,8 @@ use syn::visit::{self, Visit};
 
 use super::{Function, Line, SourceFile};
 
-/// The text with probes, and where they are. `next_probe` is the first free number. Returns `None` if the text does not parse.
+/// Returns the instrumented source and the locations of its probes, or `None` if the source does not parse.
+/// `next_probe` is the first unused probe number.
 pub(super) fn instrument(text: &str, next_probe: &mut u32) -> Option<(String, SourceFile)> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let syntax = syn::parse_file(text).ok()?;
@@ -42,7 +44,8 @@ impl Visitor<'_> {
     fn probe(&mut self, place: Span, prefix: &str, code: Span) -> Line {
         let line = Line { number: code.start().line as u32, probe: *self.next_probe };
         *self.next_probe += 1;
-        // Build scripts and their dependencies are compiled for the host, without the probe crate.
+        // Enable the probe only on WebAssembly, because build scripts and their dependencies are compiled
+        // natively, without the probe crate.
         let text =
             format!(r#"{prefix}#[cfg(target_family = "wasm")] glomers_coverage::hit!({}); "#, line.probe);
         self.insertions.push((place.byte_range().start, text));
@@ -130,7 +133,8 @@ impl Visit<'_> for Visitor<'_> {
         self.visit_expr(&array.expr);
     }
 
-    // Expressions in these are constants.
+    // Do not descend into these nodes. Their expressions are evaluated at compile time, so they cannot
+    // contain probes.
     fn visit_attribute(&mut self, _: &syn::Attribute) {}
     fn visit_expr_const(&mut self, _: &syn::ExprConst) {}
     fn visit_generic_argument(&mut self, _: &syn::GenericArgument) {}
@@ -140,7 +144,8 @@ impl Visit<'_> for Visitor<'_> {
     fn visit_type(&mut self, _: &syn::Type) {}
 }
 
-/// The `cfg` attributes of a statement, which its probe needs too, and the tokens after all its attributes.
+/// Splits a statement into its `cfg` attributes, which its probe must repeat, and the tokens that follow all
+/// attributes.
 fn split_attributes(mut tokens: &[TokenTree]) -> (String, &[TokenTree]) {
     let mut conditions = String::new();
     while let [TokenTree::Punct(hash), TokenTree::Group(attribute), rest @ ..] = tokens

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use super::{Native, Unsupported, choices, detect, has_files, quoted, start_of};
 
-/// A language, the extensions and project files that show it, and its interpreter if it runs from one file.
+/// An unsupported language: the reason, the extensions and project files that identify it, and its
+/// interpreter command, if any.
 struct Language {
     cause: &'static str,
     extensions: &'static [&'static str],
@@ -51,7 +52,8 @@ impl Language {
     }
 }
 
-/// Whether a directory is a project in such a language. Python and JavaScript files there are only its tools.
+/// Whether a directory is a project in an unsupported language. Any Python or JavaScript files in it are then
+/// assumed to be helper scripts.
 pub(super) fn is_project(directory: &Path) -> bool {
     LANGUAGES.iter().any(|language| language.is_in(directory))
 }

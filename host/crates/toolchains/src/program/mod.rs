@@ -1,5 +1,5 @@
-//! From the source of an ordinary stdio program to an [`Executable`]: detects the language and calls its toolchain. Everything
-//! that a build writes goes into the cache, never into the user's project.
+//! Builds an ordinary stdio program into an [`Executable`]: detects the language and calls its toolchain. A
+//! build writes only to the cache, never to the user's project.
 
 mod foreign;
 pub(crate) mod go;
@@ -33,9 +33,9 @@ pub use crate::compat::build;
 pub struct Program {
     /// The compiled program.
     pub executable: Executable,
-    /// A hash of its code, which tells versions apart.
+    /// A hash of the program's code, which identifies its version.
     pub hash: String,
-    /// How to run it natively.
+    /// The commands that build and run the program natively.
     pub native: Native,
     /// Differences from a native build that the user should know about.
     pub notes: Vec<String>,
@@ -44,14 +44,14 @@ pub struct Program {
 /// How to run a program natively. Both fields are shell syntax.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Native {
-    /// The command that builds it, if it needs one.
+    /// The command that builds the program, if it needs a build.
     pub build: Option<String>,
     /// The executable, followed by the arguments that it needs.
     pub command: Vec<String>,
 }
 
 impl Native {
-    /// For a program whose native build is unknown.
+    /// Returns a placeholder command for a program whose native build is unknown.
     fn placeholder() -> Native {
         Native { build: None, command: vec!["EXECUTABLE".to_owned()] }
     }
@@ -65,9 +65,9 @@ impl Native {
 /// A program that works natively, as far as is known, but cannot be built for the simulator.
 #[derive(Debug)]
 pub struct Unsupported {
-    /// The cause, as a clause.
+    /// The reason why the program is unsupported, as a clause for an error message.
     pub cause: String,
-    /// How to run it natively.
+    /// The commands that build and run the program natively.
     pub native: Native,
 }
 
@@ -79,23 +79,24 @@ impl fmt::Display for Unsupported {
 
 impl std::error::Error for Unsupported {}
 
-/// A WASI command as a toolchain made it.
+/// A WASI command module from a toolchain, before the host compiles it to machine code.
 struct Module {
     wasm: Vec<u8>,
     native: Native,
     notes: Vec<String>,
 }
 
-/// Builds and compiles the program at `path`: a source directory, a source file, or a WASI command. The path may name
-/// a [`Variant`].
+/// Builds and compiles the program at `path`: a source directory, a source file, or a WASI command. The path
+/// may name a [`Variant`].
 ///
-/// If the simulator is the obstacle, the error is an [`Unsupported`].
+/// The error is an [`Unsupported`] if a limitation of the simulator prevents the build.
 pub fn build_for(path: &Path, model: ProcessModel) -> Result<Program> {
     let program = compile(path, model)?;
     Ok(Program { executable: program.executable.with_model(model), ..program })
 }
 
-/// Builds the Go `main` package with this import path, such as `go.etcd.io/etcd/server/v3`, as seen from `directory`.
+/// Builds the Go `main` package with this import path, such as `go.etcd.io/etcd/server/v3`, as seen from
+/// `directory`.
 pub fn build_go_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Program> {
     let program = load(go::build_package(&crate::canonical(directory)?, package, model)?)
         .with_context(|| format!("cannot use {package}"))?;
@@ -106,8 +107,8 @@ fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
     let variant = Variant::find(path)?;
     let source = &variant.source;
     let module = match detect(source) {
-        Some(Kind::Go) => shared(&variant, model, || go::build(&variant, model, None))?,
-        Some(Kind::Rust) => shared(&variant, model, || rust::build(&variant, model, None))?,
+        Some(Kind::Go) => build_or_reuse(&variant, model, || go::build(&variant, model, None))?,
+        Some(Kind::Rust) => build_or_reuse(&variant, model, || rust::build(&variant, model, None))?,
         _ if variant.features.is_some() => bail!(
             "cannot find {}; a list after `@` selects Cargo features or Go build tags, and {} has neither",
             path.display(),
@@ -126,13 +127,17 @@ fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
 }
 
 /// Calls `build`, unless another process starts and finishes the same build while this one waits.
-fn shared(variant: &Variant, model: ProcessModel, build: impl FnOnce() -> Result<Module>) -> Result<Module> {
-    let asked = watch::now();
+fn build_or_reuse(
+    variant: &Variant,
+    model: ProcessModel,
+    build: impl FnOnce() -> Result<Module>,
+) -> Result<Module> {
+    let requested_at = watch::now();
     let Some(turn) = Turn::wait(&variant.source, &format!("{variant:?} {}", model.number())) else {
         return build();
     };
     if let Some((_, (build, command, notes), wasm)) =
-        turn.previous().filter(|(period, ..)| period.start > asked)
+        turn.previous().filter(|(period, ..)| period.start > requested_at)
     {
         return Ok(Module { wasm, native: Native { build, command }, notes });
     }
@@ -184,8 +189,8 @@ fn is_command(wasm: &[u8]) -> bool {
         })
 }
 
-/// The files that the program at `path` is built from. The program has been built. The path of a Go
-/// package is its import path, appended to the directory from which it was built.
+/// Returns the recorded inputs of the last build of the program at `path`. For a Go package, `path` is the
+/// directory from which it was built, joined with its import path.
 pub fn inputs_of(path: &Path) -> Option<Inputs> {
     Inputs::recorded(&Variant::find(path).map_or_else(|_| path.to_owned(), |variant| variant.source))
 }
@@ -272,7 +277,8 @@ fn compile_error(source: &Path, messages: &str) -> anyhow::Error {
     anyhow::anyhow!("{} does not compile:\n{messages}", shown(source))
 }
 
-/// The only program among `candidates`, each of which has the path that selects it.
+/// Returns the only candidate program. Fails if there is none, or if there are several, in which case the
+/// error lists their paths.
 fn only<T>(source: &Path, mut candidates: Vec<(PathBuf, T)>) -> Result<T> {
     if candidates.len() > 1 {
         let choices = choices(candidates.iter().map(|(path, _)| path));

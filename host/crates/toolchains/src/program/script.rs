@@ -1,4 +1,5 @@
-//! What Python and JavaScript programs have in common: finding the entry point, and pairing the source with an interpreter.
+//! Shared build steps for Python and JavaScript programs: finding the entry point, and pairing the source
+//! with an interpreter.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read};
@@ -17,13 +18,14 @@ use crate::tool::{Found, Missing, Tool};
 
 /// An interpreted language.
 pub(super) struct Language {
-    /// Its name for `host toolchains`.
+    /// The language's name in `host toolchains`.
     pub name: &'static str,
     pub title: &'static str,
     pub extensions: &'static [&'static str],
-    /// Its interpreter's name in a `#!` line.
+    /// The name of the interpreter in a `#!` line.
     pub interpreter: &'static str,
-    /// File names, without an extension, that mark the entry point of a directory. The first that exists is used.
+    /// File names, without an extension, that mark the entry point of a directory. The first that exists is
+    /// used.
     pub entry_points: &'static [&'static str],
 }
 
@@ -42,7 +44,8 @@ impl Language {
         files.flatten().filter(|path| path.is_file() && !is_auxiliary(path)).collect()
     }
 
-    /// The file to run: `source` itself, or a directory's conventional entry point, only executable script, or only file.
+    /// Returns the file to run. For a directory, this is the file with a conventional entry point name, or
+    /// else the only script with a `#!` line, or else the only source file.
     pub fn entry_point(&self, source: &Path) -> Result<PathBuf> {
         if !source.is_dir() {
             return Ok(source.to_owned());
@@ -66,9 +69,9 @@ impl Language {
         tool.find().ok_or_else(|| Missing::new(tool, self.name, format!("{} programs need", self.title)))
     }
 
-    /// The interpreter component, from the cache if possible. Otherwise `commands` run in a directory that holds `script.wit` and
-    /// `inputs`, and write `interpreter.wasm`. `prepare` gets that directory, and returns further arguments
-    /// for the last command.
+    /// Returns the interpreter component, and builds it if it is not cached. The build runs `commands` in a
+    /// temporary directory with `script.wit` and `inputs`, and they must write `interpreter.wasm`. `prepare`
+    /// receives that directory, and returns extra arguments for the last command.
     pub fn interpreter<Contents: AsRef<[u8]> + Serialize>(
         &self,
         inputs: &[(PathBuf, Contents)],
@@ -83,7 +86,8 @@ impl Language {
             for (path, contents) in inputs {
                 files::write(&work.path().join(path), contents.as_ref())?;
             }
-            // Without an environment, componentize-py would see the packages of whichever Python it finds.
+            // Use an empty virtual environment. Otherwise componentize-py would see the packages of whichever
+            // Python it finds.
             let no_packages = work.path().join("environment");
             fs::create_dir_all(no_packages.join("lib/site-packages"))?;
             for (number, (tool, arguments)) in (1..).zip(commands) {
@@ -93,7 +97,7 @@ impl Language {
                     command.args(prepare(work.path())?);
                 }
                 run(command.env("VIRTUAL_ENV", &no_packages).env_remove("RUST_BACKTRACE"))?
-                    .map_err(|said| anyhow!(said))?;
+                    .map_err(|messages| anyhow!(messages))?;
             }
             Ok(fs::read(work.path().join("interpreter.wasm"))?)
         };
@@ -102,7 +106,8 @@ impl Language {
     }
 }
 
-/// Whether `source` belongs to a plugin, or to a project that may have plugins. Scripts there are helpers, whatever the plugin's language.
+/// Whether `source` belongs to a plugin, or to a project that may have plugins. Scripts there are helpers,
+/// whatever the plugin's language.
 pub(super) fn is_among_plugins(source: &Path) -> bool {
     let directory = super::directory_of(source);
     let has = |stem: &str| {
@@ -112,7 +117,7 @@ pub(super) fn is_among_plugins(source: &Path) -> bool {
     has("plugin") || has("workload") || source.join("plugins").is_dir() || is_in_workspace
 }
 
-/// A file's `#!` line, or nothing.
+/// Returns the command in a file's `#!` line, or an empty string if there is no such line.
 pub(super) fn shebang(file: &Path) -> String {
     let mut line = String::new();
     if file.is_file() {
@@ -129,7 +134,7 @@ fn is_auxiliary(file: &Path) -> bool {
         || [".config", ".d", ".test", ".spec", "_test"].iter().any(|suffix| stem.ends_with(suffix))
 }
 
-/// The native command for a program in `PATH`.
+/// Returns the shell command that runs the executable `name` from `PATH` with these arguments.
 pub(super) fn native(name: &str, arguments: &[&str]) -> Native {
     let arguments = arguments.iter().map(|word| shlex::try_quote(word).unwrap_or_default().into_owned());
     Native {
@@ -138,13 +143,15 @@ pub(super) fn native(name: &str, arguments: &[&str]) -> Native {
     }
 }
 
-/// Compiles the interpreter. The program's hash covers only its source.
+/// Compiles the interpreter and pairs it with `source`. The program's hash covers the source but not the
+/// interpreter.
 pub(super) fn program(interpreter: &[u8], source: &str, native: Native) -> Result<Program> {
     let executable = Executable::script(&Cache::for_user(), interpreter, source)?;
     Ok(Program { executable, hash: blake3::hash(source.as_bytes()).to_string(), native, notes: Vec::new() })
 }
 
-/// The source files of an embedded shim, as inputs below `directory`.
+/// Returns the embedded files in `shim` that have this extension, as pairs of a path below `directory` and
+/// the contents.
 pub(super) fn inputs(shim: &Dir<'_>, directory: &str, extension: &str) -> Vec<(PathBuf, String)> {
     let files = shim.files().filter(|file| file.path().extension().is_some_and(|found| found == extension));
     files

@@ -1,5 +1,5 @@
-//! Finds the files that the paths in a simulated program's stack traces stand for. A program must not depend on where its source is,
-//! so it knows its files only by their paths in its project.
+//! Maps the paths in a simulated program's stack traces to files on disk. The traces have project-relative
+//! paths, because a program's behaviour must not depend on the location of its source.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,16 +8,18 @@ use std::sync::{Mutex, PoisonError};
 use super::{Variant, directory_of, go, project_of};
 use crate::from_here;
 
-/// The extensions of the languages other than Go.
+/// The source file extensions to recognize in stack traces. Go frames are handled separately.
 const EXTENSIONS: [&str; 10] = ["py", "js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx", "rs"];
 
-/// Where a Python program sees its project.
+/// The path at which a simulated Python program sees its project directory.
 const PYTHON_PROJECT: &str = "/program/";
 
-/// The directory of the cache below which Cargo sees copies of local packages, at their absolute paths.
+/// The cache subdirectory with the copies of local Cargo packages. The rest of a copy's path is the
+/// original's absolute path.
 const CARGO_MIRROR: &str = "/mirror/";
 
-/// The project of each program. Finding one may start Cargo, and shrinking repeats a crash hundreds of times.
+/// Caches the project directory of each program. A lookup may run Cargo, and shrinking repeats a crash
+/// hundreds of times.
 static PROJECTS: Mutex<BTreeMap<PathBuf, PathBuf>> = Mutex::new(BTreeMap::new());
 
 /// Translates the paths in the stack traces of one program.
@@ -28,7 +30,7 @@ pub struct StackPaths {
 }
 
 impl StackPaths {
-    /// For the program at `path`.
+    /// Creates a translator for the program at `path`.
     pub fn of(path: &Path) -> StackPaths {
         StackPaths {
             go: go::StackPaths::of(path),
@@ -36,8 +38,8 @@ impl StackPaths {
         }
     }
 
-    /// Replaces the first path that names a file of the user's and has a line number, with one that opens from the working
-    /// directory. Returns `None` if there is none.
+    /// Rewrites the first source location in `line` that is in the user's code, so that its path can be
+    /// opened from the working directory. Returns `None` if there is no such location.
     pub fn translate(&self, line: &str) -> Option<String> {
         let translate_before = |(end, _): (usize, &str)| {
             let (before, after) = line.split_at(end);
@@ -55,7 +57,7 @@ impl StackPaths {
         self.go.translate(line).or_else(|| line.match_indices([':', '"']).find_map(translate_before))
     }
 
-    /// The file that the program knows by this path.
+    /// Resolves a path from a stack trace to an existing file.
     fn file(&self, path: &str) -> Option<PathBuf> {
         let source = self.source.as_deref()?;
         let in_project = |inner: &str| {

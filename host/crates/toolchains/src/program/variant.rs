@@ -1,5 +1,5 @@
-//! The notation `PATH@a,b`, which selects the Cargo features or Go build tags of a program. It is a part of the program's path, so
-//! pins, schedules and replay commands carry it.
+//! Parses the notation `PATH@a,b`, which selects a program's Cargo features or Go build tags. The selection
+//! is part of the path, so it is preserved in configuration files, schedules and replay commands.
 
 use std::path::{Path, PathBuf};
 
@@ -8,14 +8,15 @@ use anyhow::{Context, Result};
 /// The source of a program, and the options of its build.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Variant {
-    /// A file or a directory.
+    /// The program's source file or directory.
     pub source: PathBuf,
-    /// All of its Cargo features, or its Go build tags. `None` selects the defaults.
+    /// The complete list of Cargo features or Go build tags. `None` selects the defaults.
     pub features: Option<Vec<String>>,
 }
 
 impl Variant {
-    /// Reads a path. An `@` in the name of an existing file has no special meaning.
+    /// Parses a path with an optional `@a,b` suffix. An `@` in the name of an existing file has no special
+    /// meaning.
     pub fn of(path: &Path) -> Variant {
         let parts = path.to_str().and_then(|path| path.rsplit_once('@'));
         match parts.filter(|(source, _)| !path.exists() && Path::new(source).exists()) {
@@ -35,7 +36,7 @@ impl Variant {
         Ok(Variant { source, features })
     }
 
-    /// The path that selects it.
+    /// Formats the variant as a path in the notation `PATH@a,b`.
     pub fn path(&self) -> PathBuf {
         let mut path = self.source.clone().into_os_string();
         if let Some(features) = &self.features {

@@ -1,4 +1,5 @@
-//! Adds the SDK to an existing Go program, so that it can become a plugin where it is. It edits no source file.
+//! Adds the SDK to an existing Go program, so that it can become a plugin where it is. It edits no source
+//! file.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,21 +16,21 @@ use crate::program::{enclosing, quoted};
 use crate::vendored_sdk::{self, SDK_DIR};
 use crate::{cargo, sdk};
 
-/// Where the SDK goes if the user has something else at [`SDK_DIR`].
+/// The fallback directory for the SDK, if [`SDK_DIR`] already holds something else.
 const OTHER_SDK_DIR: &str = "glomers-sdk";
 
 /// The result of [`adopt`].
 pub struct Adoption {
     /// The directory of the `main` package.
     pub dir: PathBuf,
-    /// One line for each change. A second run makes none.
+    /// A description of each change that was made. The list is empty if the module was already set up.
     pub changes: Vec<String>,
     /// One line for each step that is left to the user.
     pub remaining: Vec<String>,
 }
 
-/// Adds the SDK to the module of the Go program at `path`. Returns `None` if there is no such program, in which case `path` names a
-/// new project.
+/// Adds the SDK to the module of the Go program at `path`. Returns `None` if there is no such program, in
+/// which case `path` names a new project.
 pub fn adopt(path: &Path) -> Result<Option<Adoption>> {
     let Some(dir) = program_at(path)? else { return Ok(None) };
     let source = NodeSource::read(&dir);
@@ -39,7 +40,8 @@ pub fn adopt(path: &Path) -> Result<Option<Adoption>> {
     }
     let mut plan = Plan { remaining: go_edits::remaining(&source, &dir), ..Plan::default() };
     plan.add_to_module(enclosing(&dir, "go.mod").unwrap_or(&dir), &source)?;
-    // Creating the same project twice is an error in every language.
+    // If the directory is already a plugin project, report that it exists, as `host new` does for other
+    // languages.
     if plan.changes.is_empty() && path.file_name().is_some() && dir.join("plugin.go").is_file() {
         ensure_absent(path)?;
     }
@@ -47,7 +49,8 @@ pub fn adopt(path: &Path) -> Result<Option<Adoption>> {
     Ok(Some(Adoption { dir, changes: plan.changes, remaining: plan.remaining }))
 }
 
-/// Adds the SDK to the module at `root`, for a new plugin in it. Returns a line for each change and each step that is left.
+/// Adds the SDK to the module at `root`, for a new plugin in it. Returns a line for each change and each step
+/// that is left.
 pub(super) fn add_sdk(root: &Path) -> Result<Vec<String>> {
     let mut plan = Plan::default();
     plan.add_to_module(root, &NodeSource::default())?;
@@ -64,10 +67,10 @@ fn is_bare_name(path: &Path) -> bool {
 /// The `main` package in the directory at `path`, or the only one in the module there.
 fn program_at(path: &Path) -> Result<Option<PathBuf>> {
     let here = Path::new(".");
-    let means_other_place =
+    let targets_plugins_directory =
         is_bare_name(path) && cargo::workspace_with_sdk(here).or_else(|| cargo::lone_plugin(here)).is_some();
     let Ok(dir) = dunce::canonicalize(path) else { return Ok(None) };
-    if means_other_place || !dir.join("go.mod").is_file() && main_files(&dir).is_empty() {
+    if targets_plugins_directory || !dir.join("go.mod").is_file() && main_files(&dir).is_empty() {
         return Ok(None);
     }
     let mut packages = main_packages(&dir);
@@ -87,7 +90,8 @@ fn program_at(path: &Path) -> Result<Option<PathBuf>> {
     Ok(Some(package))
 }
 
-/// Everything to write. It is complete before the first write, so a refusal changes nothing.
+/// The pending changes to a Go module. All checks run before the first write, so a failed check changes
+/// nothing.
 #[derive(Default)]
 struct Plan {
     directories: Vec<(PathBuf, Vec<File>)>,
@@ -99,7 +103,7 @@ struct Plan {
 impl Plan {
     fn write(&mut self) -> Result<()> {
         self.directories.drain(..).try_for_each(|(directory, files)| write_directory(&directory, files))?;
-        // `go.mod` is last, so another run completes what a failure has interrupted.
+        // Write `go.mod` last, so that running the command again completes an interrupted attempt.
         self.files.iter().try_for_each(|File { path, text }| replace_file(path, text.as_bytes()))
     }
 
@@ -131,35 +135,35 @@ impl Plan {
         if module.entry("require", SDK).is_none() {
             changes.push(module.add(&format!("require {SDK} v0.0.0")));
         }
-        let place = match module.entry("replace", SDK) {
-            Some(place) => place,
+        let sdk_path = match module.entry("replace", SDK) {
+            Some(sdk_path) => sdk_path,
             None => {
                 let shared = workspace.as_ref().and_then(Workspace::sdk);
                 let shared = shared.or_else(|| shared_sdk(root, "go").filter(|copy| is_sdk(copy)));
-                let place = relative(&shared.map_or_else(|| place_for_sdk(root), Ok)?, root);
-                let word = if place.contains(' ') { format!("\"{place}\"") } else { place.clone() };
+                let sdk_path = relative(&shared.map_or_else(|| sdk_directory(root), Ok)?, root);
+                let word = if sdk_path.contains(' ') { format!("\"{sdk_path}\"") } else { sdk_path.clone() };
                 changes.push(module.add(&format!("replace {SDK} => {word}")));
-                place
+                sdk_path
             }
         };
-        let copy: PathBuf = root.join(&place).components().collect();
+        let copy: PathBuf = root.join(&sdk_path).components().collect();
         if !is_sdk(&copy) {
             ensure!(
-                place.starts_with("./") && is_free(&copy),
-                "{} replaces `{SDK}` with {place}, which is not the SDK; remove that line, and run this command again",
+                sdk_path.starts_with("./") && is_free(&copy),
+                "{} replaces `{SDK}` with {sdk_path}, which is not the SDK; remove that line, and run this command again",
                 from_here(&file)
             );
             self.add_directory(copy.clone(), with_checksums(vendored_sdk::embedded(&["go"])?));
         }
         let version = module.entry("require", SDK).unwrap_or_default();
         let entry: [&str; 4] = [
-            &format!("# {SDK} {version} => {place}"),
+            &format!("# {SDK} {version} => {sdk_path}"),
             &format!("## explicit; go {go}"),
             SDK,
-            &format!("# {SDK} => {place}"),
+            &format!("# {SDK} => {sdk_path}"),
         ];
         self.add_to_vendor(&root.join("vendor"), &copy, &entry)?;
-        // Go refuses every build in a workspace that is older than one of its modules.
+        // Raise the workspace's `go` version too. Go refuses to build if it is lower than that of a member.
         if let Some(Workspace { file, mut manifest, .. }) = workspace {
             let list =
                 fs::read_to_string(file.with_file_name("vendor").join("modules.txt")).unwrap_or_default();
@@ -173,7 +177,8 @@ impl Plan {
         Ok(())
     }
 
-    /// Does for the SDK what `go mod vendor` would, because Go refuses a `vendor` directory that differs from `go.mod`.
+    /// Adds the SDK to `vendor` as `go mod vendor` would, because Go rejects a `vendor` directory that
+    /// disagrees with `go.mod`.
     fn add_to_vendor(&mut self, vendor: &Path, copy: &Path, entry: &[&str]) -> Result<()> {
         let (list, package) = (vendor.join("modules.txt"), vendor.join(SDK));
         let Ok(mut text) = fs::read_to_string(&list) else { return Ok(()) };
@@ -231,19 +236,20 @@ impl Workspace {
         Ok(members.iter().any(|member| member == root).then_some(Workspace { file, manifest, members }))
     }
 
-    /// The SDK that a member already has. Go requires all members to use the same copy.
+    /// Finds a copy of the SDK that a workspace member already uses. Go requires all members to use the same
+    /// copy.
     fn sdk(&self) -> Option<PathBuf> {
         self.members.iter().find_map(|member| {
-            let place = Manifest::read(&member.join("go.mod")).ok()?.entry("replace", SDK)?;
-            dunce::canonicalize(member.join(place)).ok().filter(|copy| is_sdk(copy))
+            let sdk_path = Manifest::read(&member.join("go.mod")).ok()?.entry("replace", SDK)?;
+            dunce::canonicalize(member.join(sdk_path)).ok().filter(|copy| is_sdk(copy))
         })
     }
 }
 
-/// The module's copy of the SDK, or a free place for one.
-fn place_for_sdk(root: &Path) -> Result<PathBuf> {
-    let mut places = [SDK_DIR, OTHER_SDK_DIR].into_iter().map(|name| root.join(name));
-    places.find(|place| is_sdk(place) || is_free(place)).with_context(|| {
+/// Returns the directory of the module's copy of the SDK, or an unused path for a new copy.
+fn sdk_directory(root: &Path) -> Result<PathBuf> {
+    let mut candidates = [SDK_DIR, OTHER_SDK_DIR].into_iter().map(|name| root.join(name));
+    candidates.find(|sdk_path| is_sdk(sdk_path) || is_free(sdk_path)).with_context(|| {
         format!(
             "{SDK_DIR} and {OTHER_SDK_DIR} both exist in {}; rename one to make room for the SDK",
             root.display()
@@ -267,7 +273,8 @@ fn sources_in(package: &Path) -> Result<Vec<File>> {
     with_extension(package, "go")?.iter().chain(&with_extension(package, "s")?).map(read).collect()
 }
 
-/// `target` as a `replace` directive in `root` names it. Both paths are canonical.
+/// Returns the path from `root` to `target` in the syntax of a `replace` directive. Both paths must be
+/// canonical.
 pub(super) fn relative(target: &Path, root: &Path) -> String {
     let common = target.iter().zip(root).take_while(|(one, other)| one == other).count();
     let start = match root.iter().count() - common {

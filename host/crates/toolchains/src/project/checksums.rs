@@ -8,22 +8,23 @@ use crate::files::File;
 /// The list of checksums in a project's copy of the SDK.
 pub(super) const LIST: &str = "checksums.txt";
 
-/// The releases whose copies have no [`LIST`], so this table never grows. It has one column for each, and one
-/// row for each `FOLDER/PATH`.
+/// The checksums of the SDK releases that predate [`LIST`], with one column per release and one row per
+/// `FOLDER/PATH`. Newer releases need no entry.
 const RELEASED: &str = include_str!("released_sdks.txt");
 
 /// The checksums of one version of an SDK, by path.
 pub(super) type Version = BTreeMap<PathBuf, String>;
 
-/// Line ends do not count, because Git may convert them.
+/// Hashes a file's text. Line endings are normalized first, because Git may convert them.
 pub(super) fn checksum(text: &str) -> String {
     blake3::hash(text.replace("\r\n", "\n").as_bytes()).to_hex()[..12].to_owned()
 }
 
-/// Git hosts leave these files out of a repository's statistics, and collapse their diffs.
+/// The `.gitattributes` of an SDK copy. It makes Git hosts exclude the SDK from language statistics and
+/// collapse its diffs.
 const ATTRIBUTES: &str = "* linguist-vendored linguist-generated\n";
 
-/// Appends the [`LIST`] and the [`ATTRIBUTES`] to the files of an SDK.
+/// Adds the checksum list and a `.gitattributes` file to the files of an SDK.
 pub(crate) fn with_checksums(mut files: Vec<File>) -> Vec<File> {
     files.push(File { path: ".gitattributes".into(), text: ATTRIBUTES.to_owned() });
     let mut text =
@@ -35,7 +36,7 @@ pub(crate) fn with_checksums(mut files: Vec<File>) -> Vec<File> {
     files
 }
 
-/// Reads a [`LIST`]. It ignores paths that lead out of the copy.
+/// Parses a checksum list. Ignores paths that point outside the SDK's directory.
 pub(super) fn parse(list: &str) -> Version {
     let rows = list.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once(' '));
     rows.filter(|(_, path)| Path::new(path).components().all(|part| matches!(part, Component::Normal(_))))

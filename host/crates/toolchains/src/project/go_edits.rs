@@ -1,5 +1,5 @@
-//! Finds the lines that the user has to edit to turn a Go program into a plugin. The search goes by names and has no type
-//! information, so its results are advice only.
+//! Finds the lines that the user has to edit to turn a Go program into a plugin. The search goes by names and
+//! has no type information, so its results are advice only.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -21,7 +21,7 @@ struct Code<'s> {
 struct Function<'s> {
     file: &'s SourceFile,
     name: &'s str,
-    /// The tokens after its name.
+    /// The tokens of the declaration that follow the function's name.
     tokens: &'s [&'s str],
 }
 
@@ -72,11 +72,12 @@ fn imports(code: &Code<'_>, source: &NodeSource, directory: &Path) -> Vec<String
     code.tokens.windows(2).filter_map(edit).collect()
 }
 
-/// Walks the code that runs once: `main`, the handlers of [`SETUP_MESSAGES`], and the functions that they call.
+/// Walks the code that runs once: `main`, the handlers of [`SETUP_MESSAGES`], and the functions that they
+/// call.
 struct Setup<'s> {
     functions: &'s [Function<'s>],
     visited: BTreeSet<&'s str>,
-    /// The positions at which it starts goroutines.
+    /// The source positions at which the setup code starts goroutines.
     goroutines: Vec<String>,
 }
 
@@ -127,7 +128,7 @@ fn functions<'s>(code: &'s Code<'s>) -> Vec<Function<'s>> {
     found
 }
 
-/// The number of tokens up to the end of the statement, or to the bracket that closes around it.
+/// Counts the tokens up to the end of the current statement or the enclosing bracket.
 fn extent(tokens: &[&str]) -> usize {
     let mut depth = 0;
     for (at, token) in tokens.iter().enumerate() {
@@ -141,7 +142,7 @@ fn extent(tokens: &[&str]) -> usize {
     tokens.len()
 }
 
-/// `file:line` of a word or a literal, which is a slice of the file's text.
+/// Returns the position of a token as `file:line`. The token must be a slice of the file's text.
 fn position(file: &SourceFile, token: &str) -> String {
     let offset = token.as_ptr().addr() - file.text.as_ptr().addr();
     format!("{}:{}", from_here(&file.path), file.text[..offset].matches('\n').count() + 1)

@@ -1,11 +1,12 @@
-//! Edits a `go.mod` or `go.work` file as text, so that its comments, order and line ends stay, and Go need not be installed.
+//! Edits a `go.mod` or `go.work` file as text, so that its comments, order and line ends stay, and Go need
+//! not be installed.
 
 use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result};
 
-/// The text of the file.
+/// The text of a `go.mod` or `go.work` file.
 #[derive(Default)]
 pub(crate) struct Manifest(pub String);
 
@@ -65,7 +66,7 @@ impl Manifest {
         Some(format!("raised `go {old}` to `go {version}`, which the SDK needs"))
     }
 
-    /// Appends a directive as a paragraph, and describes the change.
+    /// Appends a directive after a blank line, and returns a description of the change.
     pub fn add(&mut self, directive: &str) -> String {
         append_lines(&mut self.0, &["", directive]);
         format!("added `{directive}`")

@@ -1,4 +1,5 @@
-//! Repairs a plugin's link or path to its SDK. It is relative, so it breaks when the plugin moves.
+//! Repairs a plugin's reference to its SDK. The reference is a relative link or path, so it breaks when the
+//! plugin moves.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -17,9 +18,9 @@ use crate::program::go::node_source::SDK;
 use crate::vendored_sdk::SDK_DIR;
 use crate::{Language, cargo};
 
-/// A reference to the SDK that leads nowhere.
+/// A broken reference to the SDK.
 pub(crate) struct LostSdk {
-    /// The manifest or the link.
+    /// The manifest or symbolic link that holds the reference.
     pub file: PathBuf,
     pub path: String,
 }
@@ -44,8 +45,8 @@ impl LostSdk {
         (path.starts_with("../") && !file.with_file_name(&path).is_dir()).then_some(LostSdk { file, path })
     }
 
-    /// Points the reference to the same copy further up, or else to a new one with the files `sdk`. Returns a
-    /// line for the user.
+    /// Points the reference at a copy of the SDK in an ancestor directory, or else creates a copy from `sdk`.
+    /// Returns a message for the user.
     pub(super) fn repair(&self, language: &Language, sdk: &[File]) -> Result<String> {
         let (base, is_link) =
             (self.file.parent().context("a file lies in a directory")?, self.file.ends_with(SDK_DIR));

@@ -1,5 +1,5 @@
-//! Fits a new plugin into its repository: it uses the repository's one copy of the SDK, and joins the Go module or
-//! the Cargo workspace around it.
+//! Fits a new plugin into its repository: it uses the repository's one copy of the SDK, and joins the Go
+//! module or the Cargo workspace around it.
 //!
 //! Go and Rust name the copy in their manifests. In the other languages, the plugin's `glomers` is a symbolic
 //! link to it, so that compilers, editors and test runners need no configuration.
@@ -23,17 +23,19 @@ use crate::{cargo, rust};
 /// solutions skip it, because it is hidden.
 pub(super) const SHARED: &str = ".glomers";
 
-/// The place of the SDK from this folder of `guest-sdk`, if `dir` is in a repository.
+/// Returns the path of the repository's shared SDK for the language `folder`, or `None` if `dir` is not in a
+/// repository.
 pub(super) fn shared_sdk(dir: &Path, folder: &str) -> Option<PathBuf> {
     Some(repository::root_of(dir)?.join(SHARED).join(folder))
 }
 
-/// The directory of the SDK in a plugin that stands alone.
+/// The name of the SDK's directory in a standalone plugin.
 pub(super) fn own_copy(language: &Language) -> &'static str {
     if language.packaging == Packaging::Crate { "guest-sdk" } else { SDK_DIR }
 }
 
-/// Links the plugin in `dir` to a copy of the SDK. Windows and some file systems have no links, and get `sdk`.
+/// Links the plugin in `dir` to a copy of the SDK. Where symbolic links are unavailable, as on Windows,
+/// writes the files `sdk` instead.
 #[cfg_attr(not(unix), expect(unused_variables))]
 pub(super) fn link(copy: &Path, dir: &Path, sdk: Vec<File>) -> Result<()> {
     #[cfg(unix)]
@@ -45,14 +47,15 @@ pub(super) fn link(copy: &Path, dir: &Path, sdk: Vec<File>) -> Result<()> {
 
 /// A plugin that has not been written yet.
 struct Project {
-    /// Its directory, without links.
+    /// The canonical path of the plugin's directory.
     dir: PathBuf,
     files: Vec<File>,
-    /// The files of the SDK, by their paths in a copy.
+    /// The files of the SDK, with paths relative to the SDK's directory.
     sdk: Vec<File>,
 }
 
-/// Writes a plugin whose `files` include a copy of the SDK. It keeps that copy only if it stands alone.
+/// Writes a new plugin. `files` includes a copy of the SDK, which goes into the plugin's directory only if
+/// there is no repository, module or workspace to share it with.
 pub(super) fn write(dir: &Path, language: &Language, mut files: Vec<File>) -> Result<()> {
     let own_copy = own_copy(language);
     let sdk = files.extract_if(.., |file| file.path.starts_with(own_copy));
@@ -98,7 +101,7 @@ fn resolved(dir: &Path) -> Result<PathBuf> {
 }
 
 impl Project {
-    /// The nearest directory of this kind above the plugin, within its repository.
+    /// Finds the nearest ancestor of the plugin that satisfies `is_root`, within its repository.
     fn root_with(&self, is_root: impl Fn(&Path) -> bool) -> Option<PathBuf> {
         let repository = repository::root_of(&self.dir).unwrap_or_default();
         self.dir.ancestors().find(|dir| dir.starts_with(&repository) && is_root(dir)).map(Path::to_owned)
@@ -161,7 +164,7 @@ impl Project {
         self.edit("Cargo.toml", |text| rust::as_member(text).to_owned());
         self.write_with_path("Cargo.toml", "\"guest-sdk\"", copy)?;
         cargo::add_member(workspace, member.trim_start_matches("./"))?;
-        // The members of a workspace are built in its root.
+        // Build output goes to the workspace root, so add the ignore rules there.
         let file = workspace.join(".gitignore");
         let mut rules = if file.exists() { fs::read_to_string(&file)? } else { String::new() };
         for rule in ["/target", "/plugins/*.wasm"] {

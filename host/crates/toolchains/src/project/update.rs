@@ -1,7 +1,7 @@
-//! Updates a project's copy of the SDK to this host's, and repairs the path to it. Nothing else changes.
+//! Updates a project's copy of the SDK to the version embedded in this host, and repairs the path to it.
 //!
-//! A file that the user has edited stays if the SDK has not changed it. Otherwise it gets a backup first. Each
-//! file is replaced in one step, so another run completes an update that was interrupted.
+//! A file that the user has edited is kept if the new SDK does not change it. Otherwise it is backed up and
+//! replaced. Each file is replaced atomically, so running the update again completes an interrupted one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -21,9 +21,9 @@ use crate::{cargo, rust};
 
 /// The result of [`update_sdk`].
 pub struct Update {
-    /// The directory of the copy.
+    /// The directory of the project's copy of the SDK.
     pub dir: PathBuf,
-    /// Whether the copy was out of date.
+    /// Whether the update changed any file.
     pub is_changed: bool,
     /// One line for each thing that the user must know or do.
     pub notes: Vec<String>,
@@ -46,9 +46,10 @@ pub fn update_sdk(project: &Path, language: &Language) -> Result<Option<Update>>
     }
     let mut update = Update { dir, is_changed: repair.is_some(), notes: Vec::from_iter(repair) };
     let is_obsolete =
-        |path: &&PathBuf| files.iter().all(|file| file.path != **path) && copy.was_delivered(path);
+        |path: &&PathBuf| files.iter().all(|file| file.path != **path) && copy.came_with_sdk(path);
     let obsolete: Vec<_> = copy.texts.keys().filter(is_obsolete).collect();
-    // The options come first, because the other changes hide the age of the copy.
+    // Write the options file first. Its contents depend on the old SDK's version, which cannot be detected
+    // once the other files are updated.
     for options in files.extract_if(.., |file| file.path.with_extension("").ends_with("options")) {
         update.set_options(&copy, options)?;
     }
@@ -95,11 +96,11 @@ pub(crate) fn sdk_of(project: &Path, language: &Language) -> Option<PathBuf> {
 
 /// A project's copy of the SDK before the update.
 struct SdkCopy {
-    /// The files that have the name of a file in any version of the SDK.
+    /// The contents of the copy's files, limited to paths that exist in some version of the SDK.
     texts: BTreeMap<PathBuf, String>,
-    /// All known versions.
+    /// The checksums of all known versions of the SDK.
     versions: Vec<Version>,
-    /// The versions that it resembles most.
+    /// The SDK versions that match the most files of this copy.
     origins: Vec<Version>,
 }
 
@@ -119,16 +120,18 @@ impl SdkCopy {
         let found: Version = texts.iter().map(|(path, text)| (path.clone(), checksum(text))).collect();
         let matches =
             |version: &Version| version.iter().filter(|(path, sum)| found.get(*path) == Some(sum)).count();
-        let most = versions.iter().map(matches).max().unwrap_or_default();
-        // The list is wrong if the files were since replaced with those of another release.
+        let best_match_count = versions.iter().map(matches).max().unwrap_or_default();
+        // Trust the copy's checksum list only if no other version matches better. The user may have replaced
+        // the files with those of another release.
         let origins = match listed {
-            Some(listed) if matches(&listed) == most => vec![listed],
-            _ => versions.iter().filter(|version| matches(version) == most).cloned().collect(),
+            Some(listed) if matches(&listed) == best_match_count => vec![listed],
+            _ => versions.iter().filter(|version| matches(version) == best_match_count).cloned().collect(),
         };
         Ok(SdkCopy { texts, versions, origins })
     }
 
-    /// The user's own package can have the SDK's name, but it does not have most of the SDK's files.
+    /// Whether the directory has most files of some SDK version. This rules out a user's own package with the
+    /// same name.
     fn is_sdk(&self) -> bool {
         let present =
             |version: &Version| version.keys().filter(|path| self.texts.contains_key(*path)).count();
@@ -141,11 +144,12 @@ impl SdkCopy {
     }
 
     /// Whether a file came with the SDK, and is not one that the user has added.
-    fn was_delivered(&self, path: &Path) -> bool {
+    fn came_with_sdk(&self, path: &Path) -> bool {
         !self.is_edited(path) || self.origins.iter().any(|origin| origin.contains_key(path))
     }
 
-    /// Whether it has the parameter `with-init` of `handover`. Unlike a checksum, that survives a formatter.
+    /// Whether this SDK supports the `with-init` parameter of `handover`. It searches for the name, because
+    /// reformatting the files would change their checksums.
     fn can_repeat_init(&self) -> bool {
         self.texts.values().any(|text| text.contains("with_init") || text.contains("withInit"))
     }
@@ -156,8 +160,8 @@ impl SdkCopy {
 }
 
 impl Update {
-    /// Keeps the project's order of `init` and `load`. C, C++ and Zig have no options, because a plugin's source
-    /// selects the order.
+    /// Writes the SDK's options file so that a hot swap keeps calling `init` and `load` in the project's
+    /// current order. C, C++ and Zig have no such file, because the plugin's source selects the order.
     fn set_options(&mut self, copy: &SdkCopy, mut options: File) -> Result<()> {
         let has_setting = |text: &String| text.contains("REPEAT_INIT") || text.contains("repeatInit");
         if !copy.can_repeat_init() {
@@ -195,7 +199,8 @@ impl Update {
         replace_file(&file, text.replace("\r\n", "\n").replace('\n', line_end).as_bytes())
     }
 
-    /// Copies an edited file to a name that is free, and that no compiler reads.
+    /// Backs up a file if the user has edited it. The backup gets an unused name ending in `.orig`, which
+    /// compilers ignore.
     fn back_up(&mut self, copy: &SdkCopy, path: &Path) -> Result<()> {
         if !copy.is_edited(path) {
             return Ok(());

@@ -1,12 +1,13 @@
-//! Go's build constraints: `//go:build` lines, the older `// +build` lines, and file names such as `lock_windows.go`.
-//! `go help buildconstraint` defines them.
+//! Go's build constraints: `//go:build` lines, the older `// +build` lines, and file names such as
+//! `lock_windows.go`. `go help buildconstraint` defines them.
 
 const SYSTEMS: &str = "aix android darwin dragonfly freebsd hurd illumos ios js linux nacl netbsd openbsd plan9 solaris wasip1 windows zos";
 
 const ARCHITECTURES: &str = "386 amd64 amd64p32 arm armbe arm64 arm64be loong64 mips mipsle mips64 mips64le mips64p32 \
     mips64p32le ppc ppc64 ppc64le riscv riscv64 s390 s390x sparc sparc64 wasm";
 
-/// The tags of a native build. Linux stands for every machine, so that all machines build the same module.
+/// The build tags of a native build. They are those of Linux on every machine, so that all machines build the
+/// same module.
 pub(super) const NATIVE: &[&str] = &["linux", "unix", "amd64", "gc", "cgo"];
 
 /// The tags of a build for the simulator.
@@ -21,7 +22,7 @@ impl Constraint {
         let mut terms: Vec<_> =
             header().filter_map(|line| line.strip_prefix("//go:build ")).map(str::to_owned).collect();
         if terms.is_empty() {
-            // An old constraint counts only if a blank line separates it from the package clause.
+            // A `// +build` line counts only if a blank line separates it from the package clause.
             let lines: Vec<_> = header().collect();
             let lines = &lines[..lines.iter().rposition(|line| line.is_empty()).unwrap_or(0)];
             let options =
@@ -38,12 +39,14 @@ impl Constraint {
         Constraint(spaced.split_whitespace().map(str::to_owned).collect())
     }
 
-    /// Whether it holds on a platform, with these further tags. Every version of Go counts as available.
+    /// Whether the constraint is satisfied by a platform's tags plus `tags`. All Go version tags count as
+    /// set.
     pub fn holds(&self, platform: &[&str], tags: &[String]) -> bool {
         let is_set = |tag: &str| {
             platform.contains(&tag) || tags.iter().any(|own| own == tag) || tag.starts_with("go1.")
         };
-        // Each open parenthesis has the value of its finished alternatives and of the current one, and whether it is negated.
+        // `any` is the value of the completed `||` operands, and `all` that of the current `&&` chain.
+        // `outer` saves both, and any pending negation, at each open parenthesis.
         let (mut outer, mut any, mut all, mut is_negated) = (Vec::new(), false, true, false);
         for token in &self.0 {
             match token.as_str() {
@@ -68,7 +71,7 @@ impl Constraint {
         self.custom_tags().next().is_none() && !self.0.iter().any(|tag| tag == "ignore")
     }
 
-    /// The tags in it that only `-tags` can set, apart from `ignore`.
+    /// Returns the constraint's user-defined tags, which only `-tags` can set. `ignore` is excluded.
     pub fn custom_tags(&self) -> impl Iterator<Item = &str> {
         let is_custom = |tag: &&str| {
             tag.starts_with(char::is_alphanumeric)

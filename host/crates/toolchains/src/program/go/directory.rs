@@ -1,6 +1,7 @@
-//! The programs in a directory of Go files, and the files that make up each. It reads source text only.
+//! Finds the programs in a directory of Go files, and the files that belong to each, without running Go.
 //!
-//! Usually the directory is one package. Learners also keep several programs and old drafts in one, and build with a list of files.
+//! A directory is usually one package. However, some users keep several programs and old drafts in one
+//! directory, and pass a list of files to `go build`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,7 +11,7 @@ use super::constraint::{Constraint, NATIVE, WASM};
 use super::outline::Outline;
 use crate::files::with_extension;
 
-/// The Go files of a directory, without tests, in order.
+/// The Go files of a directory, sorted by name and excluding tests.
 pub struct Directory {
     files: Vec<File>,
 }
@@ -21,12 +22,12 @@ struct File {
     outline: Outline,
 }
 
-/// One way to name a program for `go build`.
+/// A candidate set of files to pass to `go build`.
 #[derive(Default, PartialEq, Eq)]
 pub(super) struct Selection {
-    /// The names of its files, or none for the whole package.
+    /// The names of the files to build. An empty list selects the whole package.
     pub files: Vec<String>,
-    /// The files that it leaves out, although `go build` on the directory would include them.
+    /// The files that this selection omits, although a build of the whole directory would include them.
     pub omitted: Vec<String>,
 }
 
@@ -50,7 +51,7 @@ impl File {
 }
 
 impl Directory {
-    /// From the name and the text of each file.
+    /// Parses a directory's files, given as pairs of name and contents.
     pub fn of<'f>(files: impl IntoIterator<Item = (&'f str, &'f str)>) -> Directory {
         let files = files
             .into_iter()
@@ -86,7 +87,7 @@ impl Directory {
         self.included(NATIVE, tags).map(|file| file.name.as_str())
     }
 
-    /// Those among them that have a `main` function.
+    /// The names of the files that have a `main` function and are part of a native build with these tags.
     pub fn mains<'d>(&'d self, tags: &'d [String]) -> Vec<&'d str> {
         self.included(NATIVE, tags).filter(|file| file.has_main()).map(|file| file.name.as_str()).collect()
     }
@@ -106,12 +107,12 @@ impl Directory {
         self.files.iter().any(|file| file.name == name && file.constraint.names_only_platforms())
     }
 
-    /// The build tags that its files test, apart from those of platforms.
+    /// The user-defined build tags that the files' constraints mention.
     pub fn custom_tags(&self) -> BTreeSet<&str> {
         self.files.iter().flat_map(|file| file.constraint.custom_tags()).collect()
     }
 
-    /// The import paths in all its files.
+    /// The import paths of all files in the directory.
     pub fn imports(&self) -> impl Iterator<Item = &str> {
         self.files.iter().flat_map(|file| &file.outline.imports).map(String::as_str)
     }
@@ -121,8 +122,9 @@ impl Directory {
         has_conflict(&self.included(NATIVE, tags).collect::<Vec<_>>())
     }
 
-    /// The ways to build the program whose `main` is in this file, in the order in which to try them. If `is_named`, the user has
-    /// named the file, so it may also be built without the files that it does not need.
+    /// Returns the candidate sets of files for the program whose `main` function is in the file `main`, in
+    /// the order in which to try them. If the user named that file (`is_named`), the candidates include sets
+    /// without the files that it does not need.
     pub(super) fn selections(
         &self,
         main: &str,
@@ -156,8 +158,8 @@ impl Directory {
         selections
     }
 
-    /// Whether the package would compile for WebAssembly as another program: with another `main`, or without an `init` function
-    /// that nothing replaces.
+    /// Whether build constraints would make the package a different program on WebAssembly, by selecting
+    /// another `main` or by dropping an `init` function without a replacement.
     fn differs_on_wasm(&self, main: &File, tags: &[String]) -> bool {
         let only_on =
             |one, other| self.included(one, tags).filter(move |file| !file.constraint.holds(other, tags));
@@ -169,7 +171,8 @@ impl Directory {
         }
     }
 
-    /// `main` and the files that it needs, directly or not. Files that the constraints exclude are the last resort.
+    /// Returns `main` and the files that it needs, transitively. Files excluded by build constraints are
+    /// considered last, and only if `main` is excluded too.
     fn needed_by<'d>(&'d self, main: &'d File, tags: &'d [String]) -> Vec<&'d File> {
         let is_excluded = !main.constraint.holds(NATIVE, tags);
         let others = || self.included(NATIVE, tags).chain(self.files.iter().filter(|_| is_excluded));

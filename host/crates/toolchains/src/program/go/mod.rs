@@ -1,4 +1,5 @@
-//! Go programs: built by the user's Go toolchain for `wasip1`, with an [overlay] that puts goroutines under the simulator's control.
+//! Go programs: built by the user's Go toolchain for `wasip1`, with an [overlay] that puts goroutines under
+//! the simulator's control.
 
 mod constraint;
 mod directory;
@@ -36,10 +37,10 @@ use crate::integrity;
 use crate::subprocess::{Interrupted, run};
 use crate::tool::{Found, Missing, Tool};
 
-/// The first version with `GOOS=wasip1`.
+/// The Go compiler for programs. Go 1.21 is the first version that supports `GOOS=wasip1`.
 pub(super) const COMPILER: Tool = Tool { oldest: Some("1.21"), ..crate::go::COMPILER };
 
-/// The fields of [`Environment`].
+/// The variables to request from `go env`. They match the fields of [`Environment`].
 const SETTINGS: &str = "GOROOT GOVERSION GOHOSTOS GOHOSTARCH GOMOD GOMODCACHE GOWORK GOFLAGS";
 
 /// The values of `go env` that the build needs.
@@ -56,18 +57,20 @@ struct Environment {
     goflags: String,
 }
 
-/// One way to compile the program.
+/// The options for one attempt to compile the program.
 #[derive(Clone, Copy)]
 struct Attempt {
     has_overlay: bool,
-    /// Older logging libraries, such as logrus 1.9.0, compile without terminal support only under this build tag.
+    /// Whether to set the `appengine` build tag. Older logging libraries, such as logrus 1.9.0, need it to
+    /// compile without terminal support.
     has_appengine_tag: bool,
-    /// Whether the packages that fail to compile are ported.
+    /// Whether packages that fail to compile for WASI are replaced with translations of their Linux sources.
     may_port: bool,
 }
 
 impl Attempt {
-    /// The attempts in order. Ports come after the tag, so that a program keeps its bytes if the tag suffices.
+    /// Returns the attempts in the order in which to try them. The `appengine` tag is tried before porting,
+    /// so that a program that needs only the tag keeps compiling to the same bytes.
     fn all(model: ProcessModel, has_port: bool) -> Vec<Attempt> {
         let stock = Attempt { has_overlay: false, has_appengine_tag: false, may_port: false };
         let patched = Attempt { has_overlay: true, ..stock };
@@ -86,7 +89,7 @@ struct Build {
     targets: Vec<String>,
     variables: Vec<(&'static str, PathBuf)>,
     flags: Vec<&'static str>,
-    /// The build tags of the variant and of `GOFLAGS`.
+    /// The build tags from the `PATH@tags` notation and from `GOFLAGS`.
     tags: Vec<String>,
     /// Go's reason for not using the toolchain that the project asks for.
     toolchain_error: Option<String>,
@@ -100,7 +103,7 @@ struct Substitutes {
     module_cache: Option<PathBuf>,
 }
 
-/// Builds the program, with coverage probes if there is a place to list them.
+/// Builds a Go program. If `probes` is given, inserts coverage probes and records them there.
 pub(super) fn build(
     variant: &Variant,
     model: ProcessModel,
@@ -112,7 +115,7 @@ pub(super) fn build(
     let environment = build.isolate(source, &cache.path)?;
     build.add_tags(variant.features.as_deref().unwrap_or_default(), &environment)?;
     build.enter_package(source)?;
-    let module = guarded(&cache.path, model, |products| {
+    let module = with_verified_output(&cache.path, model, |products| {
         build.first_that_compiles(source, |build| {
             build.finish(source, &environment, products, model, probes.as_deref_mut())
         })
@@ -123,23 +126,23 @@ pub(super) fn build(
 /// Builds the `main` package with this import path, as seen from `directory`.
 pub(super) fn build_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Module> {
     let mut build = Build::new(directory)?;
-    // No path contains a NUL, so no program shares this directory.
+    // No real path contains a NUL, so this key cannot collide with the build directory of another program.
     let cache = BuildDirectory::open(&directory.join(format!("\0{package}")))?;
     let environment = build.isolate(directory, &cache.path)?;
     build.add_tags(&[], &environment)?;
     build.select_package(package, &environment)?;
     let finish = |products: &Path| build.finish(Path::new(package), &environment, products, model, None);
-    let module = guarded(&cache.path, model, finish)?;
+    let module = with_verified_output(&cache.path, model, finish)?;
     Ok(build.with_toolchain_note(module, &environment))
 }
 
-/// Calls `build` with the directory for its products, which holds no damaged file.
-fn guarded(
+/// Calls `build` with the output directory, after removing any damaged output of earlier builds.
+fn with_verified_output(
     cache: &Path,
     model: ProcessModel,
     mut build: impl FnMut(&Path) -> Result<Module>,
 ) -> Result<Module> {
-    // Each model has its own files, so that `go build` finds its last output up to date.
+    // Each process model has its own output directory, so that switching models does not force a rebuild.
     let products = cache.join(format!("model-{}", model.number()));
     integrity::guard(&products.with_extension("sum"), std::slice::from_ref(&products), || {
         fs::create_dir_all(&products).with_context(|| format!("cannot create {}", products.display()))?;
@@ -194,7 +197,7 @@ impl Build {
         })
     }
 
-    /// Calls `finish` with each list of files that `source` may mean, until one compiles.
+    /// Calls `finish` with each candidate set of files for `source`, until one compiles.
     fn first_that_compiles(
         &mut self,
         source: &Path,
@@ -203,9 +206,10 @@ impl Build {
         let mut errors: Vec<(Vec<String>, anyhow::Error)> = Vec::new();
         for Selection { files, omitted } in self.selections(source)? {
             let fails_again = |(omitted_before, error): &(Vec<String>, anyhow::Error)| {
-                let keeps_mistake = |error: &SourceError| files.iter().any(|file| error.files.contains(file));
+                let includes_failing_file =
+                    |error: &SourceError| files.iter().any(|file| error.files.contains(file));
                 omitted_before.iter().all(|file| omitted.contains(file))
-                    && error.downcast_ref().is_some_and(keeps_mistake)
+                    && error.downcast_ref().is_some_and(includes_failing_file)
             };
             if errors.iter().any(fails_again) {
                 continue;
@@ -224,12 +228,14 @@ impl Build {
                     return Ok(module);
                 }
                 Err(error) if error.is::<Interrupted>() => return Err(error),
-                // These files are a valid program, and fewer of them would be another one.
+                // These files form a valid native program. Do not try a subset, which would be a different
+                // program.
                 Err(error) if error.is::<Unsupported>() => return Err(error),
                 Err(error) => errors.push((omitted, error)),
             }
         }
-        // The shortest list has the fewest errors that do not matter, unless it lacks a declaration.
+        // Report the error of the smallest set of files, which has the least noise, unless that error is
+        // about an undefined name.
         let rank =
             |(omitted, error): &(Vec<String>, anyhow::Error)| match error.to_string().contains("undefined") {
                 true => (true, omitted.len()),
@@ -256,8 +262,9 @@ impl Build {
         }
     }
 
-    /// Compiles the selected program. If a file is saved between two attempts, the second may succeed for that reason alone. So a
-    /// result that blames Go's version or WebAssembly is confirmed if the sources have changed.
+    /// Compiles the selected program. If the user saves a file between two attempts, the difference between
+    /// their results may be wrongly attributed to Go's version or to WebAssembly. In that case the build is
+    /// repeated.
     fn finish(
         &self,
         source: &Path,
@@ -278,7 +285,7 @@ impl Build {
             let mut sources = Inputs::from_iter(manifests);
             let directories = Port::recall(self, environment, products)?.local_directories(self)?;
             sources.add_sources(&directories, &[".s"]);
-            // A directory's own time shows that a file was removed.
+            // Check the modification times of directories too, to detect removed files.
             let has_changed = |directory: &PathBuf| inputs::modified(directory) >= Some(UNIX_EPOCH + began);
             if sources.read_since(began).saved().is_some() || directories.iter().any(has_changed) {
                 return self.try_attempts(source, environment, products, model, None);
@@ -287,7 +294,7 @@ impl Build {
         result
     }
 
-    /// Compiles the selected program in the first way that works.
+    /// Tries each [`Attempt`] in order, and returns the first module that compiles.
     fn try_attempts(
         &self,
         source: &Path,
@@ -352,7 +359,8 @@ impl Build {
                     };
                     return Ok(Module { wasm, native: self.native(), notes: Vec::from_iter(notes) });
                 }
-                // The remaining attempts would fail in the packages that needed porting.
+                // Give up here: the remaining attempts do not port packages to WASI, and this program needs
+                // that.
                 Err(messages) if !port.is_empty() && !messages.is_empty() => {
                     return Err(self.diagnose(source, &port.with_original_paths(&messages), products)?);
                 }
@@ -376,12 +384,14 @@ impl Build {
         command
     }
 
-    /// Reads Go's settings, and changes those that would make it write into the project or refuse the overlay.
+    /// Reads Go's settings, and changes those that would make it write into the project or refuse the
+    /// overlay.
     fn isolate(&mut self, source: &Path, cache: &Path) -> Result<Environment> {
         let settings = |build: &Build| run(build.command().args(["env", "-json"]).args(SETTINGS.split(' ')));
         let text = match settings(self)? {
             Ok(text) => text,
-            // Go may be unable to download the toolchain that the project names. The installed one usually suffices.
+            // Go may be unable to download the toolchain that the project names. The installed one usually
+            // suffices.
             Err(error) => {
                 self.variables.push(("GOTOOLCHAIN", "local".into()));
                 self.toolchain_error = error.lines().next_back().map(str::to_owned);
@@ -410,7 +420,8 @@ impl Build {
         Ok(environment)
     }
 
-    /// Copies `go.work` into the cache with absolute paths, because any Go command may update `go.work.sum` beside it.
+    /// Copies `go.work` into the cache with absolute paths, because any Go command may update `go.work.sum`
+    /// beside it.
     fn copy_workspace(&self, file: &Path, cache: &Path) -> Result<PathBuf> {
         let root = directory_of(file);
         if root.join("vendor").is_dir() {
@@ -467,13 +478,14 @@ impl Build {
         Ok(())
     }
 
-    /// The flag that adds the tag of an attempt. It replaces the tags of `GOFLAGS`, so it repeats them.
+    /// Returns the `-tags` flag if the attempt needs the `appengine` tag. The flag overrides the tags in
+    /// `GOFLAGS`, so it repeats them.
     fn tag_flag(&self, attempt: Attempt) -> Option<String> {
         let own: String = self.tags.iter().map(|tag| format!(",{tag}")).collect();
         attempt.has_appengine_tag.then(|| format!("-tags=appengine{own}"))
     }
 
-    /// Moves to the only `main` package below the directory, unless that has Go files itself.
+    /// If the build's directory has no Go files, changes it to the only `main` package below it.
     fn enter_package(&mut self, source: &Path) -> Result<()> {
         if !has_files(&self.directory, "go") {
             let format = r#"{{if eq .Name "main"}}{{.Dir}}{{end}}"#;
@@ -488,13 +500,13 @@ impl Build {
         Ok(())
     }
 
-    /// The ways to build the program that `source` means.
+    /// Returns the candidate sets of files for the program at `source`.
     fn selections(&self, source: &Path) -> Result<Vec<Selection>> {
         let files = Directory::read(&self.directory);
         let named = files.all_mains().into_iter().find(|name| self.directory.join(name) == source);
         let main = match (named, files.mains(&self.tags)) {
             (Some(name), _) => name,
-            // Go explains what is wrong with the package.
+            // No file has a `main` function. Build the whole package, so that Go reports the error.
             (None, mains) if mains.is_empty() => return Ok(vec![Selection::default()]),
             (None, mains) => {
                 only(source, mains.into_iter().map(|name| (self.directory.join(name), name)).collect())?
@@ -551,13 +563,14 @@ impl Build {
     /// A call of `go build` or `go list` with the flags of an attempt.
     fn invocation(&self, subcommand: &str, attempt: Attempt, substitutes: &Substitutes) -> Command {
         let mut command = self.wasm_command();
-        // The same source gives the same bytes wherever it is, so a stored run replays on another machine.
+        // These flags make the output independent of the source's location, so a stored run replays on
+        // another machine.
         command.args([subcommand, "-trimpath", "-buildvcs=false"]).args(&self.flags);
         if let Some(overlay) = &substitutes.overlay {
             command.arg("-overlay").arg(overlay);
         }
         if let Some(cache) = &substitutes.module_cache {
-            // Read-only downloads would keep the user from deleting the build directory.
+            // Keep downloaded modules writable, so that the user can delete the build directory.
             command.env("GOMODCACHE", cache).arg("-modcacherw");
         }
         command.args(self.tag_flag(attempt));
@@ -587,7 +600,8 @@ impl Build {
         Ok(output)
     }
 
-    /// Tells an error in the program from one that only WebAssembly has, by building it natively.
+    /// Explains a failed build. It builds the program natively to distinguish an ordinary compile error from
+    /// a limitation of WebAssembly.
     fn diagnose(&self, source: &Path, messages: &str, cache: &Path) -> Result<anyhow::Error> {
         let mut list = self.command();
         list.env("CGO_ENABLED", "1").args(["list", "-e", "-deps", "-f"]);

@@ -1,7 +1,7 @@
 //! The user's own Go modules, and the files that the paths in a stack trace stand for.
 //!
-//! A build with `-trimpath` is the same on every machine, but its stack traces name a file by its module's path. That path need not
-//! resemble any directory.
+//! A build with `-trimpath` is the same on every machine, but its stack traces name a file by its module's
+//! path. That path need not resemble any directory.
 
 use std::path::{Path, PathBuf};
 
@@ -9,9 +9,9 @@ use super::super::{Kind, Variant, detect, directory_of, enclosing};
 use crate::from_here;
 use crate::project::go_manifest::Manifest;
 
-/// A module whose source is a directory of the user's.
+/// A Go module whose source is in a local directory rather than in the module cache.
 pub(super) struct Module {
-    /// The prefix of its import paths.
+    /// The module path, which is the prefix of its packages' import paths.
     path: String,
     pub root: PathBuf,
 }
@@ -23,7 +23,8 @@ impl Module {
     }
 }
 
-/// The module around `directory`, the members of its workspace, and the directories that replace their dependencies.
+/// The module around `directory`, the members of its workspace, and the directories that replace their
+/// dependencies.
 pub(super) fn local_modules(directory: &Path, workspace: Option<&Path>) -> Vec<Module> {
     let mut modules = workspace.map(modules_named_in).unwrap_or_default();
     modules.splice(..0, enclosing(directory, "go.mod").map(|root| module_in(root.to_owned())));
@@ -57,7 +58,7 @@ pub struct StackPaths {
 }
 
 impl StackPaths {
-    /// For the program at `path`. It changes nothing unless that is source in Go.
+    /// Creates a translator for the program at `path`. It translates nothing unless the program is Go source.
     pub fn of(path: &Path) -> StackPaths {
         let source = Variant::find(path).map(|variant| variant.source).ok();
         let Some(source) = source.filter(|source| matches!(detect(source), Some(Kind::Go))) else {
@@ -66,7 +67,7 @@ impl StackPaths {
         let directory = directory_of(&source);
         let workspace = enclosing(directory, "go.work").map(|root| root.join("go.work"));
         let mut modules = local_modules(directory, workspace.as_deref());
-        // Go gives these paths to a list of files.
+        // Go uses these package paths for a program that is built from a list of files.
         modules.extend(
             [".", "command-line-arguments"]
                 .map(|path| Module { path: path.to_owned(), root: directory.to_owned() }),
@@ -75,8 +76,9 @@ impl StackPaths {
         StackPaths { modules }
     }
 
-    /// Replaces the path in a frame such as `\tnode/main.go:21 +0x5` or `main.run (node/main.go:21)` with one that opens from the
-    /// working directory. Returns `None` if the line names no file of the user's.
+    /// Rewrites the path in a stack frame, such as `\tnode/main.go:21 +0x5` or `main.run (node/main.go:21)`,
+    /// so that it can be opened from the working directory. Returns `None` if the frame is not in the user's
+    /// code.
     pub fn translate(&self, line: &str) -> Option<String> {
         let end = line.rfind(".go:")? + ".go".len();
         let start = line[..end].rfind(['\t', '('])? + 1;

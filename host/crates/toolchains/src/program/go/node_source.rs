@@ -1,5 +1,5 @@
-//! The source of a Go node: its `main` package and the local packages that it imports. One module can hold both plugins and
-//! programs, and only their imports tell them apart. This reads source text only.
+//! The source of a Go node: its `main` package and the local packages that it imports. One module can hold
+//! both plugins and programs, and only their imports tell them apart. This reads source text only.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ pub(crate) const SDK: &str = "glomers";
 /// The end of the import path of Maelstrom's library and of its forks.
 const LIBRARY: &str = "maelstrom/demo/go";
 
-/// The names that identify a local copy of that library.
+/// The declarations that identify a local copy of Maelstrom's Go library.
 const LIBRARY_NAMES: [&str; 4] = ["NewNode", "Node.Handle", "Node.SyncRPC", "Node.Run"];
 
 /// A file that a build includes.
@@ -29,12 +29,12 @@ pub(crate) struct SourceFile {
 /// The user's code of one node.
 #[derive(Default)]
 pub(crate) struct NodeSource {
-    /// The files of the `main` package come first.
+    /// The source files, starting with those of the `main` package.
     pub files: Vec<SourceFile>,
-    /// The paths by which they import Maelstrom's library.
+    /// The import paths under which the code uses Maelstrom's library.
     pub libraries: Vec<String>,
     pub imports_sdk: bool,
-    /// Whether they import any other module that has to be downloaded.
+    /// Whether the code imports an external module other than the SDK and Maelstrom's library.
     pub has_dependencies: bool,
 }
 
@@ -69,7 +69,7 @@ impl NodeSource {
         source
     }
 
-    /// Whether it takes its messages from standard input instead of the SDK.
+    /// Whether the node reads its messages from standard input instead of using the SDK.
     pub fn uses_stdio(&self) -> bool {
         !self.imports_sdk && (!self.libraries.is_empty() || self.mentions("Stdin"))
     }
@@ -101,7 +101,7 @@ pub(crate) fn main_files(directory: &Path) -> Vec<String> {
     directory.plugin_names().filter(|name| mains.contains(name)).map(str::to_owned).collect()
 }
 
-/// `directory` if it is a `main` package, and otherwise those below it in the same module.
+/// Returns `directory` if it is a `main` package, or else all `main` packages below it in the same module.
 pub(crate) fn main_packages(directory: &Path) -> Vec<PathBuf> {
     if !main_files(directory).is_empty() {
         return vec![directory.to_owned()];
@@ -121,7 +121,7 @@ pub(crate) fn main_packages(directory: &Path) -> Vec<PathBuf> {
 fn has_sdk(directory: &Path) -> bool {
     let root = enclosing(directory, "go.mod");
     let manifest = root.and_then(|root| fs::read_to_string(root.join("go.mod")).ok()).unwrap_or_default();
-    // A solutions repository may itself be called `glomers`.
+    // Skip the `module` line, because the user's own module may also be called `glomers`.
     let dependencies = manifest.lines().filter(|line| !line.trim_start().starts_with("module"));
     dependencies.flat_map(str::split_whitespace).any(|word| word == SDK)
 }
@@ -147,7 +147,8 @@ pub(crate) fn is_plugin(directory: &Path) -> bool {
     })
 }
 
-/// The plugins further down in a Go module, such as `cmd/broadcast`, if `root` has its `go.mod` but no `main` function.
+/// The plugins further down in a Go module, such as `cmd/broadcast`, if `root` has its `go.mod` but no `main`
+/// function.
 pub fn go_plugins_below(root: &Path) -> Vec<PathBuf> {
     if !root.join("go.mod").is_file() || !has_sdk(root) {
         return Vec::new();

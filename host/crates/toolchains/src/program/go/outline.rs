@@ -1,15 +1,16 @@
-//! Reads the outline of a Go file: its package, imports and top-level names. It accepts any text, because the file may not compile.
+//! Reads the outline of a Go file: its package, imports and top-level names. It accepts any text, because the
+//! file may not compile.
 
 use std::collections::BTreeSet;
 
-/// What a file declares and uses.
+/// The names that a Go file declares and uses.
 #[derive(Default)]
 pub(crate) struct Outline {
     pub package: String,
     pub imports: Vec<String>,
-    /// Its top-level names, apart from `init` and `_`. A method is `Type.Name`.
+    /// The top-level names, except `init` and `_`. A method is listed as `Type.Name`.
     pub declarations: BTreeSet<String>,
-    /// Its top-level variables, each with the offset of its name in the text.
+    /// The top-level variables, each with the byte offset of its name in the file.
     pub variables: Vec<(String, usize)>,
     pub has_init: bool,
     /// Every identifier outside comments and strings.
@@ -22,7 +23,7 @@ impl Outline {
         let words: BTreeSet<_> = tokens.iter().copied().filter(|token| is_word(token)).collect();
         let mut outline =
             Outline { words: words.into_iter().map(str::to_owned).collect(), ..Outline::default() };
-        // The keyword of a group such as `var (…)`, while it is open.
+        // Inside a grouped declaration such as `var (…)`, `group` holds its keyword.
         let (mut depth, mut group) = (0_usize, None);
         for (at, token) in tokens.iter().enumerate() {
             let is_first = at == 0 || tokens[at - 1] == ";" || group.is_some() && tokens[at - 1] == "(";
@@ -87,7 +88,8 @@ fn is_word(token: &str) -> bool {
     token.starts_with(is_letter)
 }
 
-/// Words, literals and single signs. As in Go, a line break that ends a statement becomes `;`.
+/// Splits Go source into words, literals and single punctuation characters. As in Go, a line break that ends
+/// a statement becomes `;`.
 pub(crate) fn tokens(mut text: &str) -> Vec<&str> {
     let mut tokens: Vec<&str> = Vec::new();
     while let Some(first) = text.chars().next() {

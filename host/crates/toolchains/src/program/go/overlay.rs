@@ -1,5 +1,6 @@
-//! Assembles the [parts](super::parts) of the patch to Go's standard library, and writes them for `go build -overlay`. An optional
-//! part that does not fit the user's version of Go is left out, and the others still apply.
+//! Assembles the [parts](super::parts) of the patch to Go's standard library, and writes them for
+//! `go build -overlay`. An optional part that does not fit the user's version of Go is left out, and the
+//! others still apply.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -19,7 +20,7 @@ pub(super) struct Overlay {
     model: ProcessModel,
     /// The optional parts that are in use, each with the files that it changes.
     parts: Vec<(&'static Part, Vec<String>)>,
-    /// What the user loses through each part that was left out.
+    /// For each part of the patch that could not be applied, a description of the lost behaviour.
     pub losses: Vec<&'static str>,
 }
 
@@ -29,8 +30,8 @@ impl Overlay {
         Overlay { library: goroot.join("src"), model, parts, losses: Vec::new() }
     }
 
-    /// Writes the overlay, with the entries for any ported packages, and returns its index file. Returns `None` if the required
-    /// part does not fit.
+    /// Writes the overlay, with the entries for any ported packages, and returns its index file. Returns
+    /// `None` if the required part does not fit.
     pub fn write(&mut self, cache: &Path, ported: &BTreeMap<PathBuf, PathBuf>) -> Result<Option<PathBuf>> {
         let Some(files) = self.assemble(ported) else { return Ok(None) };
         let mut replacements = ported.clone();
@@ -56,13 +57,15 @@ impl Overlay {
         self.losses.len() > known
     }
 
-    /// The changed and the added files, by their paths in the library.
+    /// Applies the patch. Returns the changed and added files by their paths in the standard library, or
+    /// `None` if a required edit fails.
     fn assemble(&mut self, ported: &BTreeMap<PathBuf, PathBuf>) -> Option<BTreeMap<String, String>> {
         let mut patch = Patch::new(&self.library);
         if !ported.is_empty() {
             port::add_hooks(&mut patch)?;
         }
-        // A port is the same for every model, so the parts may change its system calls.
+        // Ported packages do not depend on the process model. Add their system call layer to the patch, so
+        // that model-specific parts can edit it.
         if let Some(copy) = ported.get(&self.library.join(port::FACADE_CALLS)) {
             patch.add(port::FACADE_CALLS, &fs::read_to_string(copy).ok()?);
         }

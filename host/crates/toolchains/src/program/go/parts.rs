@@ -1,8 +1,9 @@
-//! What the patch changes in Go's standard library. On WebAssembly, Go never preempts a goroutine and runs them first in, first out.
-//! The parts insert calls to the functions in the `.go.txt` files beside this one.
+//! Defines the edits that put Go's standard library under the simulator's control. On WebAssembly, Go never
+//! preempts goroutines and runs them in FIFO order. The edits insert calls to functions in the `.go.txt`
+//! files of this directory.
 //!
-//! Stored schedules depend on the bytes of a module, so the patch for a released process model must not change. That includes
-//! `runtime.go.txt`.
+//! Stored schedules depend on the bytes of a module, so the patch for a released process model must not
+//! change. That includes `runtime.go.txt`.
 
 use glomers_runtime::program::{ProcessModel, properties};
 
@@ -11,12 +12,13 @@ use super::sockets;
 
 /// A group of edits that applies as a whole or not at all.
 pub(super) struct Part {
-    /// What happens without it, as a clause.
+    /// A clause for the user's warning that describes the effect of omitting this part.
     pub loss: &'static str,
     pub apply: fn(&mut Patch<'_>) -> Option<()>,
 }
 
-/// The parts without which the program still runs.
+/// Returns the optional parts of the patch for a process model. A program still runs if they cannot be
+/// applied.
 pub(super) fn optional(model: ProcessModel) -> impl Iterator<Item = &'static Part> {
     let has = properties(model);
     let groups = [
@@ -30,7 +32,7 @@ pub(super) fn optional(model: ProcessModel) -> impl Iterator<Item = &'static Par
     groups.into_iter().filter(|(is_used, _)| *is_used).flat_map(|(_, parts)| parts)
 }
 
-/// The optional parts of every model that has any.
+/// The optional parts shared by all process models that use optional patches.
 const COMMON: &[Part] = &[
     Part { loss: "goroutines do not switch at atomics, and spinning on one stops the run", apply: atomics },
     Part { loss: "goroutines do not switch at sync.Map", apply: sync_map },
@@ -46,14 +48,15 @@ const COMMON: &[Part] = &[
     Part { loss: "a connection to a socket stops the run", apply: sockets::apply },
 ];
 
-/// The part without which the stock runtime is used.
+/// Applies the mandatory part of the patch. If this fails, the build uses Go's unmodified runtime.
 pub(super) fn required(patch: &mut Patch<'_>, model: ProcessModel) -> Option<()> {
     scheduling(patch)?;
     process(patch)?;
     if properties(model).has_revised_go_locks { locks(patch) } else { first_model_locks(patch) }
 }
 
-/// Shuffles the run queue, and counts the polls of busy loops.
+/// Patches Go's scheduler to shuffle its run queue, and to detect busy loops by counting calls such as
+/// `time.Now`.
 fn scheduling(patch: &mut Patch<'_>) -> Option<()> {
     patch.add_to_runtime("simulator.go", include_str!("runtime.go.txt"));
     let field = "\n\tgcAssistBytes int64";
@@ -72,7 +75,8 @@ fn scheduling(patch: &mut Patch<'_>) -> Option<()> {
         patch.prepend(file, function, "simulatorPoll()")?;
     }
     patch.declare("time", "simulatorPoll", "()");
-    // A handler that decodes JSON outgrows the default stack several times, which costs a tenth of its time.
+    // Start goroutines with a larger stack. A handler that decodes JSON would outgrow the default several
+    // times, which costs a tenth of its run time.
     let size = "\nvar startingStackSize uint32 = fixedStack";
     patch.replace("runtime/stack.go", size, &format!("{size} * 8"))?;
     patch.prepend("runtime/stack.go", "gcComputeStartingStackSize", "return")
@@ -83,15 +87,17 @@ fn process(patch: &mut Patch<'_>) -> Option<()> {
     patch.declare("syscall", "simulatorPid", "() int");
     patch.declare("syscall", "simulatorUnsupported", "(string)");
     patch.declare("net", "simulatorUnsupported", "(string)");
-    // No signal ever arrives, and the stock implementation spins while it waits.
+    // Block the goroutine that waits for signals. None ever arrives, and Go's own implementation would spin.
     patch.prepend("runtime/sigqueue.go", "signal_recv", "block()")?;
     patch.prepend("syscall/syscall_wasip1.go", "Getpid", "return simulatorPid()")?;
     patch.prepend("syscall/syscall_wasip1.go", "StartProcess", r#"simulatorUnsupported("subprocesses")"#)?;
-    // A listener, such as pprof's, is harmless: nothing connects to it.
+    // Reject only outgoing connections. A listener, such as pprof's, is harmless because nothing connects to
+    // it.
     patch.prepend("net/net_fake.go", "socket", r#"if raddr != nil { simulatorUnsupported("sockets") }"#)
 }
 
-/// The first process model switches only before a lock, and counts the loads of three atomic types as polls.
+/// Patches locks for the first process model, which switches goroutines only before acquiring a lock. Loads
+/// of three atomic types count towards the detection of busy loops.
 fn first_model_locks(patch: &mut Patch<'_>) -> Option<()> {
     patch.declare("sync", "simulatorLock", "()");
     patch.declare("sync/atomic", "simulatorPoll", "()");
@@ -104,7 +110,8 @@ fn first_model_locks(patch: &mut Patch<'_>) -> Option<()> {
     Some(())
 }
 
-/// Switches before a lock and after an unlock. `RWMutex` takes its write lock through `Mutex`.
+/// Lets the simulator switch goroutines before each lock and after each unlock. The write lock of `RWMutex`
+/// needs no edit, because it uses `Mutex`.
 fn locks(patch: &mut Patch<'_>) -> Option<()> {
     patch.add_to_runtime("simulator_switches.go", include_str!("switches.go.txt"));
     patch.prepend("runtime/proc.go", "execute", "simulatorSpentBudgets = 0")?;
@@ -118,8 +125,8 @@ fn locks(patch: &mut Patch<'_>) -> Option<()> {
     patch.append("sync/rwmutex.go", "(rw *RWMutex) RUnlock", "simulatorSynchronize()")
 }
 
-/// Implements the plain functions of `sync/atomic`, on which its types are built, in Go instead of assembly. There is only one
-/// thread, so ordinary loads and stores are atomic.
+/// Implements the plain functions of `sync/atomic`, on which its types are built, in Go instead of assembly.
+/// There is only one thread, so ordinary loads and stores are atomic.
 fn atomics(patch: &mut Patch<'_>) -> Option<()> {
     patch.declare("sync/atomic", "simulatorAtomic", "()");
     let implement = |line: &str, _: &str| {
@@ -142,12 +149,14 @@ fn atomics(patch: &mut Patch<'_>) -> Option<()> {
     let files = patch.sources("sync/atomic/doc");
     let count: usize = files.iter().map(|file| patch.change_lines(file, implement)).sum();
     patch.add("sync/atomic/asm.s", "");
-    // The runtime defines the functions that store pointers.
+    // The runtime also defines the atomic functions that store pointers. Unlink those definitions to avoid
+    // duplicates.
     let unlink = |line: &str, _: &str| line.starts_with("//go:linkname sync_atomic_").then(String::new);
     (count > 0 && patch.change_lines("runtime/atomic_pointer.go", unlink) > 0).then_some(())
 }
 
-/// Switches before each exported method. Go 1.24 and 1.25 have two implementations, of which a build tag selects one.
+/// Lets the simulator switch goroutines before each exported method of `sync.Map`. Go 1.24 and 1.25 have two
+/// implementations, and a build tag selects one.
 fn sync_map(patch: &mut Patch<'_>) -> Option<()> {
     patch.declare("sync", "simulatorInspect", "()");
     let switch = |line: &str, _: &str| {
@@ -155,7 +164,8 @@ fn sync_map(patch: &mut Patch<'_>) -> Option<()> {
         (is_exported && line.ends_with('{')).then(|| format!("{line} simulatorInspect();"))
     };
     let count = patch.change_lines("sync/map.go", switch) + patch.change_lines("sync/hashtriemap.go", switch);
-    // `encoding/json` looks up a sync.Map for every value. The loads inside it never switch, so they need not ask.
+    // Bypass the simulator's hook for atomic loads inside `sync.Map`. They never switch goroutines, and
+    // `encoding/json` does a lookup for every value.
     let unwatched = |line: &str, _: &str| {
         let loads = ["root.Load()", "].Load()", "overflow.Load()"];
         loads.iter().any(|load| line.contains(load)).then(|| line.replace(".Load()", ".SimulatorLoad()"))
@@ -170,7 +180,8 @@ fn channels(patch: &mut Patch<'_>) -> Option<()> {
     for function in ["chansend", "chanrecv", "closechan"] {
         patch.prepend("runtime/chan.go", function, "simulatorSynchronize()")?;
     }
-    // Before Go 1.23, the compiler reads the length of a channel itself.
+    // This edit may fail: before Go 1.23, the compiler reads a channel's length directly instead of calling
+    // `chanlen`.
     let _ = patch.prepend("runtime/chan.go", "chanlen", "simulatorInspect()");
     patch.prepend("runtime/select.go", "selectgo", "simulatorSynchronize()")
 }
@@ -180,7 +191,8 @@ fn writes(patch: &mut Patch<'_>) -> Option<()> {
     patch.prepend("os/file.go", "(f *File) Write", "simulatorWrite()")
 }
 
-/// Reports each access to a map at the place where Go checks for a concurrent writer. Go 1.24 introduced a second implementation.
+/// Reports each access to a map at the place where Go checks for a concurrent writer. Go 1.24 introduced a
+/// second implementation.
 fn maps(patch: &mut Patch<'_>) -> Option<()> {
     let report = |line: &str, next: &str| {
         let condition = line.trim_start().strip_prefix("if ")?.strip_suffix(" != 0 {")?;
@@ -189,7 +201,7 @@ fn maps(patch: &mut Patch<'_>) -> Option<()> {
             (map, "flags&hashWriting") => (map, "hash0"),
             _ => return None,
         };
-        // The numbers are those of `simulatorAccess`.
+        // The order of the access kinds below must match `simulatorAccess` in `maps.go.txt`.
         let message = next.trim_start().strip_prefix("fatal(\"concurrent map ")?;
         let access =
             ["writes", "read", "iteration", "clone"].iter().position(|word| message.starts_with(word))?;
@@ -227,7 +239,8 @@ fn syncs(patch: &mut Patch<'_>) -> Option<()> {
     Some(())
 }
 
-/// Reports four processors, so that a worker pool of that size is concurrent. The runtime itself must keep to one.
+/// Makes Go report four CPUs, so that a worker pool sized by the CPU count is concurrent. The scheduler still
+/// uses only one.
 fn processors(patch: &mut Patch<'_>) -> Option<()> {
     patch.add_to_runtime("simulator_processors.go", include_str!("processors.go.txt"));
     patch.prepend("runtime/debug.go", "NumCPU", "return simulatorProcessors")?;
@@ -239,7 +252,7 @@ fn processors(patch: &mut Patch<'_>) -> Option<()> {
 fn operating_system(patch: &mut Patch<'_>) -> Option<()> {
     patch.declare("os", "simulatorUnsupported", "(string)");
     patch.declare("os/exec", "simulatorUnsupported", "(string)");
-    // A command fails in its search of PATH, before it reaches `StartProcess`.
+    // Intercept `Cmd.Start`, because a command would fail its PATH lookup before it reaches `StartProcess`.
     patch.prepend("os/exec/exec.go", "(c *Cmd) Start", r#"simulatorUnsupported("subprocesses")"#)?;
     patch.prepend("os/pipe_wasm.go", "Pipe", r#"simulatorUnsupported("os.Pipe")"#)?;
     patch.prepend("os/executable_wasm.go", "executable", r#"return "/node", nil"#)?;
@@ -251,13 +264,14 @@ fn operating_system(patch: &mut Patch<'_>) -> Option<()> {
     )
 }
 
-/// Reports each description of an error that a package returns in place of a call which WASI lacks.
+/// Notifies the simulator when the program formats an error that a stub returned for a system call that WASI
+/// lacks.
 fn stub_errors(patch: &mut Patch<'_>) -> Option<()> {
     patch.add("syscall/simulator_stubs.go", include_str!("stubs.go.txt"));
     patch.prepend("syscall/syscall_wasip1.go", "(e Errno) Error", "simulatorNoteError(e)")
 }
 
-/// Gives error numbers their texts on Linux, because programs search errors for texts such as "connection refused".
+/// Uses Linux's messages for error numbers, because programs match on texts such as "connection refused".
 fn error_texts(patch: &mut Patch<'_>) -> Option<()> {
     let linux = patch.read("syscall/zerrors_linux_amd64.go")?;
     let value_of = |name: &str, separator: char| {
@@ -265,7 +279,7 @@ fn error_texts(patch: &mut Patch<'_>) -> Option<()> {
         entries.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim())
     };
     let replace = |line: &str, _: &str| {
-        // The text of ENOSYS says that the platform is the cause.
+        // Keep the message of ENOSYS, because it tells the user that the platform lacks the call.
         let (name, _) = line.trim().split_once(':').filter(|(name, _)| *name != "ENOSYS")?;
         let digits = value_of(name, '=')?.strip_prefix("Errno(0x")?.strip_suffix(')')?;
         let text = value_of(&u8::from_str_radix(digits, 16).ok()?.to_string(), ':')?;
@@ -274,7 +288,8 @@ fn error_texts(patch: &mut Patch<'_>) -> Option<()> {
     (patch.change_lines("syscall/tables_wasip1.go", replace) > 0).then_some(())
 }
 
-/// Gives `time.LoadLocation` Go's own copy of the database. The linker drops it from programs that do not call this function.
+/// Embeds Go's time zone database for `time.LoadLocation`. The linker drops it from programs that do not call
+/// this function.
 fn time_zones(patch: &mut Patch<'_>) -> Option<()> {
     let archive = patch.read("time/tzdata/zzipdata.go")?;
     patch.add("time/simulator_archive.go", &archive);

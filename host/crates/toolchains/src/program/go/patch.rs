@@ -1,5 +1,6 @@
-//! Edits to a copy of Go's standard library. An edit finds its place by text, so it fits every version that has this text, and it
-//! returns `None` for any other. Edits keep all line numbers, so stack traces match the user's Go installation.
+//! Edits a copy of Go's standard library. Each edit searches for a piece of text, and returns `None` if the
+//! installed version of Go lacks it. Edits preserve line numbers, so stack traces match the user's Go
+//! installation.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -7,7 +8,7 @@ use std::path::Path;
 
 use crate::files::with_extension;
 
-/// The changed and the added files of one library.
+/// A set of changed and added files for Go's standard library.
 #[derive(Clone)]
 pub(super) struct Patch<'l> {
     library: &'l Path,
@@ -35,7 +36,7 @@ impl<'l> Patch<'l> {
         files.filter(|file| file.starts_with(prefix) && !file.ends_with("_test.go")).collect()
     }
 
-    /// Adds a file, or replaces all of one.
+    /// Adds a file, or replaces the whole contents of an existing one.
     pub fn add(&mut self, file: &str, text: &str) {
         self.files.insert(file.to_owned(), text.to_owned());
     }
@@ -56,7 +57,8 @@ impl<'l> Patch<'l> {
         Some(())
     }
 
-    /// Inserts a statement at the end of such a function, which must have no early return.
+    /// Inserts a statement at the end of the function whose declaration begins with `func {function}(`. The
+    /// function must have no early return.
     pub fn append(&mut self, file: &str, function: &str, statement: &str) -> Option<()> {
         let mut text = self.read(file)?;
         let start = text.find(&format!("\nfunc {function}("))?;
@@ -65,7 +67,8 @@ impl<'l> Patch<'l> {
         Some(())
     }
 
-    /// Replaces each line for which `change` returns a text. It receives the line and the next one. Returns the number of changes.
+    /// Replaces each line for which `change` returns a text. It receives the line and the next one. Returns
+    /// the number of changes.
     pub fn change_lines(&mut self, file: &str, change: impl Fn(&str, &str) -> Option<String>) -> usize {
         let text = self.read(file).unwrap_or_default();
         let mut changed = String::new();
@@ -89,7 +92,8 @@ impl<'l> Patch<'l> {
             &format!("\n//go:linkname {name} runtime.{name}\nfunc {name}{signature}\n");
     }
 
-    /// Adds a file to the runtime. Its text may call `getcallerpc` and `getcallersp`, which Go 1.24 moved to another package.
+    /// Adds a file to the runtime. Its text may call `getcallerpc` and `getcallersp`, which Go 1.24 moved to
+    /// another package.
     pub fn add_to_runtime(&mut self, name: &str, text: &str) {
         let is_moved =
             !self.read("runtime/stubs.go").is_some_and(|stubs| stubs.contains("\nfunc getcallerpc("));

@@ -1,13 +1,14 @@
-//! Gives Go's `net` package the simulator's sockets. The package's own files for Unix replace its fake network, so dialling,
-//! deadlines and errors are Go's. Only the system calls below them are ours.
+//! Connects Go's `net` package to the simulator's sockets. The package's Unix files replace its fake network
+//! for WASI, so dialling, deadlines and errors behave as usual. Only the underlying system calls are
+//! simulated.
 
 use super::patch::Patch;
 use super::port::FACADE_CALLS;
 
-/// The files of `net` for Unix that are compiled too.
+/// The Unix-only files of `net` that the patch enables for WASI.
 const UNIX_FILES: [&str; 3] = ["net/fd_posix.go", "net/fd_unix.go", "net/sock_posix.go"];
 
-/// The files of the fake network.
+/// The files of Go's fake network for WASI, which the patch empties.
 const FAKE_FILES: [&str; 7] = [
     "net/fd_fake.go",
     "net/fd_wasip1.go",
@@ -48,7 +49,8 @@ pub(super) fn apply(patch: &mut Patch<'_>) -> Option<()> {
     patch.replace("syscall/syscall_wasip1.go", r#"return "wasip1""#, host_name)
 }
 
-/// Passes socket options to the simulator. The files above ignore them, and must not change for the sake of stored schedules.
+/// Passes socket options to the simulator. This is separate from [`apply`], whose output must not change
+/// because stored schedules depend on it.
 pub(super) fn apply_options(patch: &mut Patch<'_>) -> Option<()> {
     patch.add("net/simulator_options.go", include_str!("sockets/net_options.go.txt"));
     patch.add("syscall/simulator_options.go", include_str!("sockets/syscall_options.go.txt"));

@@ -1,4 +1,4 @@
-//! The packages of a program as `go list` reports them, and the choice of those to port.
+//! Reads a program's package graph from `go list`, and finds the packages that need porting to WASI.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
@@ -16,7 +16,7 @@ impl Package {
         is_unix(&self.import_path)
     }
 
-    /// Whether some of its files are for other systems.
+    /// Whether build constraints exclude any of the package's non-test files.
     pub fn has_other_files(&self) -> bool {
         self.ignored_go_files.iter().any(|file| !file.ends_with("_test.go"))
     }
@@ -25,13 +25,14 @@ impl Package {
         self.imports.iter().any(|path| path == "syscall")
     }
 
-    /// Whether build constraints exclude all its files.
+    /// Whether build constraints exclude all of the package's files.
     fn is_excluded(&self) -> bool {
         self.go_files.is_empty() && self.has_other_files()
     }
 }
 
-/// In GOPATH mode, the import path of a vendored package includes the vendor directory.
+/// Whether `path` is `golang.org/x/sys/unix`. In GOPATH mode, a vendored copy has the vendor directory as a
+/// prefix.
 fn is_unix(path: &str) -> bool {
     path.strip_suffix(UNIX).is_some_and(|prefix| prefix.is_empty() || prefix.ends_with("/vendor/"))
 }
@@ -52,7 +53,7 @@ impl Graph {
         ))
     }
 
-    /// A package outside the standard library.
+    /// Looks up a package by import path. Returns `None` for the standard library.
     pub fn get(&self, path: &str) -> Option<&Package> {
         self.0.get(path).filter(|package| !package.standard)
     }
@@ -83,7 +84,8 @@ impl Graph {
         found.into_values().collect()
     }
 
-    /// The packages that cannot compile, as their files and imports show.
+    /// Returns the packages that cannot compile for WASI, because they have no files for it or depend on a
+    /// Unix-only package.
     pub fn unbuildable(&self) -> BTreeSet<&str> {
         let is_missing = |path: &String| {
             is_unix(path) || self.0.get(path).is_some_and(|import| import.standard && import.is_excluded())
@@ -103,7 +105,8 @@ impl Graph {
         sections.flatten().filter_map(|(path, errors)| Some((self.get(path.trim())?, errors))).collect()
     }
 
-    /// The imports of a package that compile for WASI, but lack a declaration that its errors mention.
+    /// Returns the imports of `package` that compile for WASI but, according to `errors`, lack a declaration
+    /// that it uses.
     pub fn incomplete_imports<'g>(&'g self, package: &'g Package, errors: &str) -> Vec<&'g str> {
         let is_mentioned = |import: &&Package| {
             ["undefined: ", "(type ", "(type *"]

@@ -1,4 +1,4 @@
-//! The changes to Go's standard library that only a program with ported packages gets.
+//! Additional edits to Go's standard library for programs with packages that were ported to WASI.
 
 use super::super::patch::Patch;
 
@@ -6,7 +6,8 @@ use super::super::patch::Patch;
 const PROCESS_ATTRIBUTES: &str = "Chroot string; Credential *SimulatorCredential; Pdeathsig Signal; Ctty, Pgid int; \
     Ptrace, Setsid, Setpgid, Setctty, Noctty, Foreground bool; Cloneflags, Unshareflags uintptr; AmbientCaps []uintptr";
 
-/// Lets the facade watch files. It comes before the other parts, which then wrap its functions as they would the stock ones.
+/// Adds hooks through which the emulated Linux `syscall` package observes file operations. Apply this before
+/// the other parts of the patch, which wrap the same functions.
 pub(in super::super) fn add_hooks(patch: &mut Patch<'_>) -> Option<()> {
     let files = "syscall/fs_wasip1.go";
     for name in ["Ftruncate", "Write", "Pwrite", "Close"] {
@@ -16,6 +17,6 @@ pub(in super::super) fn add_hooks(patch: &mut Patch<'_>) -> Option<()> {
     patch.add(files, &(patch.read(files)? + include_str!("hooks.go.txt")));
     let attributes = "\ntype SysProcAttr struct {";
     patch.replace("syscall/syscall_wasip1.go", attributes, &format!("{attributes} {PROCESS_ATTRIBUTES}"))?;
-    // Databases take their page size from here, and WebAssembly's is 64 KiB.
+    // Report 4 KiB instead of WebAssembly's 64 KiB, because databases derive their page size from this value.
     patch.prepend("os/types.go", "Getpagesize", "return 4096")
 }

@@ -1,7 +1,8 @@
-//! Recognizes a mistake in the user's code after one failed build, so that no fallback build follows.
+//! Recognizes ordinary compile errors in the user's code after the first failed build, so that the fallback
+//! builds can be skipped.
 //!
-//! An error is a mistake if a native build has it too. Usually the sources show that, because nothing that the error can depend on
-//! differs between the platforms. Otherwise one native compilation of the package decides.
+//! An error is ordinary if a native build has it too. The sources usually prove this, because nothing that
+//! the error depends on differs between platforms. Otherwise the package is compiled natively to find out.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -16,25 +17,25 @@ use super::graph::{Graph, Package};
 use super::{Port, targets_of};
 use crate::subprocess::run;
 
-/// Parts of the errors that depend only on the text of their file.
+/// Substrings that identify compile errors which depend only on the file that contains them.
 const LOCAL_ERRORS: [&str; 3] = ["syntax error: ", " and not used", "missing return"];
 
-/// Parts of the errors that can depend on the platform even if the sources do not.
+/// Substrings that identify compile errors which may be platform-specific even in portable source.
 const PLATFORM_ERRORS: [&str; 6] =
     ["syscall.", "missing function body", "go:", "too big", "too large", "internal compiler error"];
 
-/// Errors that every build of the program has.
+/// Compile errors that occur on every platform.
 pub(in super::super) struct Mistake {
     pub messages: String,
-    /// The names of the files of the `main` package that would fail without its other files too.
+    /// The files of the `main` package that would still fail if its other files were left out of the build.
     pub files: BTreeSet<String>,
 }
 
 /// One error of the compiler.
 struct Error<'m> {
-    /// The name of its file, without the directory.
+    /// The name of the file with the error, without its directory.
     file: &'m str,
-    /// The rest of the line, after the position.
+    /// The error message without its position.
     text: &'m str,
     line: &'m str,
 }
@@ -48,10 +49,12 @@ fn errors(messages: &str) -> impl Iterator<Item = Error<'_>> {
 }
 
 impl Port<'_> {
-    /// The mistake that made a build fail with these messages. `None` if another way to build may succeed.
+    /// Extracts the platform-independent errors from a failed build's messages. Returns `None` if a fallback
+    /// build may succeed.
     pub fn find_mistake(&self, build: &Build, messages: &str) -> Result<Option<Mistake>> {
         let Some(last) = messages.lines().next_back() else { return Ok(None) };
-        // Without a package's heading, Go could not even load the packages.
+        // If the output has no `# package` heading, Go failed while loading the packages, before compiling
+        // them.
         if !messages.lines().any(|line| line.starts_with("# ")) {
             let native =
                 self.native_errors(build, "-deps", &build.targets, |native| native.contains(last))?;
@@ -61,7 +64,7 @@ impl Port<'_> {
         let analysis = Analysis { port: self, build, graph: &graph };
         let (mut sections, mut files) = (Vec::new(), BTreeSet::new());
         for (package, messages) in graph.failed(messages) {
-            if analysis.is_own(package)
+            if analysis.is_user_code(package)
                 && let Some(section) = analysis.mistakes_in(package, messages)?
             {
                 files.extend(analysis.failing_files(package, &section));
@@ -72,7 +75,8 @@ impl Port<'_> {
         Ok((!sections.is_empty()).then_some(Mistake { messages, files }))
     }
 
-    /// The errors of `go list`, if they match both on this machine and on Linux, whose files a port would use.
+    /// Runs `go list` for this machine and for Linux, whose files porting would use. Returns the errors if
+    /// both runs fail with messages that satisfy `matches`.
     fn native_errors(
         &self,
         build: &Build,
@@ -86,7 +90,8 @@ impl Port<'_> {
         {
             let mut go = build.command();
             go.envs([("GOOS", system), ("GOARCH", architecture)]);
-            // Otherwise a package that uses cgo would not load on a machine without a C compiler.
+            // Enable cgo explicitly, so that a package that uses it also loads on a machine without a C
+            // compiler.
             go.envs((flag == "-deps").then_some(("CGO_ENABLED", "1")));
             match run(go.args(["list", "-buildvcs=false", flag]).args(&build.flags).args(targets))? {
                 Err(messages) if matches(&messages) => found = Some(messages),
@@ -104,10 +109,10 @@ struct Analysis<'a> {
 }
 
 impl Analysis<'_> {
-    /// Whether the user edits this package.
-    fn is_own(&self, package: &Package) -> bool {
+    /// Whether the package is the user's own code rather than a downloaded or vendored dependency.
+    fn is_user_code(&self, package: &Package) -> bool {
         match &package.module {
-            // A vendored module has no directory.
+            // `go list` reports no directory for a vendored module.
             Some(module) => {
                 module.dir.as_ref().is_some_and(|dir| !self.port.is_cached(&self.port.original(dir)))
             }
@@ -115,7 +120,7 @@ impl Analysis<'_> {
         }
     }
 
-    /// Those of a package's messages that a native build has too, below a heading.
+    /// Returns the package's errors that a native build also has, under a `# package` heading.
     fn mistakes_in(&self, package: &Package, messages: &str) -> Result<Option<String>> {
         let with_heading = |messages: &str| Ok(Some(format!("# {}\n{messages}", package.import_path)));
         let is_portable =
@@ -140,7 +145,7 @@ impl Analysis<'_> {
             (false, false) => {
                 with_heading(&certain.iter().map(|error| error.line).collect::<Vec<_>>().join("\n"))
             }
-            // The linker's errors have no position.
+            // A missing `main` function is a linker error, which has no source position.
             (true, true) if differing.is_empty() && messages.contains("main is undeclared") => {
                 with_heading(messages)
             }
@@ -158,8 +163,8 @@ impl Analysis<'_> {
         self.port.changes.packages.contains(&package.import_path)
     }
 
-    /// Whether a package's own declarations are the same in a native build. Of the standard library, only `syscall` differs, and
-    /// most programs use it only to name signals.
+    /// Whether a package's own declarations are the same in a native build. Of the standard library, only
+    /// `syscall` differs, and most programs use it only to name signals.
     fn is_portable(&self, package: &Package) -> bool {
         let uses_syscall = |name: &String| {
             tokens(&read(&package.dir, name)).windows(3).any(|tokens| match tokens {
@@ -172,7 +177,8 @@ impl Analysis<'_> {
         !calls_system && !self.is_ported(package) && self.differing_files(package).is_empty()
     }
 
-    /// The files that only one of the builds for WebAssembly and for a native platform includes.
+    /// Returns the files that are included in either the WebAssembly build or a native build, but not in
+    /// both.
     fn differing_files<'p>(&self, package: &'p Package) -> Vec<&'p str> {
         let environment = self.port.environment;
         let host = [&*environment.gohostos, &environment.gohostarch, "gc", "cgo", std::env::consts::FAMILY];
@@ -186,7 +192,7 @@ impl Analysis<'_> {
         files.filter(|name| !name.ends_with("_test.go")).filter(differs).map(String::as_str).collect()
     }
 
-    /// See [`Mistake::files`].
+    /// Returns the files of the `main` package that fail regardless of which other files are built with them.
     fn failing_files(&self, failed: &Package, messages: &str) -> Vec<String> {
         let Some(main) = self.graph.main() else { return Vec::new() };
         let outline = |name: &str| Outline::of(&read(&main.dir, name));
@@ -202,7 +208,8 @@ impl Analysis<'_> {
             };
             return main.go_files.iter().filter(fails).cloned().collect();
         }
-        // An old draft can cause errors in other files by declaring a name again, even that of a newer built-in function.
+        // Blame no file if a name is declared twice or shadows a built-in function. A leftover file can then
+        // cause errors in correct files.
         let hides_built_in = |name: &String| {
             outline(name).declarations.iter().any(|name| ["min", "max", "clear"].contains(&&**name))
         };

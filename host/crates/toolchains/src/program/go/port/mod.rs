@@ -1,8 +1,9 @@
-//! Ports the packages that do not compile for WASI. A ported package consists of its files for Linux, and imports a facade instead
-//! of `syscall`. The facades of `syscall` and `x/sys/unix` are the user's own sources for Linux, above a layer that implements
-//! system calls with WASI.
+//! Ports Go packages that do not compile for WASI. A ported package uses its Linux source files, and imports
+//! a replacement for `syscall`, called the facade. The facades of `syscall` and `x/sys/unix` combine the
+//! installed Linux sources of those packages with a layer that implements system calls on WASI.
 //!
-//! Other packages are left alone, because their portable code suits the simulator better than their code for Linux.
+//! Other packages are unchanged, because their portable code suits the simulator better than their Linux
+//! code.
 
 mod graph;
 mod library;
@@ -24,21 +25,22 @@ use super::{Build, Environment};
 use crate::files::{update, with_extension};
 use crate::subprocess::run;
 
-/// Where the facade of `syscall` lies in the standard library. An overlay cannot add a package there, and this one has no files
-/// for WASI.
+/// The standard library directory that holds the replacement for `syscall`. An overlay cannot add a standard
+/// package, so it reuses `syscall/js`, which has no files for WASI.
 const FACADE: &str = "src/syscall/js";
 
-/// The facade's file of system calls, by its path in the library.
+/// The file that implements the emulated Linux system calls, relative to the standard library's root.
 pub(super) const FACADE_CALLS: &str = "syscall/js/simulator_calls.go";
 
 /// Go's name for a package that is given as a list of files.
 const LISTED_FILES: &str = "command-line-arguments";
 
-/// The directory of a port among the products of a build, and the file in it that holds the [`Changes`].
+/// The subdirectory of the build output for ported packages, and the file in it that stores the [`Changes`].
 const DIRECTORY: &str = "port";
 const RECORD: &str = "changes.json";
 
-/// How a build differs because of its ported packages. The build directory keeps it for the next build.
+/// The file replacements and settings that a build needs for its ported packages. They are saved for the next
+/// build.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Changes {
     /// Entries for the overlay. An empty path removes a file.
@@ -50,10 +52,10 @@ pub(super) struct Changes {
     fingerprint: String,
 }
 
-/// A package with its new files.
+/// A package whose source files have been translated for WASI.
 struct Ported {
     directory: PathBuf,
-    /// The root of its module, if that lies in the module cache.
+    /// The root of the package's module, if it is in Go's module cache.
     cached_module: Option<PathBuf>,
     files: Files,
 }
@@ -63,14 +65,16 @@ pub(super) struct Port<'e> {
     environment: &'e Environment,
     directory: PathBuf,
     pub changes: Changes,
-    /// By import path. It is empty while `changes` are those of an earlier build.
+    /// The translated packages by import path. The map is empty while `changes` is reused from an earlier
+    /// build.
     ported: BTreeMap<String, Ported>,
-    /// The translator and the facade of `syscall`, once they are needed.
+    /// The translator and the files that replace `syscall`. Both are created on first use.
     tools: Option<(Translator, Files)>,
 }
 
 impl<'e> Port<'e> {
-    /// Continues from the last build in `products`, if a build from scratch would port the same packages in the same way.
+    /// Restores the ported packages of the last build in `products`. Starts with none if a clean build would
+    /// port them differently.
     pub fn recall(build: &Build, environment: &'e Environment, products: &Path) -> Result<Port<'e>> {
         let directory = products.join(DIRECTORY);
         let changes =
@@ -92,17 +96,18 @@ impl<'e> Port<'e> {
         self.changes.packages.is_empty()
     }
 
-    /// The import paths of the packages that a failed build shows to need porting, apart from those that are ported.
+    /// Returns the import paths of further packages that need porting, judging by the messages of a failed
+    /// build.
     fn candidates(&self, build: &Build, graph: &Graph, messages: &str) -> Result<BTreeSet<String>> {
         let mut paths = graph.unbuildable();
         for (package, errors) in graph.failed(messages) {
             let imports = graph.incomplete_imports(package, errors);
-            // An ordinary mistake in a program should not cost a port.
-            let misses_linux = || -> Result<bool> {
+            // Do not port a package because of an ordinary compile error.
+            let needs_linux_syscalls = || -> Result<bool> {
                 Ok(package.imports_syscall()
                     && (errors.contains("syscall.") || compiles_natively(build, package)?))
             };
-            if !imports.is_empty() || package.has_other_files() || misses_linux()? {
+            if !imports.is_empty() || package.has_other_files() || needs_linux_syscalls()? {
                 paths.insert(&package.import_path);
                 paths.extend(imports);
             }
@@ -114,7 +119,8 @@ impl<'e> Port<'e> {
             .collect())
     }
 
-    /// Ports the packages that made a build fail with these messages, and those that they need. Returns whether any is new.
+    /// Ports the packages that made a build fail with these messages, and those that they need. Returns
+    /// whether any is new.
     pub fn extend(&mut self, build: &Build, messages: &str) -> Result<bool> {
         let mut graph = self.graph(build)?;
         let mut paths = self.candidates(build, &graph, messages)?;
@@ -151,7 +157,7 @@ impl<'e> Port<'e> {
         let copies = self.changes.replacements.iter().filter(|(_, copy)| !copy.as_os_str().is_empty());
         let mut lines: Vec<String> = messages.split_inclusive('\n').map(str::to_owned).collect();
         for (original, copy) in copies {
-            // Go may print a relative path, so only its end is known.
+            // Match only the end of the path, because Go may print it as a relative path.
             let end = copy.strip_prefix(&self.directory).unwrap_or(copy).to_string_lossy();
             for line in &mut lines {
                 if let Some((_, rest)) = line.split_once(&*end) {
@@ -172,7 +178,7 @@ impl<'e> Port<'e> {
             .collect())
     }
 
-    /// Lists the program's packages with the changes so far.
+    /// Lists the program's packages, taking into account those that have been ported so far.
     fn graph(&self, build: &Build) -> Result<Graph> {
         let mut go = build.wasm_command();
         let mut selection: Vec<_> = build.flags.iter().copied().map(str::to_owned).collect();
@@ -186,7 +192,8 @@ impl<'e> Port<'e> {
         Graph::list(go, &[selection, build.targets.clone()].concat())
     }
 
-    /// The path in Go's own module cache that corresponds to one in the private cache. Other paths stay as they are.
+    /// The path in Go's own module cache that corresponds to one in the private cache. Other paths stay as
+    /// they are.
     fn original(&self, path: &Path) -> PathBuf {
         let inner = self.changes.module_cache.as_ref().and_then(|cache| path.strip_prefix(cache).ok());
         inner.map_or_else(|| path.to_owned(), |inner| self.environment.gomodcache.join(inner))
@@ -220,7 +227,8 @@ impl<'e> Port<'e> {
     fn translate(&mut self, build: &Build, package: &Package) -> Result<Option<Ported>> {
         let directory = self.original(&package.dir);
         if !directory.is_dir() {
-            // Only Linux's files import it, so it has been downloaded into the private cache alone.
+            // Only Linux files import this package, so it exists only in the private module cache. Download
+            // it into Go's own cache too.
             let _ =
                 run(build.wasm_command().args(["list", "-e"]).args(&build.flags).arg(&package.import_path))?;
         }
@@ -274,7 +282,7 @@ impl<'e> Port<'e> {
 
     fn write_module_cache(&self, output: &Path, packages: &[&Ported]) -> Result<PathBuf> {
         let shared = &self.environment.gomodcache;
-        // Go indexes a cached module by its path, so other contents need another path.
+        // Go indexes a cached module by its path, so the path includes a hash of the contents.
         let contents: Vec<_> = packages.iter().map(|ported| (&ported.directory, &ported.files)).collect();
         let private =
             output.join(format!("modules-{}", &blake3::hash(&serde_json::to_vec(&contents)?).to_hex()[..16]));
@@ -289,7 +297,7 @@ impl<'e> Port<'e> {
     }
 }
 
-/// The files that the ported ones replace.
+/// Lists a package's Go and assembly files, which porting replaces.
 fn sources_in(directory: &Path) -> impl Iterator<Item = PathBuf> {
     ["go", "s"].into_iter().flat_map(|extension| with_extension(directory, extension).unwrap_or_default())
 }
@@ -304,7 +312,7 @@ fn targets_of(build: &Build, package: &Package) -> Vec<String> {
 
 fn compiles_natively(build: &Build, package: &Package) -> Result<bool> {
     let targets = targets_of(build, package);
-    // Unlike `go build`, this neither links nor writes a file.
+    // `go list -export` compiles the package but, unlike `go build`, does not link an executable.
     Ok(run(build.command().args(["list", "-export", "-buildvcs=false"]).args(&build.flags).args(targets))?
         .is_ok())
 }

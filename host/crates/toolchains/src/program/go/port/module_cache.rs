@@ -1,5 +1,6 @@
-//! A private module cache. Go refuses overlays inside its own, and a `replace` directive would put the path of a copy into the
-//! program. The private cache has copies of the modules with ported packages, and links to everything else.
+//! Creates a private Go module cache, with copies of the modules that have ported packages and links to all
+//! others. Go refuses overlays inside its module cache, and a `replace` directive would embed the path of a
+//! copy in the program.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -26,7 +27,8 @@ pub(super) fn mirror(shared: &Path, private: &Path, modules: &BTreeSet<PathBuf>)
     Ok(())
 }
 
-/// Copies a tree without its read-only modes. `go:embed` refuses symbolic links.
+/// Copies a directory tree without its read-only permissions. Links would not work, because `go:embed`
+/// rejects them.
 fn copy(from: &Path, to: &Path) -> io::Result<()> {
     if !from.is_dir() {
         return fs::write(to, fs::read(from)?);

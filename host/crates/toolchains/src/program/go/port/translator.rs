@@ -1,5 +1,5 @@
-//! Turns the Linux files of a package into files for WASI. The work is done by `translator.go.txt`, which the user's Go compiles,
-//! so that it understands the same syntax.
+//! Translates a Go package's Linux files into files for WASI by running `translator.go.txt`. The user's Go
+//! toolchain compiles that tool, so it accepts the same syntax as the compiler.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ const SYSCALL: Handwritten = &[
 
 const UNIX: Handwritten = &[("simulator.go", include_str!("unix.go.txt"))];
 
-/// The texts that a translation depends on, apart from its input.
+/// Returns the embedded sources that affect a translation, for use in a cache key.
 pub(super) fn texts() -> impl Iterator<Item = &'static str> {
     SYSCALL.iter().chain(UNIX).map(|(_, text)| *text).chain([SOURCE])
 }
@@ -45,7 +45,7 @@ impl Translator {
         update(&directory.join("translator.go"), SOURCE.as_bytes())?;
         let mut go = build.command();
         go.current_dir(&directory).env("PWD", &directory);
-        // The user's settings are for the program.
+        // Override the user's Go settings, which are meant for their program and not for this tool.
         go.envs([("GO111MODULE", "off"), ("GOFLAGS", "-buildvcs=false"), ("GOTOOLCHAIN", "local")]);
         go.envs([("GOOS", &environment.gohostos), ("GOARCH", &environment.gohostarch)]);
         run(go.args(["build", "-o", "translator.exe", "translator.go"]))?
@@ -59,8 +59,8 @@ impl Translator {
         })
     }
 
-    /// Ports the files with these names, or without names those that Linux selects. Returns `None` if there are none, or if one
-    /// has a syntax error.
+    /// Translates the named files or, if `names` is empty, the files of a Linux build. Returns `None` if
+    /// there are no files, or if one has a syntax error.
     pub fn package(&self, directory: &Path, names: &[String]) -> Result<Option<Files>> {
         parse(run(self.command("package", directory).args(names))?.ok())
     }
