@@ -1,7 +1,7 @@
 //! Runs a future as a job that a hot swap must not end.
 //!
-//! This calls the interface `jobs` directly instead of through [`Host`](crate::Host), so that a plugin without
-//! jobs does not import it.
+//! This calls the interface `jobs` directly instead of through [`Host`](crate::Host), so that a plugin
+//! without jobs does not import it.
 
 use std::future::poll_fn;
 use std::pin::pin;

@@ -1,7 +1,8 @@
 //! Lets the library crates print to standard error without knowing about the terminal.
 //!
 //! The command line installs a [`Sink`] that keeps this text apart from its progress display. In an embedding
-//! program, the text goes straight to standard error. A caller that needs the text itself can [`redirect`] it.
+//! program, the text goes straight to standard error. A caller that needs the text itself can [`redirect`]
+//! it.
 
 use std::cell::RefCell;
 use std::fmt::Display;

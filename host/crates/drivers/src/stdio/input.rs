@@ -35,8 +35,9 @@ pub(super) struct Line<'a> {
 }
 
 impl Input {
-    /// Reads up to `limit` bytes, and blocks if no input is available. Call it when no complete line is left. Returns the
-    /// number of bytes, or `None` if a non-blocking descriptor has no input or a signal interrupted the read.
+    /// Reads up to `limit` bytes, and blocks if no input is available. Call it when no complete line is left.
+    /// Returns the number of bytes, or `None` if a non-blocking descriptor has no input or a signal
+    /// interrupted the read.
     pub fn read(&mut self, fd: BorrowedFd<'_>, limit: usize) -> io::Result<Option<usize>> {
         self.make_room();
         let end = self.buffer.len().min(self.filled.end.saturating_add(limit));

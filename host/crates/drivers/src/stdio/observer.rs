@@ -14,8 +14,8 @@ use super::arrivals::Arrivals;
 /// The time between two observations. The age of a request is underestimated by at most this much.
 pub(super) const INTERVAL_NS: u64 = 50_000_000;
 
-/// A longer gap means that the process was paused. The event loop then gets [`HEAD_START`] to report its read,
-/// because old requests that it has just taken would look as if they had not arrived yet.
+/// A longer gap means that the process was paused. The event loop then gets [`HEAD_START`] to report its
+/// read, because old requests that it has just taken would look as if they had not arrived yet.
 const MAX_GAP_NS: u64 = 3 * INTERVAL_NS;
 const HEAD_START: Duration = Duration::from_millis(20);
 
