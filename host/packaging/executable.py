@@ -48,7 +48,7 @@ def this_platform() -> Platform:
     for known in PLATFORMS:
         if (known.npm_os, known.npm_cpu) == (sys.platform, cpu):
             return known
-    sys.exit(f"there are no packages for {sys.platform} on {machine}; use `cargo install --path host`")
+    sys.exit(f"there are no packages for {sys.platform} on {machine}; use `cargo install --locked --path host`")
 
 
 @dataclass(frozen=True)

@@ -67,7 +67,7 @@ detect_platform() {
         Darwin/x86_64) target=x86_64-apple-darwin ;;
         Darwin/arm64) target=aarch64-apple-darwin ;;
         MINGW*/x86_64 | MSYS*/x86_64 | CYGWIN*/x86_64) target=x86_64-pc-windows-msvc extension=zip suffix=.exe ;;
-        *) fail "there is no archive for $system on $machine; build from source with \`cargo install\`" ;;
+        *) fail "there is no archive for $system on $machine; build from source with \`cargo install --locked\`" ;;
     esac
     archive=glomers-$target.$extension
 }

@@ -3,7 +3,7 @@
 //!
 //!     BOLERO_RANDOM_ITERATIONS=1000000000 cargo test --package host --test fuzz lines::
 //!
-//! and led by what code it reaches, with `cargo install cargo-bolero`:
+//! and led by what code it reaches, with `cargo install --locked cargo-bolero`:
 //!
 //!     cargo bolero test --package host --profile release --sanitizer NONE lines::a_line_means_what_serde_json_reads
 //!

@@ -88,7 +88,7 @@ fn advice_for_path(path: &Path, bundled: &[String]) -> String {
     } else if bundled.is_empty() && path.parent().is_some_and(|parent| parent.ends_with("plugins")) {
         format!(
             "; build yours with `{HOST} build`. This debug build has no bundled plugins; for those, run it in its checkout, or \
-             install it with `cargo install --path host`"
+             install it with `cargo install --locked --path host`"
         )
     } else {
         String::new()

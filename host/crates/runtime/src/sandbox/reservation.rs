@@ -13,6 +13,7 @@ use wasmtime::Config;
 
 /// A limit of at least this size counts as unlimited, because it fits the default reservations of the largest
 /// cluster.
+#[cfg(target_os = "linux")]
 const AMPLE_BYTES: u64 = 1 << 46;
 
 /// A shared memory cannot move, so it reserves room to grow: the address-space limit divided by this number.
