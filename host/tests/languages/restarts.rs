@@ -133,6 +133,15 @@ fn each_kind_of_change_has_its_outcome(plugins: &[Plugin], load: &str, otherwise
     assert_eq!(store().swap(REWRITES, upgrade()).crash().outcome(), (FIRST, true, false));
 }
 
+fn a_waiting_rollback_sees_later_writes(plugins: &[Plugin]) {
+    let mut store = Store::new(plugins, "at-once", Otherwise::Refuse);
+    store.swap(MOVES, upgrade()).write(0).driver.ask("revert");
+    store.crash().driver.pass_ms(4000);
+    assert!(store.driver.node.degradation().unwrap().contains("Do not restore the old file"));
+    store.driver.pass_ms(10_000);
+    assert_eq!(store.outcome(), (FIRST, false, true));
+}
+
 /// Returns whether the node has warned, and whether it has all writes.
 fn run_sequence(plugins: &[Plugin], load: &str, seed: u64) -> (bool, bool) {
     let (mut store, mut random) =
@@ -156,6 +165,7 @@ fn check(language: &Language) {
     let plugins = VERSIONS.map(|version| load_text(language, &source.replace(VERSIONS[FIRST], version)));
     each_kind_of_change_has_its_outcome(&plugins, "at-once", Otherwise::StartCold);
     each_kind_of_change_has_its_outcome(&plugins, "late", Otherwise::Refuse);
+    a_waiting_rollback_sees_later_writes(&plugins);
     let outcomes: Vec<_> =
         (0..200).map(|seed| run_sequence(&plugins, ["at-once", "late"][seed as usize % 2], seed)).collect();
     let count = |outcome| outcomes.iter().filter(|it| **it == outcome).count();

@@ -6,7 +6,7 @@ use glomers_runtime::node::{
 };
 use glomers_test_support::driver::{Driver, NANOS_PER_MILLI};
 use glomers_toolchains::Language;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::support::{load_text, read_source};
 
@@ -73,6 +73,42 @@ fn a_cure_ends_only_the_job_that_crashed(good: &Plugin, bad: &Plugin) {
     }
 }
 
+/// Crashes a task that began in the same event as a healthy job. Returns whether the cure let that job finish.
+fn spares_sibling(good: &Plugin, bad: &Plugin, beat: &Value) -> bool {
+    let mut node = started(good, "none", 0);
+    node.try_swap(bad, false).unwrap();
+    node.request(beat.clone());
+    node.pass_ms(2000);
+    assert!(node.node.degradation().is_some(), "{beat}");
+    node.swap(good, Otherwise::Refuse);
+    node.pass_ms(6000);
+    node.request(json!({"type": "release"}));
+    node.pass_ms(15_000);
+    let is_spared = times_ms(&node, "end").len() == 1;
+    assert_eq!(node.node.running_version(), good.version(), "{beat}");
+    assert_eq!(node.take_warnings().contains("probably inside"), beat["job"] == true || !is_spared, "{beat}");
+    is_spared
+}
+
+fn a_cure_waits_for_sibling_jobs(good: &Plugin, bad: &Plugin) {
+    for (is_job, is_trap) in [(false, false), (true, false), (false, true), (true, true)] {
+        for (order, sibling) in
+            ["before", "after"].into_iter().flat_map(|it| [(it, "sleep"), (it, "steps"), (it, "message")])
+        {
+            let beat = json!({"type": "beat", "job": is_job, "trap": is_trap, order: sibling});
+            // A known limit: this has the same imports as a trap inside the job, so the cure only warns.
+            let is_ambiguous = is_trap && !is_job && (order, sibling) == ("before", "message");
+            assert_eq!(spares_sibling(good, bad, &beat), !is_ambiguous, "{beat}");
+        }
+    }
+}
+
+fn a_copy_that_hangs_does_not_make_a_job_look_slow(plugin: &Plugin) {
+    let mut node = started(plugin, "stuck", 0);
+    assert!(!swaps_within(&mut node, plugin, 6000));
+    assert!(node.log().contains("one job that ends") && !node.log().contains("is slow"));
+}
+
 fn a_swap_warns_of_a_handler_that_it_ends(plugin: &Plugin) {
     let mut node = started(plugin, "none", 0);
     node.request(json!({"type": "hang"}));
@@ -85,6 +121,9 @@ fn a_swap_warns_of_a_handler_that_it_ends(plugin: &Plugin) {
 fn loops_do_not_stop_the_node(plugin: &Plugin) {
     let mut node = started(plugin, "spin", 0);
     assert!(swaps_within(&mut node, plugin, 0) && node.log().contains("crashed or hung"));
+    node.ask("burst");
+    node.pass_ms(100);
+    assert!(!node.take_warnings().contains("with a timeout of 0"));
     node.request(json!({"type": "retry"}));
     node.pass_ms(100);
     assert_eq!(times_ms(&node, "ping").len(), 1101);
@@ -111,6 +150,8 @@ fn check(language: &Language) {
     dependent_jobs_keep_running(&good);
     long_jobs_need_no_force_and_a_withdrawn_upgrade_never_swaps(&good);
     a_cure_ends_only_the_job_that_crashed(&good, &bad);
+    a_cure_waits_for_sibling_jobs(&good, &bad);
+    a_copy_that_hangs_does_not_make_a_job_look_slow(&good);
     a_swap_warns_of_a_handler_that_it_ends(&good);
     loops_do_not_stop_the_node(&good);
     the_standby_waits_longer_after_a_longer_pause(&good, &bad);

@@ -31,6 +31,10 @@ const designs = {
     repeat(1, () => reported(() => new Promise((resolve) => { waiters.push(resolve); })));
   },
   overlap: () => setInterval(() => node.uninterrupted(() => reported(() => sleep(Number(node.settings.get('ms'))))), 700),
+  stuck() {
+    node.uninterrupted(() => new Promise((resolve) => { waiters.push(resolve); }));
+    designs.spin();
+  },
   async spin() {
     await sleep(60_000);
     for (;;);
@@ -39,15 +43,32 @@ const designs = {
 
 node.onStart(() => { designs[node.settings.get('design')](); });
 
-async function beat() {
+async function beat(isTrap) {
   report(HAS_BUG ? 'new' : 'old');
   await sleep(100);
+  // A malformed declaration traps, like a panic in a language without exceptions.
+  if (HAS_BUG && isTrap) node.send('operator', { type: 'declare', problem: 1 });
   if (HAS_BUG) throw new TypeError('a bug');
 }
 
+const siblings = {
+  sleep: () => sleep(9000),
+  message: () => new Promise((resolve) => { waiters.push(resolve); }),
+  async steps() {
+    for (let step = 0; step < 300; step++) await sleep(30);
+  },
+};
+
+node.on('release', () => {
+  waiters.shift()?.();
+  return { type: 'release_ok' };
+});
 node.on('beat', ({ body }) => {
-  if (body.job) node.uninterrupted(beat);
-  else beat();
+  const protect = (name) => name && node.uninterrupted(() => reported(siblings[name]));
+  protect(body.before);
+  if (body.job) node.uninterrupted(() => beat(body.trap));
+  else beat(body.trap);
+  protect(body.after);
   return { type: 'beat_ok' };
 });
 node.on('transfer', () => {
@@ -55,6 +76,10 @@ node.on('transfer', () => {
   return { type: 'transfer_ok' };
 });
 node.on('hang', () => new Promise((resolve) => { waiters.push(resolve); }));
+node.on('burst', () => {
+  for (let count = 0; count < 1500; count++) node.call('n2', { type: 'hint' }, { timeoutMs: 0 }).catch(() => {});
+  return { type: 'burst_ok' };
+});
 node.on('retry', async () => {
   for (;;) await node.call('n2', { type: 'ping' }, { timeoutMs: 0 }).catch(() => {});
 });

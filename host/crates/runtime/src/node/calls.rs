@@ -111,7 +111,8 @@ pub(super) struct Calls {
     timers: HashMap<u64, u64, FxBuildHasher>,
     alarms: BTreeSet<(u64, Alarm)>,
     pub jobs: Jobs,
-    /// Whether a key-value write succeeds at its deadline, with the same outcome as a sync. Only a copy sets it.
+    /// Whether a key-value write succeeds at its deadline, with the same outcome as a sync. Only a copy sets
+    /// it.
     pub completes_writes: bool,
     last_call_id: u64,
     last_timer_id: u64,

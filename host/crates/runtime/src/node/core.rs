@@ -73,8 +73,10 @@ pub(super) struct Core<E> {
     pub(super) limits_copies: bool,
     /// The size of the last state with which a copy ran. That timeout grows with it.
     pub(super) state_bytes: usize,
-    /// The time of the last call with a timeout of 0, and the number of such calls at that time.
+    /// The time of the last call with a timeout of 0, and the number of events that made one at that time.
     instant_calls: (u64, u32),
+    /// Whether that number includes the current event.
+    has_instant_call: bool,
     /// The guest's memory limit in bytes, which also limits the result of a scan.
     pub(super) memory_limit: usize,
     /// If set, the guest's disk writes wait here.
@@ -125,6 +127,7 @@ impl<E: Environment> Core<E> {
             limits_copies: true,
             state_bytes: 0,
             instant_calls: (0, 0),
+            has_instant_call: false,
             memory_limit: usize::MAX,
             staged: None,
             scratch_disk: None,
@@ -188,7 +191,7 @@ impl<E: Environment> Core<E> {
     pub(super) fn begin_event(&mut self) -> Mark {
         self.event = self.outbox.mark();
         self.answered.clear();
-        (self.event_log_bytes, self.event_assertion_bytes) = (0, 0);
+        (self.event_log_bytes, self.event_assertion_bytes, self.has_instant_call) = (0, 0, false);
         self.event
     }
 

@@ -1,9 +1,9 @@
 //! The guest's protected jobs, and the tasks that wait to begin one (`jobs` in `wit/node.wit`).
 //!
-//! A job takes its ID from those of timers, so that a recording can attribute it to a handler in the same way.
-//! A task waits on a timer that has no deadline until the node admits it.
+//! A job takes its ID from those of timers, so that a recording can attribute it to a handler in the same
+//! way. A task waits on a timer that has no deadline until the node admits it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use glomers_protocol::Names;
 
@@ -43,13 +43,37 @@ impl Jobs {
     }
 
     pub fn open_names(&self) -> impl Iterator<Item = &str> {
-        self.awaited().map(|job| self.open[&job].map_or("a job", |index| &self.names.all()[index as usize]))
+        self.awaited().filter_map(|job| self.name(job))
+    }
+
+    pub fn abandoned_names(&self) -> impl Iterator<Item = &str> {
+        self.abandoned.iter().filter_map(|job| self.name(*job))
+    }
+
+    fn name(&self, job: u64) -> Option<&str> {
+        Some(self.open.get(&job)?.map_or("a job", |index| &self.names.all()[index as usize]))
     }
 
     /// The open jobs that these imports have begun.
     pub fn begun_by(&self, imports: &[Import]) -> Vec<u64> {
-        let id = |import: &Import| if let Wakeup::Timer(id) = import.wakeup()? { Some(id) } else { None };
-        imports.iter().filter_map(id).filter(|id| self.open.contains_key(id)).collect()
+        imports.iter().filter_map(|import| self.open_job(import.wakeup()?)).collect()
+    }
+
+    /// The open job that these imports began last before one of `own`. A wakeup of `others` between the two
+    /// rules the job out, because it may be waiting for that instead.
+    pub fn begun_before(
+        &self,
+        imports: &[Import],
+        own: &HashSet<Wakeup>,
+        others: &HashSet<Wakeup>,
+    ) -> Option<u64> {
+        let earlier = imports.iter().rev().filter_map(Import::wakeup).skip_while(|it| !own.contains(it));
+        earlier.skip(1).take_while(|it| !others.contains(it)).find_map(|it| self.open_job(it))
+    }
+
+    fn open_job(&self, wakeup: Wakeup) -> Option<u64> {
+        let Wakeup::Timer(id) = wakeup else { return None };
+        self.open.contains_key(&id).then_some(id)
     }
 }
 
@@ -83,8 +107,9 @@ impl Calls {
         }
     }
 
-    /// Wakes the task that has waited longest, if only another job can let the open ones continue: the guest has
-    /// no call or timer, and no job has ended for `quiet_ns`. Waking all tasks would recreate the dependency.
+    /// Wakes the task that has waited longest, if only another job can let the open ones continue: the guest
+    /// has no call or timer, and no job has ended for `quiet_ns`. Waking all tasks would recreate the
+    /// dependency.
     pub fn admit_job_if_stuck(&mut self, now_ns: u64, quiet_ns: u64) {
         let is_idle = !self.has_calls() && self.first_timer_ns() >= Some(WAITING_NS);
         let is_stuck = is_idle && self.jobs.oldest().is_some() && now_ns >= self.jobs.progress_ns + quiet_ns;

@@ -84,8 +84,8 @@ impl Calls {
             .min()
     }
 
-    /// Returns the opening time and the hash of each call that a swap must wait for, unless one is a write or a
-    /// sync.
+    /// Returns the opening time and the hash of each call that a swap must wait for, unless one is a write or
+    /// a sync.
     pub fn awaited_without_writes(&self, now_ns: u64) -> Option<Vec<(u64, u64)>> {
         let sent = self.calls.values().filter(|open| open.opened_ns() != UNSENT_NS);
         let awaited = sent.filter(|open| self.is_write(open) || !self.is_lost(open, now_ns));

@@ -32,7 +32,8 @@ const MAX_EVENT_ASSERTIONS: usize = 1 << 20;
 /// The longest part of a declared problem that is kept.
 const MAX_PROBLEM_CHARS: usize = 1000;
 
-/// After this many calls with a timeout of 0 at one instant, 0 counts as 1 ms. A loop of them would stop time.
+/// After this many events at one instant have made a call with a timeout of 0, it counts as 1 ms. A loop of
+/// such calls would stop time.
 const MAX_INSTANT_CALLS: u32 = 1000;
 
 impl<E: Environment> Host for Core<E> {
@@ -334,9 +335,10 @@ impl<E: Environment> Core<E> {
     fn shortest_timeout_ms(&mut self, dest: &str) -> u32 {
         let (at_ns, count) = self.instant_calls;
         // A copy has its own limit on events, and must not change the node.
-        if count == MAX_INSTANT_CALLS || self.world.is_some() {
+        if count == MAX_INSTANT_CALLS || self.world.is_some() || self.has_instant_call {
             return u32::from(count == MAX_INSTANT_CALLS);
         }
+        self.has_instant_call = true;
         self.instant_calls = (self.now_ns, if at_ns == self.now_ns { count + 1 } else { 1 });
         if self.instant_calls.1 == MAX_INSTANT_CALLS {
             let text = format!(

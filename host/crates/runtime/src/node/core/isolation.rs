@@ -11,7 +11,8 @@ const EVENT_NS: u64 = 400_000_000;
 const EVENT_NS_PER_BYTE: u64 = 1000;
 
 impl<E> Core<E> {
-    /// The event timeout of a copy that runs ahead. It is short, because a loop may spin when its call times out.
+    /// The event timeout of a copy that runs ahead. It is short, because a loop may spin when its call times
+    /// out.
     pub(in crate::node) fn copy_timeout(&self) -> Duration {
         let timeout = Duration::from_nanos(EVENT_NS + EVENT_NS_PER_BYTE * self.state_bytes as u64);
         if self.limits_copies { timeout } else { Duration::MAX }

@@ -2,10 +2,10 @@
 //! its name, requests, calls and timers. `host/docs/swapping.md` describes what a user sees.
 //!
 //! Only the saved state passes from one instance to the next, and every task of the old instance ends. The
-//! guarantee is that **a swap never ends a protected job, or a handler within 5 s of its request**. Any other task
-//! ends where it sleeps, waits for work, polls, or waits for a peer that does not answer. The node therefore
-//! waits until no handler, job or call is open, except for polls and overdue calls. As a safety net, it then
-//! looks for work that the state lacks, and verifies that the new instance has kept the state.
+//! guarantee is that **a swap never ends a protected job, or a handler within 5 s of its request**. Any other
+//! task ends where it sleeps, waits for work, polls, or waits for a peer that does not answer. The node
+//! therefore waits until no handler, job or call is open, except for polls and overdue calls. As a safety
+//! net, it then looks for work that the state lacks, and verifies that the new instance has kept the state.
 //!
 //! A rollback is the same operation towards the previous version. Before it, the node rebuilds the instance
 //! that crashed by replaying its events, so that the state is current.
@@ -43,7 +43,8 @@
 //! - A **turn** is a hold of one window, timed so that neighbours do not hold together.
 //! - To **withhold** a poll is to keep its call in the node, so that a swap can drop it unsent. Timers are
 //!   deferred meanwhile. This stops loops that would otherwise have a call open at all times.
-//! - A **job** is work inside `uninterrupted`. The **barrier** makes new jobs wait until they are **admitted**.
+//! - A **job** is work inside `uninterrupted`. The **barrier** makes new jobs wait until they are
+//!   **admitted**.
 //!
 //! Finding lost work:
 //!

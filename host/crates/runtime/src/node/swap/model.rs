@@ -52,14 +52,17 @@ pub(super) struct Rules {
     pub rollback_ends_long_polls: bool,
     /// Whether the log warns of each call that the node gives up, and names its task.
     pub warns_of_repeats: bool,
-    /// Whether a guest that exports `timers` defers its own timers. If not, the node stops a Go guest's clock.
+    /// Whether a guest that exports `timers` defers its own timers. If not, the node stops a Go guest's
+    /// clock.
     pub asks_to_defer: bool,
-    /// Whether the memory that `save` allocates is exempt from the limit afterwards. If not, verifying a large
-    /// state can leave the new instance unable to grow.
+    /// Whether the memory that `save` allocates is exempt from the limit afterwards. If not, verifying a
+    /// large state can leave the new instance unable to grow.
     pub exempts_saves: bool,
-    /// Whether the barrier gives way to jobs that depend on each other, and a copy's events get a short timeout.
+    /// Whether the barrier gives way to jobs that depend on each other, and a copy's events get a short
+    /// timeout.
     pub bounds_waiting: bool,
-    /// Whether a cure waits for the jobs that have not crashed, and a swap warns of each handler that it ends.
+    /// Whether a cure waits for the jobs that have not crashed, and a swap warns of each handler that it
+    /// ends.
     pub spares_healthy_work: bool,
 }
 

@@ -105,16 +105,11 @@ pub(super) fn rollback<E: Environment>(
     cause: Option<TrapCause>,
     warning: Option<String>,
 ) {
-    log_crash(
-        node,
-        "the new plugin crashed, so the node rolled back and the old plugin keeps running",
-        &trap,
-    );
-    if let Some(warning) = warning {
-        node.log(Level::Warn, &format!("in the rollback, {warning}"));
-    }
+    let summary = "the new plugin crashed, so the node rolled back and the old plugin keeps running";
+    log_crash(node, summary, &trap);
+    let warning = warning.map(|text| (Level::Warn, text));
     let pause = describe_pause(node.runner.pause_ns()).map(|text| (Level::Info, text));
-    for (level, caveat) in node.swapper.take_caveats().into_iter().chain(pause) {
+    for (level, caveat) in warning.into_iter().chain(node.swapper.take_caveats()).chain(pause) {
         node.log(level, &format!("in the rollback, {caveat}"));
     }
     node.swapper.reports.push(SwapEvent::RolledBack { trap, cause });

@@ -97,6 +97,7 @@ impl<E: Environment> Runner<E> {
     }
 
     pub(super) fn begin_pause(&mut self) {
+        self.trials.refused_rollback = None;
         self.paused_ns = Some(self.core().environment.now_ns());
     }
 

@@ -3,10 +3,9 @@
 use glomers_protocol::quote;
 use rustc_hash::FxHashMap;
 
-use super::comparison::Loss;
 use super::start_checks::lost;
 use super::trial::{Purpose, Trial};
-use super::verification::{Difference, difference, list};
+use super::verification::{Difference, difference, enclosing, list};
 use crate::guest::{Host, Plugin, Saved};
 use crate::node::environment::Environment;
 use crate::node::swap::runner::Runner;
@@ -56,11 +55,10 @@ impl<E: Environment> Runner<E> {
         let stored = stored.iter().filter(|it| it.is_erasure);
         let stored: FxHashMap<_, _> = stored.map(|it| (&*it.path, it.is_dropped || it.was_list)).collect();
         // A single value may differ because it counts the starts, so that needs the second sign.
-        let is_stale = |Loss { path, .. }: &Loss| {
-            let enclosing = path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([&**path]);
-            enclosing.filter_map(|it| stored.get(it)).any(|is_member| *is_member || has_unread)
+        let is_stale = |path: &str| {
+            enclosing(path).filter_map(|it| stored.get(it)).any(|is_member| *is_member || has_unread)
         };
-        losses.retain(|loss| loss.is_erasure && !loss.was_blank || is_stale(loss));
+        losses.retain(|loss| loss.is_erasure && !loss.was_blank || is_stale(&loss.path));
         (!losses.is_empty()).then(|| list(&losses))
     }
 }

@@ -168,10 +168,8 @@ impl<E: Environment> Runner<E> {
                 // A version that resumes gets the disk as it left it.
                 let disk = (criteria.direction != Direction::Resume)
                     .then(|| self.check_restart(plugin, criteria.change));
-                match (
-                    disk.unwrap_or(Ok(None)),
-                    self.check_start(plugin, saved, resaved.as_ref(), &startup, criteria),
-                ) {
+                let state = self.check_start(plugin, saved, resaved.as_ref(), &startup, criteria);
+                match (disk.unwrap_or(Ok(None)), state) {
                     (Ok(disk), Ok(state)) => Ok((join(state, disk), resaved)),
                     // Name both losses, so that one forced swap can accept them.
                     (Err(disk @ Refusal { harm: Some(_), .. }), Err(Refusal { reason, harm, .. })) => {

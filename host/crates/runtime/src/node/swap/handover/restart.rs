@@ -1,5 +1,5 @@
-//! Checks that an incoming version can restart from the node's disk, and recovers as much as the running one. A
-//! swap alone does not show that, because the version gets its state from its predecessor.
+//! Checks that an incoming version can restart from the node's disk, and recovers as much as the running one.
+//! A swap alone does not show that, because the version gets its state from its predecessor.
 
 use super::disk_loss::DiskLoss;
 use super::trial::{FailedStart, Purpose, Trial};
@@ -39,8 +39,9 @@ pub(in crate::node::swap) struct Trials {
     excused: Option<blake3::Hash>,
     /// The last version that could not read its own writes. Its failure excuses no other.
     unstartable: Option<blake3::Hash>,
-    /// Why the disk has prevented a rollback. A second trial could differ, and then discard the state.
-    refused_rollback: Option<String>,
+    /// Why the disk has prevented a rollback in this pause. A second trial could differ, and discard the
+    /// state.
+    pub refused_rollback: Option<String>,
 }
 
 /// A kind of change of version. It decides what happens if a restart would be likely to lose data.
@@ -58,8 +59,9 @@ pub(in crate::node::swap) enum Change {
 type Verdict = Result<Option<String>, Refusal>;
 
 impl<E: Environment> Runner<E> {
-    /// Refuses `plugin` if it could not restart from the node's disk, and refuses or returns a warning if it would
-    /// recover less. Call this after the successor's start hook, which may convert the data on the disk.
+    /// Refuses `plugin` if it could not restart from the node's disk, and refuses or returns a warning if it
+    /// would recover less. Call this after the successor's start hook, which may convert the data on the
+    /// disk.
     pub(in crate::node::swap) fn check_restart(&mut self, plugin: &Plugin, change: Change) -> Verdict {
         let earlier = self.trials.refused_rollback.take().filter(|_| change == Change::Rollback);
         let checked = match earlier {

@@ -1,5 +1,5 @@
-//! Asks a guest which values of its state a swap cannot keep. It names them in an error of `handover.snapshot`,
-//! or in the `warning` entries of `variables.report`.
+//! Asks a guest which values of its state a swap cannot keep. It names them in an error of
+//! `handover.snapshot`, or in the `warning` entries of `variables.report`.
 
 use glomers_protocol::excerpt;
 use serde::Deserialize;

@@ -9,17 +9,19 @@ use crate::node::swap::instances::copies::Instance;
 use crate::node::swap::runner::Runner;
 use crate::node::{Environment, Event, Recorder, with_context};
 
-/// A copy with a periodic timer never becomes idle, so a trial has limits. It always delivers this many events.
+/// A copy with a periodic timer never becomes idle, so a trial has limits. It always delivers this many
+/// events.
 const MIN_EVENTS: usize = 64;
 
-/// After [`MIN_EVENTS`], a trial ends when it has paused the node for this long, or has reached [`HORIZON_NS`].
+/// After [`MIN_EVENTS`], a trial ends when it has paused the node for this long, or has reached
+/// [`HORIZON_NS`].
 const MAX_PAUSE_NS: u64 = 100_000_000;
 
 /// The virtual time after which a copy counts as started.
 const HORIZON_NS: u64 = 30_000_000_000;
 
-/// A copy has loaded its data when it has read nothing for this many events, or for this virtual time. Its state
-/// is taken then, so that it does not depend on how far the trial gets.
+/// A copy has loaded its data when it has read nothing for this many events, or for this virtual time. Its
+/// state is taken then, so that it does not depend on how far the trial gets.
 const QUIET_EVENTS: usize = MIN_EVENTS / 2;
 const QUIET_NS: u64 = 1_000_000_000;
 
@@ -35,7 +37,7 @@ pub enum Purpose {
 #[derive(Default)]
 pub struct Trial {
     pub failure: Option<FailedStart>,
-    /// Except for [`Purpose::Start`], the number of events that have read each key, and the state afterwards.
+    /// If the purpose needs them, the number of events that have read each key, and the state afterwards.
     pub keys: BTreeMap<Vec<u8>, usize>,
     pub state: Option<Saved>,
     /// Whether the copy has read keys since it saved that state.
@@ -72,7 +74,8 @@ impl<E: Environment> Runner<E> {
     fn run_trial(&self, copy: &mut Instance<E>, purpose: Purpose, end: usize) -> Option<Trial> {
         let (host, ids) = (copy.host(), serde_json::from_str(&self.node_ids).ok()?);
         let (tape, id) = (host.tape.as_mut()?, host.core.id.clone());
-        let mut trial = Trial { is_loading: purpose != Purpose::Start, ..Trial::default() };
+        let is_loading = matches!(purpose, Purpose::Recover | Purpose::RepeatEmpty(0));
+        let mut trial = Trial { is_loading, ..Trial::default() };
         let extra = if let Purpose::Repeat(it) | Purpose::RepeatEmpty(it) = purpose { it } else { 0 };
         tape.hides_disk = matches!(purpose, Purpose::RepeatEmpty(_));
         tape.keys_read = trial.is_loading.then(BTreeSet::new);
@@ -80,10 +83,8 @@ impl<E: Environment> Runner<E> {
         host.core.take_outstanding();
         let started = with_context(&id, &ids, &self.settings, |context| copy.init(context));
         if let Err(reason) = started.unwrap_or_else(|trap| Err(trap.reason)) {
-            return Some(Trial {
-                failure: Some(FailedStart { reason, is_certain: true, events: 0 }),
-                ..trial
-            });
+            trial.failure = Some(FailedStart { reason, is_certain: true, events: 0 });
+            return Some(trial);
         }
         let core = &mut copy.host().core;
         let (horizon_ns, deadline_ns) = (core.now_ns + HORIZON_NS, core.environment.now_ns() + MAX_PAUSE_NS);

@@ -1,8 +1,8 @@
 //! Names the top-level variables that a swap resets, and the shared values that it splits (`variables` in
 //! `wit/node.wit`).
 //!
-//! The host compares values and reads no source. A constant, a lock that is free, and a variable that `load` or
-//! the start hook rebuilds therefore cause no warning.
+//! The host compares values and reads no source. A constant, a lock that is free, and a variable that `load`
+//! or the start hook rebuilds therefore cause no warning.
 
 use glomers_protocol::excerpt;
 use serde::Deserialize;
@@ -44,8 +44,8 @@ pub(super) fn report<E: Environment>(
 }
 
 impl<E: Environment> Runner<E> {
-    /// Compares the running guest's variables with a successor's report. Call it only when the swap is certain,
-    /// because the guest's answer is not recorded, and may trap.
+    /// Compares the running guest's variables with a successor's report. Call it only when the swap is
+    /// certain, because the guest's answer is not recorded, and may trap.
     pub(super) fn reset_variables(&mut self, successor: &str) -> Option<String> {
         let toolchain = self.plugin.toolchain;
         if successor == "[]" && toolchain != Toolchain::Go {
@@ -57,7 +57,8 @@ impl<E: Environment> Runner<E> {
     }
 }
 
-/// Names the variables that a swap to `plugin` would reset, for a check or a refusal. The guest keeps running.
+/// Names the variables that a swap to `plugin` would reset, for a check or a refusal. The guest keeps
+/// running.
 pub fn foresee<E: Environment>(
     node: &mut Node<E>,
     plugin: &Plugin,

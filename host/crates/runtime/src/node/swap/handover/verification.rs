@@ -133,14 +133,12 @@ impl<E: Environment> Runner<E> {
         let may_drop_defaults = criteria.fallbacks.iter().any(|plugin| plugin.digest == incoming.digest)
             || matches!(&found, Difference::Losses(found) if found.iter().all(is_dispensable));
         let is_restorable = |again: Saved| judge(&difference(&again), &again).is_ok();
-        match judge(&found, resaved) {
-            Err(_)
-                if may_drop_defaults && reload(self, &outgoing, Some(resaved)).is_some_and(is_restorable) =>
-            {
-                Ok(())
-            }
-            verdict => verdict,
+        let verdict = judge(&found, resaved);
+        let may_retry = verdict.is_err() && may_drop_defaults;
+        if may_retry && reload(self, &outgoing, Some(resaved)).is_some_and(is_restorable) {
+            return Ok(());
         }
+        verdict
     }
 }
 
@@ -182,10 +180,8 @@ impl Control {
             self.initial.as_ref().and_then(|initial| losses(&after.bytes, &initial.bytes, true));
         let changed: Option<FxHashSet<&str>> =
             from_initial.as_ref().map(|it| it.iter().map(|loss| &*loss.path).collect());
-        let is_initial = |path: &str| {
-            let mut enclosing = path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([path]);
-            changed.as_ref().is_some_and(|changed| !enclosing.any(|it| changed.contains(it)))
-        };
+        let is_initial =
+            |path: &str| changed.as_ref().is_some_and(|all| !enclosing(path).any(|it| all.contains(it)));
         // A loop that sends during the start may also raise a counter from zero, and clear the flag or the
         // deadline that triggered it. Neither is a loss.
         let is_first_tick =
@@ -200,6 +196,11 @@ impl Control {
             list(&erased)
         ))
     }
+}
+
+/// The paths that contain `path`, including itself.
+pub fn enclosing(path: &str) -> impl Iterator<Item = &str> {
+    path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([path])
 }
 
 pub fn change_message(saved: &Saved, resaved: &Saved) -> String {

@@ -113,10 +113,8 @@ impl<E: Environment> Runner<E> {
     pub fn restored_state(&mut self, plugin: &Plugin, saved: &Saved, with_init: bool) -> Option<Saved> {
         let world = self.core().present();
         self.with_instance(plugin, world, |runner, instance| {
-            runner
-                .restore(instance, saved, &mut Startup::new(with_init))
-                .ok()
-                .and_then(|()| snapshot(instance))
+            runner.restore(instance, saved, &mut Startup::new(with_init)).ok()?;
+            snapshot(instance)
         })
     }
 

@@ -14,7 +14,8 @@ use crate::node::{Environment, Recorder};
 /// The time in the guest after which a standby is worth its memory and its `load`.
 const FIRST_STEP_NS: u64 = 100_000_000;
 
-/// That `load` stops the node, so the standby also waits until a replay would take this many times the swap's pause.
+/// That `load` stops the node, so the standby also waits until a replay would take this many times the swap's
+/// pause.
 const PAUSE_FACTOR: u64 = 5;
 
 /// The time in the guest between two steps. A request can wait this long for the replay of earlier requests.

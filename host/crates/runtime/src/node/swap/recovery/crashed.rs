@@ -3,7 +3,7 @@
 //! In the rebuilt instance, the task still waits for that event. The node never delivers it, nor a timeout in
 //! its place, because retry code would then repeat a call that has taken effect.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use glomers_protocol::{ErrorCode, is_client};
 
@@ -92,7 +92,7 @@ pub(in crate::node::swap) struct CrashedTask {
     /// Whether a client's message started the task.
     pub is_of_client: bool,
     pub risk: Risk,
-    /// The protected job that is known to be the task's own.
+    /// The protected job that the task crashed in, as far as the node can tell.
     pub job: Option<u64>,
     has_changed: bool,
 }
@@ -173,6 +173,17 @@ impl<'a> Causes<'a> {
         std::iter::successors(parent(event), |index| parent(&self.events[*index])).collect()
     }
 
+    /// These wakeups, and those that led to them.
+    fn with_causes(&self, mut pending: Vec<Wakeup>) -> HashSet<Wakeup> {
+        let mut all = HashSet::new();
+        while let Some(wakeup) = pending.pop() {
+            if all.insert(wakeup) {
+                pending.extend(self.origin(wakeup).and_then(|origin| self.events[origin].wakeup()));
+            }
+        }
+        all
+    }
+
     fn with_descendants(&self, mut events: BTreeSet<usize>) -> BTreeSet<usize> {
         for index in events.first().copied().unwrap_or(usize::MAX)..self.events.len() {
             if self.of(&self.events[index]).is_some_and(|(parent, _)| events.contains(&parent)) {
@@ -212,6 +223,7 @@ impl<E: Environment> Runner<E> {
             None => (Role::Background, ancestors.iter().copied().take(outcomes.len()).collect()),
         };
         let related = causes.with_descendants(own.clone());
+        let others = causes.with_causes(core.calls.wakeups());
         let timers = cancel_timers(&mut core.calls, &causes, &related);
         let is_related = |origin| related.contains(&origin) || ancestors.first() == Some(&origin);
         let mut calls: Vec<_> = core.calls.open_calls().into_iter().map(|(call, _)| call).collect();
@@ -226,13 +238,14 @@ impl<E: Environment> Runner<E> {
             .flat_map(|index| &imports[recording.imports[*index].clone()])
             .chain(causes.of_start.iter().filter(|_| is_first_job));
         let has_output = self.rules.counts_all_effects && own_imports.any(|it| it.kind == Kind::Output);
-        // The task's job is the last one that began in its chain of events.
+        // The task's job began in the last event of its chain that began any.
         let start = causes.import(root.unwrap_or(&event)).map(|_| causes.of_start);
         let steps = ancestors.iter().map(|index| &imports[recording.imports[*index].clone()]).chain(start);
-        let jobs = steps.map(|imports| core.calls.jobs.begun_by(imports)).find(|jobs| !jobs.is_empty());
-        // One event can run several tasks. Another task's job ends in a copy, unless it retries a failing call.
-        let jobs =
-            jobs.filter(|_| self.rules.spares_healthy_work && !core.calls.has_unreachable(core.now_ns));
+        let (jobs, wakeups) = (&core.calls.jobs, chain().filter_map(Event::wakeup).collect());
+        let mut jobs = steps.map(|it| (jobs.begun_by(it), jobs.begun_before(it, &wakeups, &others)));
+        // During an outage, a healthy job may retry for as long as a copy runs.
+        let is_testable = self.rules.spares_healthy_work && !core.calls.has_unreachable(core.now_ns);
+        let jobs = jobs.find(|(begun, _)| is_testable && !begun.is_empty());
         core.gate.crashed_calls.extend(&effects);
         core.gate.drops_writes |= has_written && request.is_none();
 
@@ -254,8 +267,7 @@ impl<E: Environment> Runner<E> {
         if let Some(request) = request {
             self.core().abandon_request(request);
         }
-        let [blocked, endless] = jobs.map(|jobs| self.lasting_jobs(&jobs)).unwrap_or_default();
-        let (job, outcomes) = (endless.or(blocked).filter(|it| it.len() == 1).map(|it| it[0]), Vec::new());
+        let (job, outcomes) = (jobs.and_then(|(all, likely)| self.crashed_job(&event, &all, likely)), vec![]);
         Some(CrashedTask { event, timers, calls, outcomes, request, is_of_client, risk, job, has_changed })
     }
 

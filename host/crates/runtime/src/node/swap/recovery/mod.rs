@@ -117,7 +117,9 @@ pub(super) fn contain<E: Environment>(
         return rollback::without_replay(node, now_ns, reason);
     }
     let event = omitted.unwrap_or(event);
-    let task = stop_task(node, &event)?;
+    // A new message wakes no task.
+    let work = event.wakeup().map(|_| saving::list_work(node)).transpose()?;
+    let task = work.and_then(|work| node.runner.stop_task(event.clone(), &work));
     // A crashed task may leave work unfinished, unless it is a request handler that is safe to drop.
     // Any open job may be its own.
     let has_jobs = node.core().calls.jobs.oldest().is_some();
@@ -145,19 +147,6 @@ pub(super) fn contain<E: Environment>(
         node.swapper.give_up_at(now_ns + WAIT_AFTER_CRASH_NS);
     }
     attempt::advance(node, now_ns)
-}
-
-/// Stops the task that waits for `event`. Returns `None` for an event that wakes no task, such as a new
-/// message.
-fn stop_task<E: Environment>(
-    node: &mut Node<E>,
-    event: &Event<'static>,
-) -> Result<Option<CrashedTask>, Trap> {
-    if event.wakeup().is_none() {
-        return Ok(None);
-    }
-    let work = saving::list_work(node)?;
-    Ok(node.runner.stop_task(event.clone(), &work))
 }
 
 /// Stores the crashed task, or the event if no task waited for it, so that another version can handle it.

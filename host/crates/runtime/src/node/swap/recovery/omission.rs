@@ -34,14 +34,12 @@ struct Handlers<'a> {
 impl<'a> Handlers<'a> {
     fn new(recording: &'a Recording, tape: &'a Tape, first: usize) -> Self {
         let (mut of_events, mut of_wakeups) = (Vec::new(), HashMap::new());
-        for (index, (event, imports)) in
-            (first..).zip(recording.events[first..].iter().zip(&recording.imports[first..]))
-        {
+        for (index, event) in recording.events.iter().enumerate().skip(first) {
             let handler = match event {
                 Event::Message { .. } => Some(index),
                 _ => event.wakeup().and_then(|wakeup| of_wakeups.get(&wakeup).copied()),
             };
-            let wakeups = tape.imports[imports.clone()].iter().filter_map(|import| import.wakeup());
+            let wakeups = tape.imports[recording.imports[index].clone()].iter().filter_map(|it| it.wakeup());
             of_wakeups.extend(wakeups.filter_map(|wakeup| Some((wakeup, handler?))));
             of_events.push(handler);
         }
@@ -78,11 +76,7 @@ impl<'a> Handlers<'a> {
     fn omission(&self, handlers: &BTreeSet<usize>) -> Omission {
         let wakeups = self.of_wakeups.iter().filter(|(_, handler)| handlers.contains(handler));
         Omission {
-            is_kept: self
-                .of_events
-                .iter()
-                .map(|handler| handler.is_none_or(|it| !handlers.contains(&it)))
-                .collect(),
+            is_kept: self.of_events.iter().map(|it| it.is_none_or(|it| !handlers.contains(&it))).collect(),
             wakeups: wakeups.map(|(wakeup, _)| *wakeup).collect(),
             messages: handlers.iter().map(|handler| self.recording.events[*handler].clone()).collect(),
         }

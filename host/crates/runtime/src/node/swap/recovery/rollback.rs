@@ -39,29 +39,12 @@ pub(in crate::node::swap) struct Restored {
     warning: Option<String>,
 }
 
-/// Why the node gives up a rollback, whatever work the guest has.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Hazard {
-    NoFallback,
-    LostWork,
-    HalfUpdate,
-}
-
-impl Hazard {
-    fn reason(self) -> String {
-        match self {
-            Hazard::NoFallback => "its recording is full".to_owned(),
-            Hazard::LostWork => UNFINISHED.to_owned(),
-            Hazard::HalfUpdate => format!("it {}", Obstacle::HalfUpdate),
-        }
-    }
-}
-
-fn choose_version<V>(risk: Risk, previous: Option<V>) -> Result<V, Hazard> {
+/// The version to roll back to, or why the node gives up whatever work the guest has.
+fn choose_version<V>(risk: Risk, previous: Option<V>) -> Result<V, String> {
     match risk {
-        Risk::None => previous.ok_or(Hazard::NoFallback),
-        Risk::LostWork => Err(Hazard::LostWork),
-        Risk::HalfUpdate => Err(Hazard::HalfUpdate),
+        Risk::None => previous.ok_or_else(|| "its recording is full".to_owned()),
+        Risk::LostWork => Err(UNFINISHED.to_owned()),
+        Risk::HalfUpdate => Err(format!("it {}", Obstacle::HalfUpdate)),
     }
 }
 
@@ -88,7 +71,7 @@ pub fn attempt<E: Environment>(node: &mut Node<E>, now_ns: u64, occasion: Occasi
     let risk = Risk::of(node.swapper.crashed_tasks());
     let previous = match choose_version(risk, node.swapper.previous_version()) {
         Ok(previous) => previous,
-        Err(cause) => return give_up(node, now_ns, &cause.reason(), Retry::Never),
+        Err(reason) => return give_up(node, now_ns, &reason, Retry::Never),
     };
     let obstacle = match readiness::assess(node, &previous, occasion)? {
         Assessment::Clear(transfer) => return complete(node, now_ns, transfer),
@@ -105,7 +88,7 @@ pub fn attempt<E: Environment>(node: &mut Node<E>, now_ns: u64, occasion: Occasi
 /// Installs the previous version when no work is left to wait for, or degrades the node.
 fn complete<E: Environment>(node: &mut Node<E>, now_ns: u64, transfer: Transfer) -> Result<Attempt, Trap> {
     if !node.swapper.crashed_tasks().is_empty() && recovery::has_half_update(node)? {
-        return give_up(node, now_ns, &Hazard::HalfUpdate.reason(), Retry::Never);
+        return give_up(node, now_ns, &format!("it {}", Obstacle::HalfUpdate), Retry::Never);
     }
     let state = state_for_previous(node, transfer);
     match install_previous(node, state) {
@@ -238,9 +221,9 @@ mod tests {
     fn a_rollback_needs_a_fallback_and_tasks_that_are_safe_to_drop() {
         for (risk, previous, expected) in [
             (Risk::None, Some('A'), Ok('A')),
-            (Risk::None, None, Err(Hazard::NoFallback)),
-            (Risk::LostWork, Some('A'), Err(Hazard::LostWork)),
-            (Risk::HalfUpdate, None, Err(Hazard::HalfUpdate)),
+            (Risk::None, None, Err("its recording is full".to_owned())),
+            (Risk::LostWork, Some('A'), Err(UNFINISHED.to_owned())),
+            (Risk::HalfUpdate, None, Err(format!("it {}", Obstacle::HalfUpdate))),
         ] {
             assert_eq!(choose_version(risk, previous), expected, "{risk:?}");
         }

@@ -11,7 +11,7 @@ use super::outcome::Otherwise;
 use super::recovery::crashed::Risk;
 use super::state::Request;
 use super::wait::drain::Occasion;
-use super::wait::obstacle::Obstacle;
+use super::wait::obstacle::{Obstacle, summarize};
 use super::wait::readiness::Assessment;
 use super::wait::{hold, readiness};
 use super::{dispatch, recovery, reports};
@@ -111,7 +111,9 @@ fn complete<E: Environment>(
     abandoned: Option<Abandoned>,
 ) -> Result<Attempt, Trap> {
     let Abandoned { mut cause, requests } = abandoned.unwrap_or_default();
-    if cause.is_none() && !node.swapper.crashed_tasks().is_empty() {
+    if let Some(jobs) = summarize(node.core().calls.jobs.abandoned_names()) {
+        cause = join(cause, Some(format!("has a task that crashed, probably inside {jobs}")));
+    } else if cause.is_none() && !node.swapper.crashed_tasks().is_empty() {
         cause = Some("has a task that crashed".to_owned());
     }
     let work = if cause.is_some() { saving::list_work(node)? } else { Vec::new() };

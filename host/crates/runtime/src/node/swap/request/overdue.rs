@@ -56,25 +56,16 @@ fn outlook(obstacle: &Obstacle, options: SwapOptions, crashed_tasks: usize) -> O
     }
 }
 
-/// Whether a degraded node prefers to install a corrected version, or to preserve its unfinished work.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Priority {
-    Cure,
-    Work,
-}
-
-fn priority(obstacle: &Obstacle, contact: Contact, crashed_tasks: usize) -> Priority {
+/// Whether a degraded node would rather install a corrected version than preserve its unfinished work.
+fn prefers_cure(obstacle: &Obstacle, contact: Contact, crashed_tasks: usize) -> bool {
     match obstacle {
-        Obstacle::HalfUpdate | Obstacle::Busy => Priority::Work,
+        Obstacle::HalfUpdate | Obstacle::Busy => false,
         // Calls, jobs and unsent messages finish by themselves, unless they depend on a crashed task or a
         // silenced peer.
         Obstacle::Calls(_) | Obstacle::Jobs(_) | Obstacle::Lost(LostWork::Message { .. }, _) => {
-            match (contact, crashed_tasks) {
-                (Contact::Talking, 0) => Priority::Work,
-                _ => Priority::Cure,
-            }
+            crashed_tasks > 0 || !matches!(contact, Contact::Talking)
         }
-        Obstacle::Handlers(_) | Obstacle::Lost(..) => Priority::Cure,
+        Obstacle::Handlers(_) | Obstacle::Lost(..) => true,
     }
 }
 
@@ -169,9 +160,7 @@ fn cure_overrules<E: Environment>(
 ) -> Result<bool, Trap> {
     let Some(degradation) = node.swapper.degradation() else { return Ok(false) };
     let tasks = node.swapper.crashed_tasks();
-    if node.runner.runs(&request.plugin)
-        || priority(obstacle, degradation.contact, tasks.len()) == Priority::Work
-    {
+    if node.runner.runs(&request.plugin) || !prefers_cure(obstacle, degradation.contact, tasks.len()) {
         return Ok(false);
     }
     // If there are crashed tasks, the attempt has already checked for a half-finished update.
@@ -246,16 +235,16 @@ mod tests {
     #[test]
     fn a_cure_abandons_work_that_may_never_end_but_not_half_an_update() {
         for (obstacle, contact, crashed_tasks, expected) in [
-            (CALLS, Contact::Talking, 0, Priority::Work),
-            (MESSAGE, Contact::Talking, 0, Priority::Work),
-            (CALLS, Contact::Talking, 1, Priority::Cure),
-            (MESSAGE, Contact::Silent, 0, Priority::Cure),
-            (HANDLERS, Contact::Talking, 0, Priority::Cure),
-            (TASKS, Contact::Talking, 0, Priority::Cure),
-            (Obstacle::Busy, Contact::Silent, 1, Priority::Work),
-            (Obstacle::HalfUpdate, Contact::Silent, 1, Priority::Work),
+            (CALLS, Contact::Talking, 0, false),
+            (MESSAGE, Contact::Talking, 0, false),
+            (CALLS, Contact::Talking, 1, true),
+            (MESSAGE, Contact::Silent, 0, true),
+            (HANDLERS, Contact::Talking, 0, true),
+            (TASKS, Contact::Talking, 0, true),
+            (Obstacle::Busy, Contact::Silent, 1, false),
+            (Obstacle::HalfUpdate, Contact::Silent, 1, false),
         ] {
-            assert_eq!(priority(&obstacle, contact, crashed_tasks), expected, "{obstacle}, {contact:?}");
+            assert_eq!(prefers_cure(&obstacle, contact, crashed_tasks), expected, "{obstacle}, {contact:?}");
         }
     }
 }

@@ -117,8 +117,8 @@ impl Swapper {
         self.progress().drain.note_held_peer();
     }
 
-    /// Decides whether jobs may begin. When the earlier jobs have ended, the next hold is due at once, because
-    /// the waiting ones cannot begin meanwhile.
+    /// Decides whether jobs may begin. When the earlier jobs have ended, the next hold is due at once,
+    /// because the waiting ones cannot begin meanwhile.
     pub(in crate::node::swap) fn decide_admission(&mut self, now_ns: u64, facts: Facts) -> Decision {
         let Wait { admission, drain, .. } = self.progress();
         let was_draining = admission.is_draining();

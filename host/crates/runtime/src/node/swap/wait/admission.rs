@@ -1,8 +1,8 @@
 //! Decides when protected jobs may begin while a swap waits.
 //!
 //! A barrier stops new jobs, like a lock that prefers its writer. A swap can stay pending for ever, so the
-//! barrier gives way in three cases: a job takes too long, a job or other work that the swap awaits needs a new
-//! job, or the swap was refused for another reason.
+//! barrier gives way in three cases: a job takes too long, a job or other work that the swap awaits needs a
+//! new job, or the swap was refused for another reason.
 
 #[cfg(test)]
 mod tests;
@@ -20,7 +20,8 @@ use crate::node::{Environment, Node};
 /// waiting for.
 const HANDLER_WAIT_NS: u64 = 500_000_000;
 
-/// Jobs that end this soon after the barrier has given way were waiting for it, or need only a little more time.
+/// Jobs that end this soon after the barrier has given way were waiting for it, or need only a little more
+/// time.
 const QUICK_END_NS: u64 = 1_000_000_000;
 
 pub(in crate::node::swap) struct Admission {
@@ -95,8 +96,8 @@ impl Admission {
         Admission { stage: Stage::Open { until_ns: 0 }, patience_ns: MAX_WAIT_NS, has_doubled: false }
     }
 
-    /// Gives the open jobs a new period in which to end, from the next hold on. The patience does not grow here,
-    /// because an endless job would then block the others for longer with each request.
+    /// Gives the open jobs a new period in which to end, from the next hold on. The patience does not grow
+    /// here, because an endless job would then block the others for longer with each request.
     pub fn restart(&mut self) {
         self.stage = Stage::Open { until_ns: 0 };
     }
@@ -156,7 +157,8 @@ impl Admission {
     }
 }
 
-/// Sets or removes the barrier, after an attempt has met `obstacle`. `found` is the prospect of the last finding.
+/// Sets or removes the barrier, after an attempt has met `obstacle`. `found` is the prospect of the last
+/// finding.
 pub(super) fn update<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,

@@ -60,9 +60,9 @@ fn prospect(obstacle: &Obstacle, occasion: Occasion, peers: Peers, found: Option
     }
 }
 
-/// Whether to queue requests while jobs are open. That is needed only if requests begin the jobs, or could crash
-/// the guest again. Otherwise a hold ends with its window, because it would only delay clients, and the jobs
-/// of peers.
+/// Whether to queue requests while jobs are open. That is needed only if requests begin the jobs, or could
+/// crash the guest again. Otherwise a hold ends with its window, because it would only delay clients, and the
+/// jobs of peers.
 fn job_prospect(drain: &Drain, occasion: Occasion, needs_hold: bool) -> Prospect {
     if needs_hold || drain.is_holding() && occasion == Occasion::Event {
         Prospect::MayEnd
@@ -131,8 +131,8 @@ fn begin_if_due<E: Environment>(
 /// The next window withholds calls if loops keep opening new ones. It also does so if all open calls go to
 /// lossy peers, because a new call could be lost before the old ones become overdue.
 ///
-/// A peer that swaps at the same time keeps old calls open, which hides such loops. A plugin with protected jobs
-/// therefore withholds whenever it has held a peer's request. Other plugins keep their released timing.
+/// A peer that swaps at the same time keeps old calls open, which hides such loops. A plugin with protected
+/// jobs therefore withholds whenever it has held a peer's request. Other plugins keep their released timing.
 fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     let awaits_lossy = node.runner.rules.awaits_lossy_calls;
     let may_await_peer = node.runner.plugin.has_jobs && node.swapper.wait().drain.is_contended();

@@ -13,8 +13,8 @@ use crate::node::{Environment, Node, Phase};
 const SLOW_NS: u64 = 100_000_000;
 
 /// Returns the hashes of the awaited calls, if a rollback has waited for a whole hold and all of them may be
-/// long polls. Because [`are_restarted`] is expensive, it does so only when they have just become slow, and at
-/// the end of a window.
+/// long polls. Because [`are_restarted`] is expensive, it does so only when they have just become slow, and
+/// at the end of a window.
 pub(super) fn candidates<E: Environment>(node: &mut Node<E>, occasion: Occasion) -> Option<Vec<u64>> {
     let Wait { drain, recheck, .. } = node.swapper.wait();
     let may_end = node.runner.rules.rollback_ends_long_polls && node.swapper.goal() == Some(Goal::Rollback);

@@ -1,14 +1,14 @@
 //! Runs a copy of the guest ahead, to see what its open jobs wait for.
 
-use crate::node::Environment;
 use crate::node::core::Barrier;
 use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
 use crate::node::swap::runner::Runner;
+use crate::node::{Environment, Event};
 
 impl<E: Environment> Runner<E> {
     /// Those of `jobs` that stay open while no new job may begin, and those that stay open even afterwards.
     /// A copy that crashes shows neither.
-    pub(in crate::node::swap) fn lasting_jobs(&mut self, jobs: &[u64]) -> [Option<Vec<u64>>; 2] {
+    fn lasting_jobs(&mut self, jobs: &[u64]) -> [Option<Vec<u64>>; 2] {
         let (plugin, world) = (self.plugin.clone(), self.core().present());
         let lasting = self.with_running_copy(world, |copy| {
             copy.host().core.gate.barrier = Some(Barrier::default());
@@ -25,12 +25,30 @@ impl<E: Environment> Runner<E> {
         lasting.unwrap_or_default()
     }
 
-    /// Advice for a refusal, unless a job seems endless.
+    /// The one of `jobs` that ends if a copy gets the event that crashed, and stays open otherwise. A panic
+    /// may end no job, and then only the `likely` one is tested.
+    pub fn crashed_job(&mut self, event: &Event<'_>, jobs: &[u64], likely: Option<u64>) -> Option<u64> {
+        let (timeout, world) = (self.core().copy_timeout(), self.core().present());
+        let ended = self.with_running_copy(world, |copy| {
+            let trap =
+                copy.set_probation(false).and_then(|()| copy.within(timeout, |it| event.deliver(it))).err();
+            // JavaScript traps only after its error has unwound the task. A WebAssembly exception ends no
+            // job.
+            let is_js = |text: &str| text.starts_with("uncaught ") && !text.starts_with("uncaught exception");
+            let open = &copy.host().core.calls.jobs.open;
+            let ended = Vec::from_iter(jobs.iter().copied().filter(|job| !open.contains_key(job)));
+            (!ended.is_empty() || trap.is_none_or(|it| is_js(&it.reason))).then_some(ended)
+        });
+        let [blocked, endless] = self.lasting_jobs(ended.flatten().as_deref().unwrap_or(likely.as_slice()));
+        endless.or(blocked).filter(|it| it.len() == 1)?.pop()
+    }
+
+    /// Advice for a refusal, if all jobs end in a copy.
     pub(in crate::node::swap) fn advice_on_jobs(&mut self) -> Option<&'static str> {
         let open: Vec<_> = self.core().calls.jobs.awaited().collect();
         let [blocked, endless] = self.lasting_jobs(&open).map(|jobs| jobs.map(|it| it.len()));
         self.core().calls.jobs.are_dependent = endless.is_some() && blocked > endless;
-        (endless <= Some(0)).then_some(if self.core().calls.jobs.are_dependent {
+        (endless.or(blocked) == Some(0)).then_some(if self.core().calls.jobs.are_dependent {
             "; its jobs depend on each other, and no new one begins while a swap waits. Protect only the job that waits"
         } else {
             "; a job is slow, or depends on another job that a waiting swap has stopped, perhaps on a peer"

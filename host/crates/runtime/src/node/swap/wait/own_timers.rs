@@ -1,5 +1,5 @@
-//! Defers the timers of a guest's own runtime. Go runs the due ones in every event, so it is not enough for the
-//! node to defer those that it knows.
+//! Defers the timers of a guest's own runtime. Go runs the due ones in every event, so it is not enough for
+//! the node to defer those that it knows.
 
 use glomers_protocol::HOST;
 

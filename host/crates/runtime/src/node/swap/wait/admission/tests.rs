@@ -1,7 +1,8 @@
 use super::*;
 
-/// Applies rows of the time in milliseconds, the oldest open job, the dependent work and the expected decision.
-/// A job's ID is the time at which it began, plus one. The first hold and the deadline are the usual ones.
+/// Applies rows of the time in milliseconds, the oldest open job, the dependent work and the expected
+/// decision. A job's ID is the time at which it began, plus one. The first hold and the deadline are the
+/// usual ones.
 fn assert_decisions(rows: &[(u64, Option<u64>, Dependent, Decision)]) {
     let mut admission = Admission::new();
     for &(now_ms, oldest_job, dependent, expected) in rows {
