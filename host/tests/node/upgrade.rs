@@ -182,6 +182,37 @@ fn a_check_changes_nothing_and_a_refusal_stops_the_upgrade_until_it_is_forced() 
 
 #[test]
 #[ignore = "suite: nats"]
+fn a_request_stays_pending_until_the_job_ends_or_the_command_withdraws_it() {
+    tools::with_nats(|program| {
+        let [old, new] = ['A', 'B'].map(|letter| unstable::version_of("workers", letter));
+        let settings = ["workers=1", "driver=woken", "steps=ping", "timeout=600000"].map(|it| ["--set", it]);
+        let mut cluster = Cluster::start(Servers::start(program, 1), &old, settings.as_flattened());
+        // The job of n1 waits for n2.
+        cluster.nodes[1].signal(Signal::STOP);
+        assert!(cluster.servers.call("n1", r#"{"type":"echo","echo":"job"}"#).1);
+        cluster.distribute(&new);
+        let pending = |servers: &Servers| {
+            let mut upgrade =
+                Process::start(&mut servers.host(&["cluster", "upgrade", "--watch-for", "0s", "n1"]));
+            upgrade.expect_logged("waiting up to 2m for n1");
+            upgrade
+        };
+        let interrupted = pending(&cluster.servers);
+        interrupted.signal(Signal::INT);
+        let ending = interrupted.wait();
+        assert!(!ending.status.success() && ending.stderr.contains(": refused: "), "{}", ending.stderr);
+        cluster.nodes[0].expect_logged("stops trying to swap");
+        assert!(cluster.upgrade("--wait-for 1s n1", 1).contains(": refused: "));
+
+        let mut patient = pending(&cluster.servers);
+        cluster.nodes[1].signal(Signal::CONT);
+        assert!(patient.hear().contains(": swapped: ") && patient.wait().status.success());
+        assert_eq!(cluster.runs(&new), [true, false, false]);
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
 fn a_crash_stops_the_upgrade_before_the_next_node() {
     tools::with_nats(|program| {
         let cluster = idioms_cluster(program);

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::process::ExitCode;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -11,6 +13,8 @@ use glomers_drivers::cluster::runtime;
 use glomers_drivers::cluster::status::{self, Report};
 use glomers_drivers::cluster::upgrade::{Action, Outcome};
 use glomers_drivers::cluster::watch::Watch;
+use signal_hook::consts::SIGINT;
+use signal_hook::{flag, low_level};
 
 use super::versions;
 use crate::cli::nats::Nats;
@@ -69,7 +73,10 @@ async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
     } else {
         arguments.nodes.iter().collect()
     };
-    let mut cluster = Cluster { connection, has_failed_restart: false };
+    let may_exit = Arc::new(AtomicBool::new(true));
+    flag::register_conditional_default(SIGINT, Arc::clone(&may_exit))?;
+    flag::register(SIGINT, Arc::clone(&may_exit))?;
+    let mut cluster = Cluster { connection, may_exit, has_failed_restart: false };
     let problem = cluster.upgrade(&nodes, &reports, arguments).await;
     let problem = problem.unwrap_or_else(|error| Some(format!("{error:#}")));
     let after = cluster.connection.reports_with_files().await.unwrap_or_default();
@@ -88,6 +95,8 @@ async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
 
 struct Cluster {
     connection: Connection,
+    /// Whether Ctrl-C ends the command at once. During a request, the first Ctrl-C only sets this.
+    may_exit: Arc<AtomicBool>,
     /// Whether an upgraded node has failed its trial start.
     has_failed_restart: bool,
 }
@@ -127,6 +136,7 @@ impl Cluster {
         problem
     }
 
+    /// After Ctrl-C, this withdraws the request, prints its outcome, and ends the process.
     async fn request(&self, node: &Report, action: Action, patience: Duration) -> Result<Outcome> {
         let on_wait = |reason: &str| {
             let line = format!(
@@ -136,7 +146,15 @@ impl Cluster {
             );
             note(format_args!("{}", line.replace(char::is_control, " ")));
         };
-        self.connection.request(node, action, patience, on_wait).await
+        self.may_exit.store(false, SeqCst);
+        let patience = || if self.may_exit.load(SeqCst) { Duration::ZERO } else { patience };
+        let outcome = self.connection.request(node, action, patience, on_wait).await;
+        if self.may_exit.swap(true, SeqCst) {
+            let text = outcome.as_ref().map_or_else(|error| format!("{error:#}"), |it| describe(node, it));
+            note(format_args!("the upgrade was interrupted; {text}"));
+            low_level::emulate_default_handler(SIGINT)?;
+        }
+        outcome
     }
 
     /// Repeats the trial start on these nodes, and returns the first failure.

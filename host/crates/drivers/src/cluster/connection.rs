@@ -81,18 +81,19 @@ impl Connection {
         }
     }
 
-    /// Sends an upgrade request to the node of this report, and waits for the outcome. If the plugin has work, it
-    /// passes the reason to `on_wait`, and keeps the request pending for `patience`.
+    /// Sends an upgrade request to the node of this report, and waits for the outcome. If the plugin has
+    /// work, it passes the reason to `on_wait`, and keeps the request pending for as long as `patience`
+    /// allows.
     pub async fn request(
         &self,
         node: &Report,
         action: Action,
-        patience: Duration,
+        patience: impl Fn() -> Duration,
         on_wait: impl Fn(&str),
     ) -> Result<Outcome> {
         let (inbox, mut since) = (self.client.new_inbox(), None::<Instant>);
         loop {
-            let waits = since.map_or(Duration::ZERO, |since| since.elapsed()) < patience;
+            let waits = since.map_or(Duration::ZERO, |since| since.elapsed()) < patience();
             let outcome =
                 self.request_with_retries(node, UpgradeRequest { upgrade: action, waits }, &inbox).await;
             let outcome = outcome.with_context(|| format!("cannot upgrade {}", node.status.node))?;
@@ -137,7 +138,7 @@ impl Connection {
         if node.requests.is_none() {
             return Ok(None);
         }
-        let trial = self.request(node, Action::Trial, Duration::ZERO, |_| ()).await?.swap;
+        let trial = self.request(node, Action::Trial, || Duration::ZERO, |_| ()).await?.swap;
         Ok((trial.outcome != "checked").then_some(trial.text))
     }
 }

@@ -1,5 +1,5 @@
-//! What a node reports about one type of client request. `request_types` counts, and `regressions` and `rises`
-//! decide.
+//! What a node reports about one type of client request. `request_types` counts, and `regressions` and
+//! `rises` decide.
 
 use std::collections::BTreeMap;
 
@@ -12,8 +12,8 @@ use super::shares::Tally;
 /// How many error codes have a counter of their own.
 const MAX_CODES: usize = 32;
 
-/// The least duration in milliseconds, and the least number of requests, of each baseline. The long one is more
-/// exact, and the short one follows a recent change of the load.
+/// The least duration in milliseconds, and the least number of requests, of each baseline. The long one is
+/// more exact, and the short one follows a recent change of the load.
 const BASELINES: [(u64, u64); 2] = [(10_000, 100), (1000, 20)];
 
 /// The outcomes of one type of request since its first success.

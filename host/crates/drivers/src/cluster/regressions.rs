@@ -1,8 +1,9 @@
 //! Decides from the counters of all nodes whether an upgrade has stopped a type of request from working.
 //!
 //! A type **works** on a node if its last request before the first swap succeeded, or if one has succeeded
-//! since. It has **regressed** if it then fails more often in a row than chance explains, and does not succeed
-//! again within [`GRACE`]. The caller supplies the time, which stands still while the cluster is out of reach.
+//! since. It has **regressed** if it then fails more often in a row than chance explains, and does not
+//! succeed again within [`GRACE`]. The caller supplies the time, which stands still while the cluster is out
+//! of reach.
 
 #[cfg(test)]
 mod tests;
@@ -54,8 +55,8 @@ fn counters(report: &Report) -> impl Iterator<Item = ((String, String), &Counter
     types.map(|(name, counters)| ((report.status.node.clone(), name.clone()), counters))
 }
 
-/// The time since the first swap of this upgrade, if an earlier run of the command has made it. That is so if the
-/// cluster's latest changes of version were all to the version in the files.
+/// The time since the first swap of this upgrade, if an earlier run of the command has made it. That is so if
+/// the cluster's latest changes of version were all to the version in the files.
 pub(super) fn age_of_upgrade_ms(reports: &[Report]) -> Option<u64> {
     let runs_file =
         |it: &Report| it.file.as_ref().is_some_and(|file| file.version.as_ref() == Some(&it.status.version));
@@ -66,7 +67,8 @@ pub(super) fn age_of_upgrade_ms(reports: &[Report]) -> Option<u64> {
 }
 
 impl Regressions {
-    /// Takes the baseline. In a cluster that is failing, an old success does not show that a type still works.
+    /// Takes the baseline. In a cluster that is failing, an old success does not show that a type still
+    /// works.
     pub fn new(reports: &[Report]) -> Regressions {
         let is_healthy = reports.iter().all(|report| report.failures.is_empty());
         let began_ms_ago = age_of_upgrade_ms(reports);

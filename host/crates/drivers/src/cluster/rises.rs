@@ -114,7 +114,8 @@ impl Rises {
         }
     }
 
-    /// A node may have the share that any node had, because roles such as that of a leader move in an upgrade.
+    /// A node may have the share that any node had, because roles such as that of a leader move in an
+    /// upgrade.
     fn tolerated_share(&self, key: &Key, code: u32) -> f64 {
         let alike =
             self.series.iter().filter(|(other, _)| *other == key || other.0 == key.0 && key.1.is_some());

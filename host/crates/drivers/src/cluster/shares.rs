@@ -1,7 +1,7 @@
 //! Counts of outcomes, and the test that tells a rise in the share of an error from chance.
 //!
-//! It is an exact binomial test. Its null hypothesis is a *tolerated share*, which lies above the share before
-//! the upgrade, because that is only an estimate and because a cluster's load varies.
+//! It is an exact binomial test. Its null hypothesis is a *tolerated share*, which lies above the share
+//! before the upgrade, because that is only an estimate and because a cluster's load varies.
 
 use std::collections::BTreeMap;
 use std::fmt;

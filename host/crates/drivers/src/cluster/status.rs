@@ -83,8 +83,8 @@ pub struct Report {
     /// Those of the `problems` that are lasting failures of client requests or service calls.
     pub(super) failures: Vec<String>,
     pub(super) errors: Errors,
-    /// The outcomes of client requests, by type. A host that lacks them also lacks trial starts on request, and
-    /// does not recognize a repeated upgrade request.
+    /// The outcomes of client requests, by type. A host that lacks them also lacks trial starts on request,
+    /// and does not recognize a repeated upgrade request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) requests: Option<BTreeMap<String, Counters>>,
     /// The types of request that worked before the last swap, and have only failed since.

@@ -18,8 +18,8 @@ const UPGRADE_TIMEOUT: Duration = Duration::from_secs(300);
 /// How often a node sends a heartbeat while it works on an upgrade request.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 
-/// A node that has sent no heartbeat for this long is presumed dead. So is a command that has not repeated its
-/// pending request.
+/// A node that has sent no heartbeat for this long is presumed dead. So is a command that has not repeated
+/// its pending request.
 pub(super) const MAX_SILENCE: Duration = Duration::from_secs(5);
 
 /// The outcome of a request that waits for the plugin's work.
@@ -43,8 +43,8 @@ pub enum Action {
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(super) struct UpgradeRequest {
     pub upgrade: Action,
-    /// Whether the outcome may be [`PENDING`]. The sender then repeats the request with the same reply subject,
-    /// or withdraws it by a repetition without this flag.
+    /// Whether the outcome may be [`PENDING`]. The sender then repeats the request with the same reply
+    /// subject, or withdraws it by a repetition without this flag.
     #[serde(default)]
     pub waits: bool,
 }

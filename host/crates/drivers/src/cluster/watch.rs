@@ -88,8 +88,8 @@ impl Watch {
     /// Polls the cluster for `period`, and at least once. Returns the problems of the first poll that has
     /// any.
     ///
-    /// The period is extended while it is undecided whether a type of request has stopped working. It leaves out
-    /// the time during which a server or a node is away.
+    /// The period is extended while it is undecided whether a type of request has stopped working. It leaves
+    /// out the time during which a server or a node is away.
     pub async fn run(&mut self, connection: &Connection, period: Duration) -> Result<Vec<String>> {
         let (mut time, mut stage, mut reported_since) = (Duration::ZERO, Period::Running, None);
         let mut interruptions = 0;
@@ -141,8 +141,8 @@ impl Watch {
         }
     }
 
-    /// Renews the reports. Returns the nodes' problems, and whether a server or a node was away. In that case,
-    /// the nodes get time to become healthy again.
+    /// Renews the reports. Returns the nodes' problems, and whether a server or a node was away. In that
+    /// case, the nodes get time to become healthy again.
     async fn poll(&mut self, connection: &Connection, is_last: bool) -> Result<(Vec<String>, bool)> {
         let mut returned_at = None;
         loop {

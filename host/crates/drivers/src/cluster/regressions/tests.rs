@@ -6,8 +6,8 @@ use serde_json::json;
 use super::super::outcomes::ErrorReply;
 use super::*;
 
-/// Applies one second's event: `+` succeeds, `x` fails with error 13, `d` is declined with error 12, `o` has an open
-/// request, and anything else has no request.
+/// Applies one second's event: `+` succeeds, `x` fails with error 13, `d` is declined with error 12, `o` has
+/// an open request, and anything else has no request.
 fn report(counters: &mut Counters, event: char) -> Report {
     let error = |code| ErrorReply { code: ErrorCode(code), text: String::new() };
     counters.open = u64::from(event == 'o');

@@ -24,6 +24,7 @@ struct Cluster {
     rate: u64,
     /// The second of an upgrade in which the clients stop.
     stop: u64,
+    is_forced: bool,
     random: ChaCha8Rng,
 }
 
@@ -36,6 +37,7 @@ impl Cluster {
             swapped: None,
             rate,
             stop: u64::MAX,
+            is_forced: false,
             random,
         }
     }
@@ -70,6 +72,7 @@ impl Cluster {
     /// Watches for at least ten seconds, and returns whether a rise was found.
     fn fails(&mut self, behaviour: Behaviour<'_>) -> bool {
         let mut rises = Rises::new(&self.reports(true));
+        rises.accepts_data_errors = self.is_forced;
         self.swapped.get_or_insert(self.now);
         rises.restart();
         for second in 0..60 {
@@ -115,6 +118,26 @@ fn bursts_several_codes_and_a_crash_in_place_of_a_missing_key_are_found() {
         assert!(Cluster::new(seed).serve(0..10, HEALTHY).fails(&|_, second| (11, f64::from(second % 9 < 3))));
         assert!(Cluster::new(seed).serve(0..10, HEALTHY).fails(&|_, second| (1000 + second as u32 % 9, 0.2)));
         assert!(Cluster::new(seed).serve(0..10, &|_, _| (20, 0.4)).fails(&|_, _| (13, 0.4)), "seed {seed}");
+    }
+}
+
+#[test]
+fn force_accepts_only_errors_that_describe_the_data() {
+    for (code, is_found) in [(20, false), (21, false), (22, false), (30, false), (11, true), (13, true)] {
+        let [plain, forced] = [false, true].map(|is_forced| {
+            Cluster { is_forced, ..Cluster::new(1) }.serve(0..10, HEALTHY).fails(&|_, _| (code, 0.9))
+        });
+        assert_eq!((plain, forced), (true, is_found), "{code}");
+    }
+}
+
+#[test]
+fn a_short_baseline_does_not_excuse_a_new_failure() {
+    // Each of the three nodes gets `rate` requests before the upgrade.
+    for (rate, code, is_found) in [(5, 11, true), (4, 11, false), (5, 22, false), (1, 13, true)] {
+        let mut cluster = Cluster { rate, ..Cluster::new(0) };
+        cluster.serve(0..1, HEALTHY).rate = 40;
+        assert_eq!(cluster.fails(&|_, _| (code, 0.2)), is_found, "{rate}, {code}");
     }
 }
 
