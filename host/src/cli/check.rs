@@ -74,23 +74,36 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
     let options = arguments.options.resolve();
     let worst = Cell::new(Valid::True);
     let check = |input: Input<'_>| {
-        input.check_each(judge, |recorded, judge, checked| {
+        input.check_each(judge, |recorded, judge, mut checked| {
+            if !options.strict {
+                excuse_few_successes(&input, judge, &mut checked);
+            }
+            worst.set(worst.get().max(checked.valid));
             let stored = input.stored_verdict(judge, &checked);
             let text = format_result(arguments, &recorded, judge, &checked, stored)?;
             if arguments.json {
                 return print_verbatim(&text);
             }
             // Of several histories, the answer is the last one with the worst verdict.
-            if checked.valid >= worst.get() {
-                worst.set(checked.valid);
+            if checked.valid == worst.get() {
                 mark_answer(&text, "");
             }
             print_line(text.trim_end())
         })
     };
     match Input::find(&arguments.history, &options, &CheckLoader).and_then(check) {
-        Ok(worst) => status::of_verdict(Verdict::of_check(worst, false)),
+        Ok(_) => status::of_verdict(Verdict::of_check(worst.get(), false)),
         Err(error) => status::failed(INTERNAL_ERROR, &error),
+    }
+}
+
+/// Accepts a mere lack of successes if the stored run did, as that of a shell does.
+fn excuse_few_successes(input: &Input<'_>, judge: &Judge, checked: &mut Checked) {
+    let stored = input.stored_verdict(judge, &Checked { valid: Valid::True, ..Checked::unknown() });
+    let is_mere =
+        checked.violations.iter().chain(&checked.unjudged).all(|it| it.kind.is_mere_unavailability());
+    if checked.valid != Valid::True && is_mere && stored.is_some_and(|stored| stored.doubt.is_some()) {
+        (checked.valid, checked.violations, checked.unjudged) = (Valid::True, Vec::new(), Vec::new());
     }
 }
 

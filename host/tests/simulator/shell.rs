@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::process::Command;
 
-use glomers_test_support::plugins::plugins;
+use glomers_test_support::plugins::{component, plugins};
 use glomers_test_support::promises::Promise;
 use glomers_test_support::{host_executable, root, unstable};
 use rand::seq::IndexedRandom;
@@ -96,14 +96,14 @@ fn a_lost_value_is_a_violation_unless_another_request_may_explain_it() {
     let (place, flags) = (Place::new(), "-w broadcast --plugin A.wasm --nodes n1");
     let write = "call n1 broadcast message=7; call n1 read";
     place.shell(flags, write, 0, &[": valid"]);
-    place.shell(flags, &format!("{write}; kill n1; heal; wait 1; call n1 typo"), 1, &["Lost element"]);
+    place.shell(flags, &format!("{write}; kill n1; heal; wait 1s; call n1 typo"), 1, &["Lost element"]);
     place.shell(flags, &format!("{write}; call n1 generate; kill n1"), 2, &["may explain that"]);
 }
 
 #[test]
 fn a_value_that_only_one_node_has_is_a_violation_whichever_node_is_read_last() {
     for node in ["n1", "n2", "n3"] {
-        let input = format!("cut {node}; call {node} broadcast message=7; wait 2");
+        let input = format!("cut {node}; call {node} broadcast message=7; wait 2s");
         Place::new().shell(
             "-w broadcast --plugin broadcast --set interval-ms=600000",
             &input,
@@ -118,16 +118,59 @@ fn unusual_requests_give_no_false_violation() {
     let place = Place::new();
     place.shell(COUNTER, "kill n1; call n1 add delta=1", 0, &["no reply", "unproven"]);
     place.shell("-w broadcast --plugin A.wasm", "call n1 broadcast message=text", 0, &["unproven"]);
-    place.shell("-w lin-kv --plugin lin-kv", "wait 3; call n1 cas key=1 from=2 to=3", 0, &["unproven"]);
+    place.shell("-w lin-kv --plugin lin-kv", "wait 3s; call n1 cas key=1 from=2 to=3", 0, &["unproven"]);
     place.shell("-w g-counter --plugin echo", "call n1 add delta=1", 1, &["INVALID"]);
     let append = r#"call n1 txn txn=[["append", 1, 2]]"#;
-    let twice = format!(r#"wait 3; {append}; {append}; call n1 txn txn=[["r",1,null]]"#);
+    let twice = format!(r#"wait 3s; {append}; {append}; call n1 txn txn=[["r",1,null]]"#);
     place.shell("-w txn-list-append --plugin txn-list-append", &twice, 2, &["only once"]);
 }
 
 #[test]
+fn a_check_of_the_stored_history_agrees_with_the_shell() {
+    let place = Place::new();
+    for (flags, input, status, verdict) in [
+        (COUNTER, "kill n1; call n1 add delta=1", 0, "unproven"),
+        ("-w broadcast --plugin A.wasm", "", 0, "unproven"),
+        (COUNTER, "call n1 add delta=1 extra=2; call n1 add delta=1", 2, "may explain that"),
+        ("-w g-counter --plugin echo", "call n1 add delta=1", 1, "INVALID"),
+    ] {
+        place.shell(flags, input, status, &[verdict]);
+        place.run("check store/latest", "", status, &[verdict]);
+    }
+}
+
+#[test]
+fn an_outside_request_does_not_excuse_a_failed_assertion() {
+    let (place, input) = (Place::new(), "call n1 advance level=x; call n1 echo echo=a");
+    fs::write(place.0.path().join("guarded.wasm"), component("guarded")).unwrap();
+    place.shell(
+        "-w echo --plugin guarded.wasm --set capacity=0",
+        input,
+        1,
+        &["not in the history", "INVALID"],
+    );
+    place.shell("-w echo --plugin guarded.wasm --set capacity=1000", input, 0, &["not in the history"]);
+}
+
+#[test]
+fn a_rate_needs_a_workload_and_a_wait_needs_a_unit() {
+    let place = Place::new();
+    place.run("shell --plugin A.wasm --rate 10", "", 1, &["--rate needs a workload"]);
+    place.shell(&format!("{COUNTER} --rate 10"), "wait 0; wait 1.5s; status", 0, &["msgs/op | load 10"]);
+    place.run(&format!("shell {COUNTER}"), "wait 2", 1, &["with a unit"]);
+}
+
+#[test]
+fn the_logs_of_the_start_have_the_time_zero() {
+    let place = Place::new();
+    fs::write(place.0.path().join("observed.wasm"), component("observed")).unwrap();
+    let text = place.shell("-w echo --plugin observed.wasm --set clocks=true", "", 0, &["0.000 s n1"]);
+    assert!(!text.contains("-0."), "{text}");
+}
+
+#[test]
 fn a_refusal_appears_once_and_force_overrules_it() {
-    let input = "call n1 broadcast message=1; call n2 broadcast message=2; swap A.wasm n1 n2; wait 5; swap A.wasm --force";
+    let input = "call n1 broadcast message=1; call n2 broadcast message=2; swap A.wasm n1 n2; wait 5s; swap A.wasm --force";
     let text = Place::new().shell(
         "-w broadcast --plugin G.wasm",
         input,
@@ -163,7 +206,7 @@ fn a_swap_restarts_a_crashed_node_and_fresh_empties_all() {
 
 #[test]
 fn a_killed_node_restarts_with_the_build_that_it_ran_last() {
-    let input = "swap A.wasm; kill n1; wait 2; call n1 broadcast message=1; call n1 read";
+    let input = "swap A.wasm; kill n1; wait 2s; call n1 broadcast message=1; call n1 read";
     Place::new().shell("--plugin G.wasm", input, 0, &["read_ok"]);
 }
 

@@ -1,11 +1,11 @@
 //! The line editor needs a Unix terminal. On other systems, the shell reads plain lines.
 
-use super::Typed;
+use glomers_campaign::shell::Input;
 
 pub(in crate::cli) enum Prompt {}
 
 impl Prompt {
-    pub fn open(_: Vec<String>, _: Vec<String>, _: impl Fn(Typed)) -> Option<Prompt> {
+    pub fn open(_: Vec<String>, _: impl Fn(Input)) -> Option<Prompt> {
         None
     }
 }

@@ -1,21 +1,23 @@
 //! Builds the shell's plugins: at the start, for `swap`, and after each save.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::mpsc::SyncSender;
 use std::thread;
 
 use anyhow::Result;
-use glomers_campaign::shell::keep_build;
+use glomers_campaign::shell::{Input, keep_build};
 use glomers_protocol::watch::{self, DEBOUNCE};
 use glomers_simulator::versions::Version;
 use glomers_toolchains::Inputs;
 
-use super::console::Event;
 use crate::cli::build_log::{self, BuildLog};
 use crate::cli::dev::watched;
 use crate::cli::plugin::{self, Location, Rebuild};
 use crate::cli::terminal::{lock, note_once, with_spinner};
+
+/// Each build holds this lock, because the process has only one build log.
+pub(super) static BUILDING: Mutex<()> = Mutex::new(());
 
 #[derive(Clone)]
 pub(super) struct Builder {
@@ -26,9 +28,7 @@ pub(super) struct Builder {
 impl Builder {
     /// Builds the current sources. Also returns the files that the result depends on.
     pub fn build(&self, name: &str) -> (Result<Version>, Inputs) {
-        // The process has only one build log.
-        static TURN: Mutex<()> = Mutex::new(());
-        let _turn = lock(&TURN);
+        let _turn = lock(&BUILDING);
         plugin::forget_builds();
         let (component, BuildLog { warnings, mut inputs }) =
             build_log::collect(|| plugin::find(name, Rebuild::Always));
@@ -40,23 +40,20 @@ impl Builder {
                 inputs.merge(&watched::sources(&source));
             }
         }
-        let compile = |file: PathBuf| {
-            with_spinner("compiling the plugin", || keep_build(&file, self.nodes, &self.scratch))
-        };
-        (component.and_then(compile), inputs)
+        let keep = |file: &Path| keep_build(file, self.nodes, &self.scratch);
+        (component.and_then(|file| with_spinner("compiling the plugin", || keep(&file))), inputs)
     }
 
     /// Starts a thread that builds the plugin whenever one of its inputs is saved.
-    pub fn watch(self, name: String, mut inputs: Inputs, events: SyncSender<Event>) {
+    pub fn watch(self, name: String, mut inputs: Inputs, events: SyncSender<Result<Input>>) {
         thread::spawn(move || -> Option<()> {
             loop {
                 let recent = inputs.recent();
                 watch::until(|is_complete| if is_complete { &inputs } else { &recent }.saved());
                 thread::sleep(DEBOUNCE);
-                events.send(Event::Building).ok()?;
                 let (built, read) = self.build(&name);
                 inputs = read;
-                events.send(Event::Built(built)).ok()?;
+                events.send(Ok(Input::Built(built))).ok()?;
             }
         });
     }

@@ -10,19 +10,19 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Error, Result, ensure};
-use glomers_campaign::shell::{Conclusion, Console, Input, verbs};
+use glomers_campaign::shell::{Conclusion, Console, Input};
 use glomers_campaign::verdict::Verdict;
 use glomers_checker::input::decoded;
 use glomers_protocol::excerpt;
 use glomers_report::{abort, verdict};
 use glomers_simulator::versions::Version;
-use glomers_toolchains::from_here;
+use glomers_toolchains::{Inputs, from_here};
 use signal_hook::consts::{SIGINT, SIGTERM};
 
-use super::builder::Builder;
+use super::builder::{BUILDING, Builder};
 use crate::cli::limit::flag_on_signal;
 use crate::cli::terminal::prompt::{self, Prompt};
-use crate::cli::terminal::{Typed, has_keyboard, note, print_line, print_verbatim};
+use crate::cli::terminal::{has_keyboard, note, print_line, print_verbatim};
 use crate::cli::{host_test, status, tested};
 
 /// The real time between two steps of an interactive cluster.
@@ -33,23 +33,15 @@ const MAX_LINE_BYTES: usize = 1 << 20;
 /// The most lines that are read ahead of a running command.
 const MAX_QUEUED: usize = 1_000;
 
-/// A message from the thread that reads or builds.
-pub(super) enum Event {
-    Typed(Typed),
-    Unreadable(Error),
-    Building,
-    Built(Result<Version>),
-}
-
 pub(super) struct Stdio {
     builder: Builder,
-    events: (SyncSender<Event>, Receiver<Event>),
+    /// The input from the threads that read and build, or a failure to read.
+    events: Receiver<Result<Input>>,
     /// The input that waits for the current command.
     queue: VecDeque<Input>,
     _prompt: Option<Prompt>,
     is_interactive: bool,
     is_signalled: Arc<AtomicBool>,
-    is_building: bool,
     line_number: usize,
     /// Whether any run had a violation, or a command from a pipe failed.
     has_failed: bool,
@@ -57,24 +49,20 @@ pub(super) struct Stdio {
 }
 
 impl Stdio {
-    pub fn open(builder: Builder, nodes: &[String]) -> Result<Stdio> {
-        let (events, is_signalled) = (sync_channel(MAX_QUEUED), Arc::default());
+    /// Starts to read commands, and to watch the `inputs` of `plugin`.
+    pub fn open(builder: Builder, nodes: &[String], plugin: &str, inputs: Inputs) -> Result<Stdio> {
+        let ((lines, events), is_signalled) = (sync_channel(MAX_QUEUED), Arc::default());
         for signal in [SIGINT, SIGTERM] {
             flag_on_signal(signal, status::INTERRUPTED, &is_signalled)?;
         }
         // A terminal that closes can send this signal twice.
         #[cfg(unix)]
         signal_hook::flag::register(libc::SIGHUP, Arc::clone(&is_signalled))?;
-        let (keys, lines) = (events.0.clone(), events.0.clone());
-        let prompt = Prompt::open(verbs().map(str::to_owned).collect(), nodes.to_vec(), move |typed| {
-            drop(keys.send(Event::Typed(typed)))
-        });
+        builder.clone().watch(plugin.to_owned(), inputs, lines.clone());
+        let keys = lines.clone();
+        let prompt = Prompt::open(nodes.to_vec(), move |input| drop(keys.send(Ok(input))));
         if prompt.is_none() {
-            thread::spawn(move || {
-                lines
-                    .send(read_lines(&lines).map_or_else(Event::Unreadable, |()| Event::Typed(Typed::End)))
-                    .is_ok()
-            });
+            thread::spawn(move || drop(lines.send(read_lines(&lines).map(|()| Input::End))));
         }
         Ok(Stdio {
             builder,
@@ -83,15 +71,10 @@ impl Stdio {
             _prompt: prompt,
             is_interactive: has_keyboard(),
             is_signalled,
-            is_building: false,
             line_number: 0,
             has_failed: false,
             last_verdict: None,
         })
-    }
-
-    pub fn sender(&self) -> SyncSender<Event> {
-        self.events.0.clone()
     }
 
     pub fn status(&self) -> ExitCode {
@@ -99,37 +82,32 @@ impl Stdio {
     }
 
     /// Returns the input that must not wait for the current command, and queues any other.
-    fn receive(&mut self, event: Event) -> Option<Input> {
+    fn receive(&mut self, event: Result<Input>) -> Option<Input> {
         match event {
-            Event::Typed(Typed::Line(line)) => self.queue.push_back(Input::Line(line)),
-            Event::Typed(Typed::End) => self.queue.push_back(Input::End),
-            Event::Typed(Typed::Interrupt) => {
+            Ok(input @ (Input::Line(_) | Input::End)) => self.queue.push_back(input),
+            Ok(built @ Input::Built(_)) => return Some(built),
+            Ok(Input::Interrupt) => {
                 self.queue.clear();
                 self.inform("cancelled; `quit` or Ctrl-D ends the shell");
                 return Some(Input::Interrupt);
             }
-            Event::Unreadable(error) => {
+            Err(error) => {
                 note(format_args!("cannot read standard input: {error:#}"));
                 self.has_failed = true;
                 self.queue.push_back(Input::End);
-            }
-            Event::Building => self.is_building = true,
-            Event::Built(built) => {
-                self.is_building = false;
-                return Some(Input::Built(built));
             }
         }
         None
     }
 }
 
-fn read_lines(events: &SyncSender<Event>) -> Result<()> {
+fn read_lines(events: &SyncSender<Result<Input>>) -> Result<()> {
     let mut input = BufReader::new(decoded(io::stdin().lock()));
     for number in 1_u64.. {
         let mut line = String::new();
         let bytes = input.by_ref().take(MAX_LINE_BYTES as u64 + 1).read_line(&mut line)?;
         ensure!(bytes <= MAX_LINE_BYTES, "line {number} exceeds the limit of 1 MiB; send a smaller request");
-        if bytes == 0 || events.send(Event::Typed(Typed::Line(line))).is_err() {
+        if bytes == 0 || events.send(Ok(Input::Line(line))).is_err() {
             break;
         }
     }
@@ -147,7 +125,7 @@ impl Console for Stdio {
             return Some(Input::End);
         }
         let Some(input) = self.queue.pop_front_if(|_| is_idle) else {
-            let event = (is_idle || self.is_interactive).then(|| self.events.1.recv_timeout(TICK).ok())??;
+            let event = (is_idle || self.is_interactive).then(|| self.events.recv_timeout(TICK).ok())??;
             return self.receive(event);
         };
         self.line_number += 1;
@@ -179,7 +157,10 @@ impl Console for Stdio {
     }
 
     fn show_status(&mut self, status: &str) {
-        prompt::set_status(&format!("{}{status}", if self.is_building { "building | " } else { "" }));
+        prompt::set_status(&format!(
+            "{}{status}",
+            if BUILDING.try_lock().is_err() { "building | " } else { "" }
+        ));
     }
 
     fn build(&mut self, plugin: &str) -> Result<Version> {
@@ -199,12 +180,8 @@ impl Console for Stdio {
         let folder = if self.is_interactive || kept.latest.is_err() { kept.folder } else { latest };
         let next =
             host_test::replay::next_step(if verdict.is_failure() { "shrink" } else { "report" }, &folder);
-        self.inform(&format!(
-            "{}\n  files: {}\n{next}{}",
-            tested::line(),
-            from_here(&folder),
-            last_words.unwrap_or_default()
-        ));
+        let (files, last_words) = (from_here(&folder), last_words.unwrap_or_default());
+        self.inform(&format!("{}\n  files: {files}\n{next}{last_words}", tested::line()));
         Ok(())
     }
 }

@@ -64,24 +64,20 @@ pub(super) struct Arguments {
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let Arguments { plugin, seed, store, log_level, no_report, spec } = arguments;
     let location = plugin::locate(plugin)?;
-    let spec = if spec.is_set("workload") {
-        spec.clone()
-    } else {
-        project_workload(location.path())?.overlay(spec)?
-    };
+    let defaults = (!spec.is_set("workload")).then(|| project_workload(location.path())).transpose()?;
+    let spec = defaults.map_or_else(|| Ok(spec.clone()), |defaults| defaults.overlay(spec))?;
     let mut request = Request::new(Arc::new(PluginSource(plugin.clone())), spec, store);
     (request.seed, request.log_level, request.has_report) = (*seed, (*log_level).into(), !no_report);
     let scratch = tempfile::tempdir().context("cannot create a temporary directory")?;
     let shell = Shell::new(request, scratch.path(), &host_test::Arguments::default())?;
-    let builder = Builder { nodes: shell.nodes().len(), scratch: scratch.path().to_owned() };
+    let builder = Builder { nodes: shell.nodes.len(), scratch: scratch.path().to_owned() };
     let (first, inputs) = builder.build(plugin);
     let first = if terminal::has_keyboard() {
         first.inspect_err(|error| terminal::note(format_args!("{error:#}"))).ok()
     } else {
         Some(first?)
     };
-    let mut console = Stdio::open(builder.clone(), shell.nodes())?;
-    builder.watch(plugin.clone(), inputs, console.sender());
+    let mut console = Stdio::open(builder, &shell.nodes, plugin, inputs)?;
     shell.run(first, &mut console)?;
     Ok(console.status())
 }

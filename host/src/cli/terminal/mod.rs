@@ -14,8 +14,6 @@ mod progress;
 #[cfg_attr(not(unix), path = "../elsewhere/prompt.rs")]
 pub(super) mod prompt;
 #[cfg(unix)]
-mod relay;
-#[cfg(unix)]
 mod signals;
 mod table;
 mod wrap;
@@ -36,14 +34,6 @@ pub(super) use self::progress::{Progress, end_progress, show_compilation, shows_
 pub(super) use self::table::{Cell, Table, Tone};
 #[cfg(unix)]
 pub(super) use self::{answer::take_caveats, commands::runnable};
-
-/// Input at a prompt.
-pub(super) enum Typed {
-    Line(String),
-    #[cfg_attr(not(unix), allow(dead_code))]
-    Interrupt,
-    End,
-}
 
 /// Whether standard input is a terminal.
 pub(super) fn has_keyboard() -> bool {

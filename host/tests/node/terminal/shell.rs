@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use glomers_test_support::terminal::{CTRL_C, CTRL_D};
+use glomers_test_support::terminal::{CTRL_C, CTRL_D, CTRL_Z};
 use glomers_test_support::unstable::version;
 
 use super::open;
@@ -31,6 +31,52 @@ fn the_shell_survives_broken_builds_and_typos_and_keeps_a_half_typed_line() {
     terminal.wait_for("cancelled");
     terminal.press(CTRL_D);
     terminal.finish().assert_status(0).assert_shows(&["on 3 nodes: valid", "files: store/unique-ids/"]);
+}
+
+#[test]
+fn an_unchanged_build_is_swapped_in_only_after_a_partial_swap() {
+    let (dir, mut terminal) = open();
+    let save = |name, letter| {
+        fs::write(dir.path().join("next"), version(letter)).unwrap();
+        fs::rename(dir.path().join("next"), dir.path().join(name)).unwrap();
+    };
+    fs::create_dir(dir.path().join("user")).unwrap();
+    save("mine.wasm", 'A');
+    save("user/other.wasm", 'G');
+    terminal.export("HOME", dir.path().join("user"));
+    terminal.start("host shell --plugin mine.wasm");
+    terminal.wait_for("no faults]");
+    terminal.press("save ~/run.json\nswap ~/other.wasm n2\n");
+    terminal.wait_for("swapped n2");
+    assert!(dir.path().join("user/run.json").exists());
+    save("mine.wasm", 'A');
+    terminal.wait_for("swapped n1, n2, n3");
+    save("mine.wasm", 'A');
+    terminal.wait_for("has not changed the plugin");
+}
+
+#[test]
+fn a_typed_line_that_wraps_erases_nothing_above_it() {
+    let (_dir, mut terminal) = open();
+    terminal.start("host shell --plugin echo");
+    terminal.wait_for("no faults]");
+    terminal.press("heal\n");
+    terminal.wait_for("no fault is active");
+    terminal.press(&format!("# {}\ncut n1\n", "x".repeat(200)));
+    terminal.wait_for("| cut n1]").assert_shows(&["> heal", "no fault is active"]);
+}
+
+#[test]
+fn the_editor_works_after_a_suspension() {
+    let (_dir, mut terminal) = open();
+    terminal.start("host shell --plugin echo");
+    terminal.wait_for("no faults]");
+    terminal.press(CTRL_Z);
+    terminal.finish();
+    terminal.start("fg");
+    terminal.wait_for("no faults]");
+    terminal.press("rest\t");
+    terminal.wait_for("> restore");
 }
 
 #[test]

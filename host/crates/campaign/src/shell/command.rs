@@ -1,20 +1,22 @@
-//! Parses a line of the shell. Faults and node names go through the debugger's parser.
+//! Carries out a line of the shell. Faults and node names go through the debugger's parser.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Error, Result, ensure};
-use glomers_protocol::quote;
+use glomers_protocol::{HOST, quote};
 use glomers_simulator::live::MAX_TIME_NS;
 use glomers_simulator::workload::typed;
 use serde_json::value::RawValue;
 use serde_json::{Deserializer, json};
 
+use super::Sequel;
+use super::session::Session;
 use crate::debug::commands::{misuse, split_word};
 use crate::debug::faults::{self, FaultCommand};
 use crate::subject::Capabilities;
-use crate::trial::spec::units;
+use crate::trial::spec::{shell::quoted_path, units};
 
-pub(super) const HELP: &str = "\
+const HELP: &str = "\
 Requests
   call NODE BODY         send JSON, or the short form: `call n1 add delta=3`
   load RATE              generate RATE operations per second; 0 stops
@@ -44,88 +46,79 @@ pub fn verbs() -> impl Iterator<Item = &'static str> {
     HELP.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
 }
 
-pub(super) enum Command {
-    Nothing,
-    Call { node: usize, body: String },
-    Load(f64),
-    Wait { time_ns: u64 },
-    Fault(FaultCommand),
-    Heal,
-    State(Vec<usize>),
-    Status,
-    ToggleTrace,
-    Trace(Vec<usize>),
-    Swap { plugin: String, nodes: Vec<usize>, is_forced: bool },
-    Save(PathBuf),
-    Fresh,
-    Help,
-    Quit,
-}
-
-impl Command {
-    pub fn parse(line: &str, names: &[String]) -> Result<Command> {
-        let (verb, rest) = split_word(line);
+impl Session<'_, '_> {
+    pub fn execute(&mut self, line: &str) -> Result<()> {
+        let ((verb, rest), names) = (split_word(line), &self.shell.nodes);
         let words: Vec<&str> = rest.split_whitespace().collect();
-        Ok(match (verb, &words[..]) {
-            _ if verb.is_empty() || verb.starts_with('#') => Command::Nothing,
-            ("call", [node, _, ..]) => {
-                Command::Call { node: faults::node(node, names)?, body: body(split_word(rest).1)? }
-            }
-            ("load", ["off"]) => Command::Load(0.0),
+        match (verb, &words[..]) {
+            _ if verb.is_empty() || verb.starts_with('#') => {}
+            ("call", [node, _, ..]) => self.call(faults::node(node, names)?, body(split_word(rest).1)?),
+            ("load", ["off"]) => self.load(0.0)?,
             ("load", [rate]) => {
                 let rate = rate.parse().ok().filter(|rate| (0.0..=MAX_RATE).contains(rate));
-                Command::Load(
-                    rate.with_context(|| format!("the rate must be a number from 0 to {MAX_RATE}"))?,
-                )
+                self.load(rate.with_context(|| format!("the rate must be a number from 0 to {MAX_RATE}"))?)?;
             }
             ("wait", [_, ..]) => {
-                let time_ns = units::duration_or_zero(rest).ok().and_then(|it| it.as_nanos().try_into().ok());
-                let time_ns = time_ns.filter(|time_ns| *time_ns <= MAX_TIME_NS);
-                Command::Wait {
-                    time_ns: time_ns.context("`wait` takes a time up to 24h, such as 2s or 500ms")?,
-                }
+                // A bare number would be seconds here, but is milliseconds after `for`.
+                let time = units::duration_or_zero(rest).ok().filter(|_| rest.parse().unwrap_or(0.0) == 0.0);
+                let time = time.filter(|time| time.as_nanos() <= MAX_TIME_NS.into());
+                let time = time.context("`wait` takes a time with a unit, such as 2s or 500ms, up to 24h")?;
+                self.wait(self.live.now_ns() + time.as_nanos() as u64);
             }
             _ if faults::is_fault(verb, &words) => {
                 let fault = FaultCommand::parse(verb, &words, names, Capabilities::NONE)?;
-                ensure!(
-                    !fault.action.targets(names.len()).is_empty(),
-                    "this affects no node; try `{verb} {}`",
-                    names[0]
-                );
-                Command::Fault(fault)
+                let victims = fault.action.targets(names.len());
+                ensure!(!victims.is_empty(), "this affects no node; try `{verb} {}`", names[0]);
+                self.begin_fault(fault);
             }
-            ("heal", []) => Command::Heal,
-            ("state", _) => Command::State(nodes_or_all(&words, names)?),
-            ("status", []) => Command::Status,
-            ("trace", []) => Command::ToggleTrace,
-            ("trace", ["on"]) => Command::Trace(nodes_or_all(&[], names)?),
-            ("trace", ["off"]) => Command::Trace(Vec::new()),
-            ("trace", _) => Command::Trace(faults::nodes(&words, names)?),
-            ("swap", _) => swap(rest, names)?,
-            ("save", [_, ..]) => Command::Save(rest.trim_matches(['"', '\'']).into()),
-            ("fresh", []) => Command::Fresh,
-            ("help" | "h" | "?", _) => Command::Help,
-            ("quit" | "q" | "exit", _) => Command::Quit,
+            ("heal", []) if self.live.faults().is_empty() => self.console.inform("no fault is active"),
+            ("heal", []) => self.live.heal(),
+            ("state", _) => nodes_or_all(&words, names)?.into_iter().for_each(|node| self.print_state(node)),
+            ("status", []) => self.console.print(&[self.status()]),
+            ("trace", []) if !self.reporter.traced.is_empty() => self.trace(&[]),
+            ("trace", ["off"]) => self.trace(&[]),
+            ("trace", [] | ["on"]) => self.trace(&nodes_or_all(&[], names)?),
+            ("trace", _) => self.trace(&faults::nodes(&words, names)?),
+            ("swap", _) => {
+                let (plugin, nodes, is_forced) = swap_arguments(rest, names)?;
+                self.console.show_status(&format!("building {plugin}"));
+                let build = self.console.build(&plugin)?;
+                self.swap(build, nodes, is_forced);
+            }
+            ("save", [_, ..]) => {
+                let file = expand_home(rest.trim_matches(['"', '\'']));
+                self.save(&file)?;
+                self.console.inform(&format!("replay: {HOST} test --schedule {}", quoted_path(&file)));
+            }
+            ("fresh", []) => {
+                self.console.inform("the new nodes start with the latest build, even a refused one");
+                self.sequel = Some(Sequel::Fresh);
+            }
+            ("help" | "h" | "?", _) => self.console.print(&[HELP.to_owned()]),
+            ("quit" | "q" | "exit", _) => self.sequel = Some(Sequel::Quit),
             _ if verb.starts_with('{') => return Err(misuse("call", HELP)),
             _ => return Err(misuse(&quote(verb), HELP)),
-        })
+        }
+        Ok(())
     }
+}
+
+fn expand_home(path: &str) -> PathBuf {
+    let below_home = Path::new(path).strip_prefix("~").ok().zip(std::env::home_dir());
+    below_home.map_or_else(|| path.into(), |(rest, home)| home.join(rest))
 }
 
 fn nodes_or_all(words: &[&str], names: &[String]) -> Result<Vec<usize>> {
     if words.is_empty() { Ok((0..names.len()).collect()) } else { faults::nodes(words, names) }
 }
 
-fn swap(text: &str, names: &[String]) -> Result<Command> {
+/// The plugin, the nodes, and whether the swap is forced.
+pub(super) fn swap_arguments(text: &str, names: &[String]) -> Result<(String, Vec<usize>, bool)> {
     let words = shlex::split(text).context("a quote is not closed")?;
     let (force, words): (Vec<_>, Vec<_>) =
         words.iter().map(String::as_str).partition(|word| *word == "--force");
     let (plugin, nodes) = words.split_first().ok_or_else(|| misuse("swap", HELP))?;
-    Ok(Command::Swap {
-        plugin: (*plugin).to_owned(),
-        nodes: nodes_or_all(nodes, names)?,
-        is_forced: !force.is_empty(),
-    })
+    Ok((expand_home(plugin).display().to_string(), nodes_or_all(nodes, names)?, !force.is_empty()))
 }
 
 /// Parses a JSON object, which may have the quotes of `host call`, or `TYPE KEY=VALUE…`.

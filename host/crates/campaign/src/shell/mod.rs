@@ -12,6 +12,7 @@ mod status;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Instant;
 
 use anyhow::{Context, Result, bail, ensure};
 use glomers_runtime::guest::{Limits, Plugin};
@@ -23,10 +24,11 @@ use glomers_simulator::strategies::MessageLoops;
 use glomers_simulator::versions::Version;
 use glomers_simulator::workload::{self, Definition};
 
-use self::command::Command;
+use self::command::swap_arguments;
 pub use self::command::verbs;
 pub use self::replay::Conclusion;
-use self::session::Session;
+use self::session::{Plugins, Session};
+use crate::debug::commands::split_word;
 use crate::subject::plugin::PluginSource;
 use crate::trial::{builds, load};
 use crate::{Goal, Loader, Plan, Request};
@@ -104,19 +106,17 @@ pub fn keep_build(component: &Path, nodes: usize, scratch: &Path) -> Result<Vers
 }
 
 /// What follows a run.
-#[derive(Clone, Copy, PartialEq, Eq)]
 enum Sequel {
     Quit,
     Fresh,
-    /// The nodes cannot run until the plugin changes.
-    AwaitFix,
 }
 
 /// The configuration that all runs of a shell share.
 pub struct Shell {
     request: Request,
     workload: Definition,
-    nodes: Vec<String>,
+    /// The names of the nodes.
+    pub nodes: Vec<String>,
     scratch: PathBuf,
 }
 
@@ -143,30 +143,19 @@ impl Shell {
         Ok(Shell { request, workload, nodes, scratch: scratch.to_owned() })
     }
 
-    /// The names of the nodes.
-    pub fn nodes(&self) -> &[String] {
-        &self.nodes
-    }
-
     /// Runs until the user quits. Without a first build, it waits for one.
-    pub fn run(&self, mut build: Option<Version>, console: &mut dyn Console) -> Result<()> {
-        let (mut sequel, mut own) = (Sequel::Fresh, build.clone());
-        loop {
-            sequel = match (sequel, &mut build) {
-                (Sequel::Quit, _) => return Ok(()),
-                (Sequel::Fresh, Some(build)) => self.run_cluster(build, &mut own, console)?,
-                _ => self.await_fix(&mut build, console),
-            };
+    pub fn run(&self, own: Option<Version>, console: &mut dyn Console) -> Result<()> {
+        let Some(latest) = own.clone().or_else(|| self.await_fix(None, console)) else { return Ok(()) };
+        let mut plugins = Plugins { latest, own, is_mixed: false };
+        while let Some(next) = self.run_cluster(&mut plugins, console)? {
+            (plugins.latest, plugins.is_mixed) = (next, false);
         }
+        Ok(())
     }
 
-    /// Starts the nodes with `build`, and leaves the latest one there. `own` is the latest build of `--plugin`.
-    fn run_cluster(
-        &self,
-        build: &mut Version,
-        own: &mut Option<Version>,
-        console: &mut dyn Console,
-    ) -> Result<Sequel> {
+    /// Runs nodes that start with the latest build. Returns the build of the next run, unless the user quits.
+    fn run_cluster(&self, plugins: &mut Plugins, console: &mut dyn Console) -> Result<Option<Version>> {
+        let build = &plugins.latest;
         let loader = Loaded { workload: &self.workload, builds: vec![build.clone()] };
         let request = Request { source: Arc::new(PluginSource(build.name.clone())), ..self.request.clone() };
         let plan = Plan::new(request, Goal::Test, &loader)?;
@@ -177,28 +166,29 @@ impl Shell {
         let mut workload = workload::of_test(&test).map_err(anyhow::Error::msg)?;
         let (mut cluster, mut progress) = (plan.trial.subject.cluster(&test), |_| true);
         let live = Live::start(&test, &mut *workload, &mut *cluster, &mut progress);
-        Session::new(self, &plan, live, (build, own), console).run()
+        let (plan, reporter, clock) = (&plan, news::Reporter::default(), Instant::now());
+        Session { shell: self, plan, live, plugins, console, reporter, clock, sequel: None }.run()
     }
 
-    fn await_fix(&self, build: &mut Option<Version>, console: &mut dyn Console) -> Sequel {
+    /// Waits for a build with which to start the nodes, unless the user quits.
+    fn await_fix(&self, latest: Option<&Version>, console: &mut dyn Console) -> Option<Version> {
         const ADVICE: &str = "no node is running; save a fix, or type `swap PLUGIN` or `quit`";
         console.inform(ADVICE);
         loop {
             console.show_status("waiting for a fix");
             let built = match console.input(true) {
                 None | Some(Input::Interrupt) => continue,
-                Some(Input::End) => return Sequel::Quit,
+                Some(Input::End) => return None,
                 Some(Input::Built(built)) => built,
-                Some(Input::Line(line)) => match Command::parse(&line, &self.nodes) {
-                    Ok(Command::Nothing) => continue,
-                    Ok(Command::Quit) => return Sequel::Quit,
-                    Ok(Command::Fresh) => return Sequel::Fresh,
-                    Ok(Command::Swap { plugin, .. }) => console.build(&plugin),
-                    other => other.and_then(|_| bail!(ADVICE)),
+                Some(Input::Line(line)) => match split_word(&line) {
+                    ("", _) => continue,
+                    ("quit" | "q" | "exit", _) => return None,
+                    ("swap", rest) => swap_arguments(rest, &self.nodes).and_then(|it| console.build(&it.0)),
+                    (verb, _) => latest.filter(|_| verb == "fresh").cloned().context(ADVICE),
                 },
             };
-            match built.map(|built| build.replace(built)) {
-                Ok(_) => return Sequel::Fresh,
+            match built {
+                Ok(build) => return Some(build),
                 Err(error) => console.reject(&error),
             }
         }

@@ -30,9 +30,8 @@ impl Reporter {
         let mut lines: Vec<_> = moments.iter().filter_map(|it| self.trace(live.journal(), it)).collect();
         lines.extend(logs.iter().map(|line| (line.time_ns, line.to_string())));
         lines.sort_by_key(|(time_ns, _)| *time_ns);
-        console.print(&Vec::from_iter(
-            lines.iter().map(|(_, line)| excerpt(&line.replace('\t', "    "), usize::MAX)),
-        ));
+        let lines = lines.iter().map(|(_, line)| excerpt(&line.replace('\t', "    "), usize::MAX));
+        console.print(&Vec::from_iter(lines));
         for crash in deaths {
             console.print(&Vec::from_iter(crash.death.details.iter().map(|frame| format!("    {frame}"))));
             console.inform(&format!("{} has crashed; a save, `swap` or `fresh` starts it again", crash.node));
@@ -48,14 +47,9 @@ impl Reporter {
     /// Keeps an outcome for the summary, and removes the log lines in which its node repeats it.
     fn hold(&mut self, swap: Swap, logs: &mut Vec<Line>) {
         let (Ok(text) | Err(text)) = &swap.outcome;
-        let repeats = |line: &mut Line| {
-            line.origin == Origin::Host
-                && line.node == swap.node
-                && text.lines().any(|it| line.text.contains(it))
-        };
-        for line in
-            logs.extract_if(.., repeats).filter(|line| swap.outcome.is_ok() && line.level > Level::Info)
-        {
+        let is_own = |line: &Line| line.origin == Origin::Host && line.node == swap.node;
+        let repeats = |line: &mut Line| is_own(line) && text.lines().any(|it| line.text.contains(it));
+        for line in logs.extract_if(.., repeats).filter(|it| swap.outcome.is_ok() && it.level > Level::Info) {
             self.warning.get_or_insert(line);
         }
         self.swaps.push(swap);
@@ -66,10 +60,8 @@ impl Reporter {
         let (done, refused): (Vec<_>, Vec<_>) = self.swaps.drain(..).partition(|swap| swap.outcome.is_ok());
         let names = |swaps: &[Swap]| Vec::from_iter(swaps.iter().map(|swap| &*swap.node)).join(", ");
         if let Some(Err(reason)) = refused.first().map(|swap| &swap.outcome) {
-            console.inform(&format!(
-                "{} refused the swap, so the old plugin keeps running: {reason}",
-                names(&refused)
-            ));
+            let nodes = names(&refused);
+            console.inform(&format!("{nodes} refused the swap, so the old plugin keeps running: {reason}"));
         }
         if !done.is_empty() {
             let warning = self.warning.take().map(|line| format!("; warning: {} {}", line.node, line.text));
@@ -78,17 +70,14 @@ impl Reporter {
     }
 
     fn trace(&self, journal: &Journal, event: &Moment) -> Option<(i64, String)> {
-        let (src, dest, time_ns) =
-            (journal.src(event.message), journal.dest(event.message), event.time_ns as i64);
+        let (src, dest) = (journal.src(event.message), journal.dest(event.message));
         self.traced.iter().find(|node| *node == src || *node == dest)?;
         let fate = match event.happening {
             Happening::Sent => return None,
             Happening::Received => String::new(),
             Happening::Lost(reason) => format!(" lost ({})", journal.reasons()[reason as usize]),
         };
-        Some((
-            time_ns,
-            format!("{} {src} -> {dest}{fate} {}", moment(time_ns), short(&journal.body(event.message))),
-        ))
+        let (time_ns, body) = (event.time_ns as i64, journal.body(event.message));
+        Some((time_ns, format!("{} {src} -> {dest}{fate} {}", moment(time_ns), short(&body))))
     }
 }

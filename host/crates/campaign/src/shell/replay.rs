@@ -9,12 +9,10 @@ use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_protocol::HOST;
 use glomers_report::store;
-use glomers_simulator::live::Live;
 use glomers_simulator::schedule::Names;
-use glomers_simulator::versions::Builds;
 use glomers_toolchains::from_here;
 
-use super::{Loaded, Shell};
+use super::{Loaded, Session};
 use crate::counterexample::what_is_wrong;
 use crate::trial::scenario::{self, Header, PluginName, Scenario};
 use crate::trial::spec::TestSpec;
@@ -47,21 +45,16 @@ impl Conclusion {
     }
 }
 
-impl Shell {
+impl Session<'_, '_> {
     /// Replays the run so far, followed by the final phase of any test.
-    pub(super) fn check(&self, plan: &Plan, live: &Live<'_>) -> Result<Conclusion> {
-        let file = self.scratch.join(scenario::NAME);
-        fs::write(&file, text(header(plan, live), plan, live)?)
-            .with_context(|| format!("cannot write {}", file.display()))?;
-        let builds = Builds::of(&plan.trial.test.variation.versions).to_vec();
-        let request = Request { spec: TestSpec::default(), ..plan.request.clone() };
-        let plan = Plan::of_scenario(
-            &Scenario::read(&file)?,
-            request,
-            &Loaded { workload: &self.workload, builds },
-        )?;
+    pub(super) fn check(&self) -> Result<Conclusion> {
+        let (file, text) = (self.shell.scratch.join(scenario::NAME), self.text(self.header())?);
+        fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
+        let loader = Loaded { workload: &self.shell.workload, builds: self.builds().to_vec() };
+        let request = Request { spec: TestSpec::default(), ..self.plan.request.clone() };
+        let plan = Plan::of_scenario(&Scenario::read(&file)?, request, &loader)?;
         let mut result = Campaign::new(&plan).run(&plan.trial.test, &mut |_| {});
-        if !live.is_repeated_by(&result.outcome.run) {
+        if !self.live.is_repeated_by(&result.outcome.run) {
             let results = &mut result.outcome.results;
             results.unjudged.push(Finding::overall(Anomaly::UnstableInspection, DIVERGENCE.to_owned()));
             results.valid = Valid::worst([results.valid, Valid::Unknown]);
@@ -72,40 +65,39 @@ impl Shell {
 
     /// Writes the run so far as a scenario that expects its current result. If the nodes have run nothing but
     /// `--plugin`, the scenario names that, so that it tests later versions too.
-    pub(super) fn save(&self, plan: &Plan, live: &Live<'_>, is_own: bool, file: &Path) -> Result<()> {
+    pub(super) fn save(&self, file: &Path) -> Result<()> {
         ensure!(!file.exists(), "{} already exists; choose another name", file.display());
-        let RunResult { outcome, verdict } = self.check(plan, live)?.result;
+        let RunResult { outcome, verdict } = self.check()?.result;
         let problem =
             what_is_wrong(&outcome).filter(|_| verdict.is_failure()).map(|problem| problem.to_string());
         let expect = if verdict.is_pass() { Some("valid".to_owned()) } else { problem };
-        let mut header = Header { expect, ..header(plan, live) };
-        if is_own {
-            header.plugin =
-                Some(PluginName { name: self.request.source.flag().1.display().to_string(), hash: None });
+        let mut header = Header { expect, ..self.header() };
+        if self.builds().to_vec() == self.plugins.own.as_slice() {
+            let name = self.shell.request.source.flag().1.display().to_string();
+            header.plugin = Some(PluginName { name, hash: None });
         }
         let write = || -> Result<()> {
             builds::copy(&mut header.plugin, &mut header.test, file.parent().unwrap_or(file))?;
-            Ok(File::create_new(file)?.write_all(&text(header, plan, live)?)?)
+            Ok(File::create_new(file)?.write_all(&self.text(header)?)?)
         };
         write().with_context(|| format!("cannot write {}", file.display()))
     }
-}
 
-fn header(plan: &Plan, live: &Live<'_>) -> Header {
-    let (mut spec, test) = (plan.spec.clone(), &plan.trial.test);
-    // The load must end after the last entry, however the seconds are rounded.
-    spec.time_limit = (live.now_ns() / 1_000_000 + 2) as f64 / 1e3;
-    let builds = Builds::of(&test.variation.versions).to_vec();
-    if builds.len() > 1 {
-        spec.build = builds.into_iter().map(|build| build.name).collect();
+    fn header(&self) -> Header {
+        let (plan, mut spec, builds) = (self.plan, self.plan.spec.clone(), self.builds().to_vec());
+        // The load must end after the last entry, however the seconds are rounded.
+        spec.time_limit = (self.live.now_ns() / 1_000_000 + 2) as f64 / 1e3;
+        if builds.len() > 1 {
+            spec.build = builds.into_iter().map(|build| build.name).collect();
+        }
+        plan.trial.subject.keeping(&plan.request, &spec).header(plan.trial.test.seed)
     }
-    plan.trial.subject.keeping(&plan.request, &spec).header(test.seed)
-}
 
-fn text(mut header: Header, plan: &Plan, live: &Live<'_>) -> Result<Vec<u8>> {
-    let (mut text, test) = (Vec::new(), &plan.trial.test);
-    let workload = test.workload.begin(&test.options).map_err(anyhow::Error::msg)?;
-    header.record_models(test, &*workload);
-    scenario::write(&mut text, &header, Names::new(&test.options, &*workload), live.schedule().into_iter())?;
-    Ok(text)
+    fn text(&self, mut header: Header) -> Result<Vec<u8>> {
+        let (mut text, test, entries) = (Vec::new(), &self.plan.trial.test, self.live.schedule());
+        let workload = test.workload.begin(&test.options).map_err(anyhow::Error::msg)?;
+        header.record_models(test, &*workload);
+        scenario::write(&mut text, &header, Names::new(&test.options, &*workload), entries.into_iter())?;
+        Ok(text)
+    }
 }

@@ -25,10 +25,8 @@ impl Window {
         }
         let mut latencies: Vec<_> = parts().flat_map(|part| &part.latencies_ns).collect();
         latencies.sort_unstable();
-        let median = latencies
-            .get(latencies.len() / 2)
-            .map(|ns| format!(" {} ms,", **ns / 1_000_000))
-            .unwrap_or_default();
+        let median_ms = latencies.get(latencies.len() / 2).map(|ns| **ns / 1_000_000);
+        let median = median_ms.map(|ms| format!(" {ms} ms,")).unwrap_or_default();
         let messages = parts().map(|part| part.messages).sum::<usize>() as f64 / operations as f64;
         format!("last {WINDOW_S} s: {}/{operations} ok,{median} {messages:.1} msgs/op", latencies.len())
     }

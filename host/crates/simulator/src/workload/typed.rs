@@ -102,10 +102,7 @@ fn is_exact(value: &Value) -> bool {
 
 /// The function, key and value of each micro-operation.
 fn steps(list: Option<&Value>) -> impl Iterator<Item = &[Value; 3]> {
-    list.and_then(Value::as_list)
-        .unwrap_or_default()
-        .iter()
-        .filter_map(|step| step.as_list()?.try_into().ok())
+    list.and_then(Value::as_list).into_iter().flatten().filter_map(|step| step.as_list()?.try_into().ok())
 }
 
 /// The writes of an operation that its checker may assume to be unique.
@@ -115,7 +112,6 @@ fn unique_writes(test: &Test, Invocation { f, value, .. }: &Invocation) -> Vec<[
         return writes.map(|[_, key, value]| [key.clone(), value.clone()]).collect();
     }
     let may_be_set = test.workload.descriptor().is_none_or(|it| it.spread_request.is_some());
-    Vec::from_iter(
-        (may_be_set && f != "read" && !value.is_null()).then(|| [Value::from(&**f), value.clone()]),
-    )
+    let is_unique = may_be_set && f != "read" && !value.is_null();
+    Vec::from_iter(is_unique.then(|| [Value::from(&**f), value.clone()]))
 }

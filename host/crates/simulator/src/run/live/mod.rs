@@ -30,17 +30,13 @@ pub struct Live<'t> {
     /// The typed operations that the load skips once, because a workload component may not know that their
     /// values are taken.
     taken: Vec<Invocation>,
-    load: Option<Load>,
+    /// The mean number of generated operations per second, and when the next one is due.
+    rate: f64,
+    due_ns: u64,
     /// The active faults, in the order in which they began.
     faults: Vec<ActiveFault>,
     call: Option<Call>,
     cursor: view::Cursor,
-}
-
-#[derive(Clone, Copy)]
-struct Load {
-    mean_gap_ns: u64,
-    due_ns: u64,
 }
 
 struct ActiveFault {
@@ -72,16 +68,8 @@ impl<'t> Live<'t> {
         if run.incidents.aborted.is_none() {
             run.begin_load();
         }
-        let cursor = view::Cursor::new(test.options.nodes.len());
-        Live {
-            run,
-            operations: Vec::new(),
-            taken: Vec::new(),
-            load: None,
-            faults: Vec::new(),
-            call: None,
-            cursor,
-        }
+        let (operations, taken, faults, cursor) = Default::default();
+        Live { run, operations, taken, rate: 0.0, due_ns: u64::MAX, faults, call: None, cursor }
     }
 
     /// The current time.
@@ -101,7 +89,12 @@ impl<'t> Live<'t> {
 
     /// Sets the mean number of generated operations per second.
     pub fn set_rate(&mut self, rate: f64) {
-        self.load = (rate > 0.0).then(|| Load { mean_gap_ns: (1e9 / rate) as u64, due_ns: self.now_ns() });
+        (self.rate, self.due_ns) = (rate, if rate > 0.0 { self.now_ns() } else { u64::MAX });
+    }
+
+    /// The rate that was last set.
+    pub fn rate(&self) -> f64 {
+        self.rate
     }
 
     /// Carries out an action that has no duration.
@@ -164,8 +157,7 @@ impl<'t> Live<'t> {
         while !self.is_over() && !self.is_call_complete() {
             let now_ns = self.now_ns();
             // The load pauses for a queued call, because it could take that call's worker or value.
-            let is_queued = matches!(self.call, Some(Call::Queued { .. }));
-            let load_ns = self.load.filter(|_| !is_queued).map_or(u64::MAX, |load| load.due_ns);
+            let load_ns = if matches!(self.call, Some(Call::Queued { .. })) { u64::MAX } else { self.due_ns };
             if let Some(index) = self.faults.iter().position(|fault| fault.until_ns <= now_ns) {
                 let fault = self.faults.remove(index);
                 self.act(FaultAction::End(Box::new(fault.action)));
@@ -217,12 +209,11 @@ impl<'t> Live<'t> {
 
     fn generate(&mut self) {
         let (now_ns, operations) = (self.now_ns(), &mut self.run.operations);
-        let Some(load) = &mut self.load else { return };
+        let gap_ns = (1e9 / self.rate) as u64;
         let mut generate =
             |worker, draws: &mut Draws| operations.workload.next(worker, now_ns / NS_PER_MS, draws);
-        let next =
-            self.run.world.decisions.operation(now_ns, &operations.free, load.mean_gap_ns, &mut generate);
-        load.due_ns = now_ns.saturating_add(next.after_ns.unwrap_or(load.mean_gap_ns.max(NS_PER_MS)));
+        let next = self.run.world.decisions.operation(now_ns, &operations.free, gap_ns, &mut generate);
+        self.due_ns = now_ns.saturating_add(next.after_ns.unwrap_or(gap_ns.max(NS_PER_MS)));
         let Some((worker, invocation)) = next.begins else { return };
         match self.taken.iter().position(|taken| *taken == invocation) {
             Some(index) => _ = self.taken.swap_remove(index),
@@ -244,15 +235,11 @@ impl Loop<'_> {
 
     /// Whether there is a call, and it can leave its current state.
     fn has_finished_step(&self, call: Option<&Call>) -> bool {
+        let outside = self.world.observed.outside_requests.last();
         call.is_some_and(|call| match call {
             Call::Queued { worker, .. } => self.operations.of(*worker).is_none(),
             Call::Operation { worker, index } => self.operations.of(*worker) != Some(*index),
-            Call::Outside => self
-                .world
-                .observed
-                .outside_requests
-                .last()
-                .is_none_or(|it| !self.clients.is_waiting(it.client)),
+            Call::Outside => outside.is_none_or(|it| !self.clients.is_waiting(it.client)),
         })
     }
 

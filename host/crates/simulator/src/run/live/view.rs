@@ -13,7 +13,7 @@ use crate::{Crash, Run, Swap};
 
 /// The events between two calls of [`Live::news`].
 pub struct News {
-    /// The log lines of each node in turn, with times since the load began.
+    /// The log lines of each node in turn, with times since the load began. Those of the start-up have 0.
     pub logs: Vec<Line>,
     /// The events of messages, if they were requested, with times since the load began.
     pub moments: Vec<Moment>,
@@ -53,12 +53,6 @@ pub(super) struct Cursor {
     invoked_ns: FxHashMap<u64, u64>,
 }
 
-impl Cursor {
-    pub fn new(nodes: usize) -> Cursor {
-        Cursor { logs: vec![0; nodes], ..Cursor::default() }
-    }
-}
-
 fn unseen<T: Clone>(list: &[T], seen: &mut usize) -> Vec<T> {
     list.get(std::mem::replace(seen, list.len())..).unwrap_or_default().to_vec()
 }
@@ -69,16 +63,16 @@ impl Live<'_> {
         let (moments, activity) = (self.new_moments(with_moments), self.new_activity());
         let Live { run, cursor, .. } = self;
         let mut logs = Vec::new();
+        cursor.logs.resize(run.nodes.all.len(), 0);
         for (node, seen) in cursor.logs.iter_mut().enumerate() {
             logs.extend(unseen(run.nodes.cluster.log(node), seen));
         }
-        logs.iter_mut().for_each(|line| line.time_ns -= run.world.load_began_ns as i64);
+        logs.iter_mut()
+            .for_each(|line| line.time_ns = (line.time_ns - run.world.load_began_ns as i64).max(0));
         let swaps = unseen(&run.incidents.swaps, &mut cursor.swaps);
         let breaches = unseen(&run.inside.breaches, &mut cursor.breaches);
         let mut deaths = unseen(&run.incidents.crashes, &mut cursor.crashes);
-        deaths.retain(|crash| {
-            self.run.world.network.node(&crash.node).is_some_and(|node| self.has_crashed(node))
-        });
+        deaths.retain(|it| self.run.world.network.node(&it.node).is_some_and(|node| self.has_crashed(node)));
         News { logs, moments, swaps, deaths, breaches, activity }
     }
 
@@ -86,10 +80,8 @@ impl Live<'_> {
         let (world, cursor, mut moments) = (&self.run.world, &mut self.cursor, Vec::new());
         let count = world.journal.happened() - cursor.moments;
         if are_wanted && count > 0 {
-            world
-                .journal
-                .pages_since(cursor.last_message)
-                .for_each(|page| moments.extend_from_slice(&page.moments));
+            let pages = world.journal.pages_since(cursor.last_message);
+            pages.for_each(|page| moments.extend_from_slice(&page.moments));
             moments.drain(..moments.len().saturating_sub(count));
             moments.iter_mut().for_each(|it| it.time_ns = it.time_ns.saturating_sub(world.load_began_ns));
         }
