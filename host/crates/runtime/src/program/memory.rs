@@ -38,12 +38,15 @@ impl Guest {
 }
 
 impl ResourceLimiter for Guest {
-    fn memory_growing(&mut self, current: usize, desired: usize, _maximum: Option<usize>) -> Result<bool> {
+    fn memory_growing(&mut self, current: usize, desired: usize, maximum: Option<usize>) -> Result<bool> {
         let limit = self.thread().kernel().limits.memory_bytes;
         let used = self.memory_bytes.saturating_add(desired - current);
         // A garbage-collected heap survives a refusal, so the refused size must not count.
         if used > limit {
             return Err(Stop::memory_limit(limit).into());
+        }
+        if maximum.is_some_and(|maximum| desired > maximum) {
+            return Ok(false);
         }
         self.memory_bytes = used;
         Ok(true)

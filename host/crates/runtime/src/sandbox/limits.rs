@@ -107,12 +107,18 @@ impl ResourceLimiter for Meter {
         &mut self,
         current: usize,
         desired: usize,
-        _maximum: Option<usize>,
+        maximum: Option<usize>,
     ) -> wasmtime::Result<bool> {
         let used = self.memory_used - current + desired;
         if used > self.memory_limit.saturating_add(self.headroom.max(self.exempt)) && desired > current {
             self.refusal = Some(Refusal::Limit);
             return Err(OverLimit(self.memory_limit).into());
+        }
+        // `memory_grow_failed` cannot refund this growth, because wasmtime also calls it for growths that it
+        // has not announced here.
+        if maximum.is_some_and(|maximum| desired > maximum) {
+            self.refusal = None;
+            return Ok(false);
         }
         (self.memory_used, self.last_growth, self.refusal) = (used, desired - current, None);
         Ok(true)
@@ -139,5 +145,27 @@ impl ResourceLimiter for Meter {
             bail!("the plugin needs more than {MAX_TABLE_ELEMENTS} table elements");
         }
         Ok(true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wasmtime::{Memory, MemoryType, Store};
+
+    use super::*;
+    use crate::sandbox::Sandbox;
+
+    #[test]
+    fn only_a_growth_that_succeeds_is_charged() {
+        let sandbox = Sandbox::new().unwrap();
+        let mut store = Store::new(sandbox.engine(), Meter::new(&Limits::default()));
+        store.limiter(|meter| meter);
+        let memory = Memory::new(&mut store, MemoryType::new(1, Some(3))).unwrap();
+        memory.grow(&mut store, 1).unwrap();
+        for _ in 0..10 {
+            assert!(!memory.grow(&mut store, 1_000).unwrap_err().is::<OverLimit>());
+        }
+        memory.grow(&mut store, 1 << 20).unwrap_err();
+        assert_eq!(store.data().memory_used(), 2 << 16);
     }
 }
