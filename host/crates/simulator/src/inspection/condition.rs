@@ -99,6 +99,9 @@ impl Condition {
         let shown = excerpt(text, QUOTED);
         let at = |column: usize, what: &str| format!("column {column} of `{shown}`: {what}");
         let program = STANDARD.compile(text).map_err(|errors| match errors.errors.first() {
+            _ if errors.errors.iter().any(|error| error.msg.contains("Recursion limit of")) => {
+                format!("`{shown}` is nested too deeply; remove brackets, or split it into several")
+            }
             Some(error) => {
                 let what = error.msg.trim_start_matches("Syntax error: ");
                 let what = what.split(" expecting ").next().unwrap_or_default();
@@ -283,6 +286,14 @@ mod tests {
             let error = Condition::parse(text).unwrap_err();
             assert!(error.contains(expected) && error.lines().count() == 1, "{error}");
         }
+    }
+
+    #[test]
+    fn deep_brackets_are_refused_with_advice() {
+        let nested = |depth| Condition::parse(&format!("{}true{}", "(".repeat(depth), ")".repeat(depth)));
+        assert!(nested(90).is_ok());
+        let error = nested(190).unwrap_err();
+        assert!(error.contains("is nested too deeply") && !error.contains("Error"), "{error}");
     }
 
     #[test]
