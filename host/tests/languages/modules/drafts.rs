@@ -47,7 +47,7 @@ fn test(dir: &Path) -> (Option<i32>, String) {
     (output.status.code(), printed(&output))
 }
 
-#[cfg(target_arch = "x86_64")]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 #[test]
 fn only_a_draft_runs_unoptimized_and_it_has_the_same_history() {
     let [of_draft, of_release] = [true, false].map(|is_draft| {

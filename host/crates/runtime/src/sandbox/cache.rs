@@ -36,7 +36,7 @@ use self::eviction::{is_artefact, is_key};
 pub use self::lease::{hold, release};
 use super::file_lock::FileLock;
 use super::functions::Functions;
-use super::{async_abi, engine, go, segments};
+use super::{async_abi, engine, go, interpreter, segments};
 
 /// The default size limit, enough for a few thousand Rust plugins or ten Python plugins.
 const DEFAULT_MAX_BYTES: u64 = 1 << 30;
@@ -125,13 +125,16 @@ impl Cache {
             return Ok(compiled);
         }
         let artefact = compile(engine, wasm, |wasm| {
-            if wasm.len() < RUNTIME_BYTES || engine.get_strategy() == Some(Strategy::Winch) {
+            if wasm.len() < RUNTIME_BYTES {
                 return A::precompile(engine, wasm);
             }
             template::fill(self, engine, wasm)
                 .map_or_else(|| self.compile_incrementally::<A>(dir, engine, wasm), Ok)
         })?;
         self.store_and_trim(&entry, &artefact);
+        if !is_baseline(engine) {
+            interpreter::note_optimized(self, engine, wasm);
+        }
         // SAFETY: the artefact comes from this very engine. In a template, only the guest's initial memory
         // was replaced.
         unsafe { A::from_bytes(engine, &artefact) }
@@ -144,6 +147,10 @@ impl Cache {
         engine: &Engine,
         wasm: &[u8],
     ) -> wasmtime::Result<Vec<u8>> {
+        // Winch has no cache of functions.
+        if is_baseline(engine) {
+            return A::precompile(engine, wasm);
+        }
         let functions = Arc::new(Functions::open(dir));
         let artefact = A::precompile(&engine::compiler(engine, functions.clone())?, wasm)?;
         if let Some(functions) = Arc::into_inner(functions) {
@@ -207,6 +214,10 @@ fn compile<T: Send>(
         let thread = thread::Builder::new().name("compiler".into()).spawn_scoped(scope, in_pool)?;
         thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     })
+}
+
+fn is_baseline(engine: &Engine) -> bool {
+    engine.get_strategy() == Some(Strategy::Winch)
 }
 
 fn key(engine: &Engine, wasm: &[u8]) -> String {

@@ -65,10 +65,10 @@ impl Sandbox {
         Sandbox::with(&config)
     }
 
-    /// An engine for plugins that compiles with Winch. Fails on platforms where the tests do not cover Winch.
+    /// An engine for plugins that compiles with Winch. Fails on platforms that Winch does not support.
     pub(super) fn for_unoptimized_plugins(stack_bytes: usize) -> wasmtime::Result<Sandbox> {
-        if !cfg!(target_arch = "x86_64") {
-            wasmtime::bail!("the baseline compiler is used only on x86-64");
+        if !cfg!(any(target_arch = "x86_64", target_arch = "aarch64")) {
+            wasmtime::bail!("the baseline compiler supports only x86-64 and 64-bit ARM");
         }
         Sandbox::with(config().strategy(Strategy::Winch).max_wasm_stack(stack_bytes))
     }

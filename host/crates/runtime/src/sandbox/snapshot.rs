@@ -12,8 +12,9 @@ use wasmtime::component::{Component, ComponentNamedList, ComponentType, Instance
 use wasmtime::{Store, StoreContextMut, Trap, WasmCoreDump};
 
 use super::engine::TICK;
+use super::interpreter::baseline_time;
 use super::memory_image::{MemoryImage, PAGE_BYTES};
-use super::{Cache, Sandbox};
+use super::{Cache, Sandbox, Tier, shared_engines};
 use crate::guest::DiskError;
 
 /// The exports that a world needs for [`load`]. If `load-plugin` fails, it returns whether the cause is a
@@ -66,14 +67,35 @@ struct DateTime {
     nanoseconds: u32,
 }
 
+/// Turns an interpreter into a snapshot of itself. It then shares its machine code with every snapshot for
+/// which its memory did not have to grow.
+pub fn of_interpreter(interpreter: &[u8]) -> Result<Vec<u8>> {
+    let image = MemoryImage::of(interpreter)?;
+    image.replace(image.size(), &segments(&image.contents()?))
+}
+
+/// Optimizes the large interpreter of a snapshot, unless that has been done. Ignores any other component.
+pub fn optimize(cache: &Cache, wasm: &[u8]) -> Result<()> {
+    let sandbox = Sandbox::new()?;
+    if baseline_time(cache, sandbox.engine(), wasm).is_some() {
+        cache.component(sandbox.engine(), wasm)?;
+    }
+    Ok(())
+}
+
 /// Runs the interpreter's `load-plugin` for at most `limit`, with the machine's clock and entropy.
 pub fn load(cache: &Cache, interpreter: &[u8], read: ReadFile, limit: Duration) -> Result<Outcome> {
-    load_with(cache, interpreter, read, (), limit)
+    load_with(cache, interpreter, read, (), limit, Tier::Optimized)
+}
+
+/// Like [`load`], but a large interpreter from [`of_interpreter`] runs on baseline code until it is optimized.
+pub fn load_for_test(cache: &Cache, interpreter: &[u8], read: ReadFile, limit: Duration) -> Result<Outcome> {
+    load_with(cache, interpreter, read, (), limit, Tier::Baseline)
 }
 
 /// Like [`load`], for an interpreter that takes the whole source as an argument.
 pub fn load_text(cache: &Cache, interpreter: &[u8], source: &str, limit: Duration) -> Result<Outcome> {
-    load_with(cache, interpreter, Box::new(|_| None), (source,), limit)
+    load_with(cache, interpreter, Box::new(|_| None), (source,), limit, Tier::Optimized)
 }
 
 fn load_with<Arguments: ComponentNamedList + Lower>(
@@ -82,10 +104,17 @@ fn load_with<Arguments: ComponentNamedList + Lower>(
     read: ReadFile,
     arguments: Arguments,
     limit: Duration,
+    lowest_tier: Tier,
 ) -> Result<Outcome> {
     let sandbox = Sandbox::new()?;
-    let component = cache.component(sandbox.engine(), interpreter)?;
-    let mut store = Store::new(sandbox.engine(), Loading { read, has_used_files: false });
+    let is_baseline =
+        lowest_tier == Tier::Baseline && baseline_time(cache, sandbox.engine(), interpreter).is_some();
+    let baseline = || cache.component(shared_engines::for_real_plugins().ok()?.engine(), interpreter).ok();
+    let component = is_baseline
+        .then(baseline)
+        .flatten()
+        .map_or_else(|| cache.component(sandbox.engine(), interpreter), Ok)?;
+    let mut store = Store::new(component.engine(), Loading { read, has_used_files: false });
     store.set_epoch_deadline(limit.div_duration_f64(TICK) as u64);
     let instance = linker(&component)?.instantiate(&mut store, &component)?;
     let load = instance.get_typed_func::<Arguments, (Option<bool>,)>(&mut store, "load-plugin")?;
@@ -123,7 +152,9 @@ fn save(interpreter: &[u8], instance: &Instance, store: &mut Store<Loading>) -> 
     let memories = dump.memories().iter().map(|memory| memory.data(&*store));
     let memory = memories.max_by_key(|memory| memory.len()).context("the interpreter has no memory")?;
     let step = (memory.len().next_power_of_two() / 4).clamp(PAGE_BYTES, MAX_SIZE_STEP);
-    MemoryImage::of(interpreter)?.replace(memory.len().next_multiple_of(step), &segments(memory))
+    let shares_code = MemoryImage::of_snapshot(interpreter).is_some_and(|image| image.size() == memory.len());
+    let size = if shares_code { memory.len() } else { memory.len().next_multiple_of(step) };
+    MemoryImage::of(interpreter)?.replace(size, &segments(memory))
 }
 
 /// The parts of a memory that are not zero, with their offsets.

@@ -50,7 +50,7 @@ pub(super) fn fill(cache: &Cache, engine: &Engine, wasm: &[u8]) -> Option<Vec<u8
 
 #[cfg(test)]
 mod tests {
-    use super::super::super::Sandbox;
+    use super::super::super::{Sandbox, shared_engines};
     use super::*;
 
     #[test]
@@ -58,12 +58,15 @@ mod tests {
         let module = r#"
             (core module $m (memory 1) (func (export "get") (result i32) i32.const 9 i32.load) (data (i32.const 9) "a"))
             (core instance (instantiate $m))"#;
-        check_template(&format!("(component {module})"));
-        check_template(&format!("(component (component $c {module}) (instance (instantiate $c)))"));
+        let nested = format!("(component (component $c {module}) (instance (instantiate $c)))");
+        for sandbox in [&Sandbox::new().unwrap()].into_iter().chain(shared_engines::for_real_plugins().ok()) {
+            check_template(sandbox, &format!("(component {module})"));
+            check_template(sandbox, &nested);
+        }
     }
 
-    fn check_template(text: &str) {
-        let (dir, sandbox) = (tempfile::tempdir().unwrap(), Sandbox::new().unwrap());
+    fn check_template(sandbox: &Sandbox, text: &str) {
+        let dir = tempfile::tempdir().unwrap();
         let (cache, engine) = (Cache::at(dir.path(), u64::MAX), sandbox.engine());
         let plain = wat::parse_str(text).unwrap();
         assert_eq!(fill(&cache, engine, &plain), None);

@@ -20,9 +20,9 @@ use self::function::Function;
 /// The optimizer's version, which is part of every cache key. Increase it when the output changes.
 pub(super) const VERSION: u32 = 1;
 
-/// The minor versions of Go 1 whose runtime is known to resume functions only where [`Function::is_entry`]
+/// The minor versions of Go 1 whose runtime is known to resume functions only where `Function::is_entry`
 /// expects it.
-const KNOWN_VERSIONS: RangeInclusive<u32> = 21..=26;
+pub const KNOWN_VERSIONS: RangeInclusive<u32> = 21..=26;
 
 /// Rewrites a Go module, or the Go modules of a component. Returns `None` if there is none, or if the input
 /// is malformed.
