@@ -1,9 +1,9 @@
-//go:build wasip1 && glomers_linkname && !go1.28
+//go:build wasip1 && glomers_linkname
 
 package glomers
 
-// This file uses private functions of the runtime, so it is limited to the versions of Go that have them. `host build` sets
-// the tag, and the linker flag that it needs. Other builds get runtime_unknown.go.
+// This file uses private functions of the runtime. `host build` sets the tag for the versions of Go that have them, and passes
+// the linker flag that they need. Other builds get runtime_unknown.go.
 
 import (
 	"runtime"

@@ -1,4 +1,4 @@
-//go:build wasip1 && glomers_linkname && !go1.28
+//go:build wasip1 && glomers_linkname
 
 package glomers
 

@@ -6,11 +6,12 @@ use std::process::ExitCode;
 use anyhow::Result;
 use bytesize::ByteSize;
 use clap::Args;
+use glomers_protocol::diagnostics::{self, Diagnostic};
 use glomers_runtime::guest::draft::is_draft;
 use glomers_toolchains::{Built, Missing, Profile, from_module, is_module};
 
 use super::program;
-use super::terminal::{note, print_line, with_spinner};
+use super::terminal::{note, note_once, print_line, with_spinner};
 
 /// Compile plugins to WebAssembly components
 ///
@@ -48,6 +49,15 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
+    // Plugins that share a tool would repeat the warning about it.
+    let without_repetitions = |diagnostic: Diagnostic<'_>| match diagnostic {
+        Diagnostic::Note(text) => note_once(text.to_owned()),
+        _ => diagnostics::emit(diagnostic),
+    };
+    diagnostics::redirect(without_repetitions, || build(arguments))
+}
+
+fn build(arguments: &Arguments) -> Result<ExitCode> {
     let here = Path::new(".");
     let profile = if arguments.release { Profile::Release } else { Profile::Test };
     if let Some(path) = &arguments.draft {

@@ -1,6 +1,7 @@
 //! What a user sees of a build: its errors, its waits and its interruption, and the files that must not disturb it.
 
 mod go_mistakes;
+mod patches;
 mod project;
 mod rust;
 

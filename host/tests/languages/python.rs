@@ -2,11 +2,13 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
-use glomers_test_support::root;
+use glomers_test_support::process::output_within;
 use glomers_test_support::tools::with_language;
+use glomers_test_support::{host_executable, root};
 
-use super::support::{INIT, call, guest, host, host_ok, nested, new_project};
+use super::support::{INIT, PATIENCE, call, guest, host, host_ok, nested, new_project};
 
 #[test]
 #[ignore = "suite: python"]
@@ -265,6 +267,48 @@ with zipfile.ZipFile(f"vendor/listed-{version}-py3-none-any.whl", "w") as wheel:
     wheel.writestr(f"listed-{version}.dist-info/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
     wheel.writestr(f"listed-{version}.dist-info/RECORD", "")
 "#;
+
+const MAKE_WHEELS: &str = r#"
+import zipfile
+for name, fields in [
+    ("modern", "Requires-Python: ==3.14.*\nRequires-Dist: marked; python_version == '3.14'"),
+    ("marked", "Requires-Dist: backport; python_version < '3.14'"),
+]:
+    with zipfile.ZipFile(f"{name}-1-py3-none-any.whl", "w") as wheel:
+        wheel.writestr(f"{name}.py", "")
+        wheel.writestr(f"{name}-1.dist-info/METADATA", f"Metadata-Version: 2.1\nName: {name}\nVersion: 1\n{fields}\n")
+        wheel.writestr(f"{name}-1.dist-info/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
+        wheel.writestr(f"{name}-1.dist-info/RECORD", "")
+"#;
+
+#[test]
+#[ignore = "suite: python"]
+fn requirements_and_their_markers_are_resolved_for_the_python_of_the_plugin() {
+    with_language("python", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let dir = new_project(place.path(), "trial", "python");
+        assert!(call("python3", place.path(), &["-c", MAKE_WHEELS]).status.success());
+        write(&dir, "requirements.txt", "--no-index\n--find-links ..\nmodern\n");
+        let plugin = "import marked, modern, sys\nassert sys.version_info[:2] == (3, 14)";
+        assert_eq!(build(&dir, plugin), (String::new(), true));
+    });
+}
+
+#[test]
+#[ignore = "suite: python"]
+fn a_first_test_compiles_the_interpreter_once_and_does_not_optimize_it() {
+    with_language("python", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let (dir, cache) = (new_project(place.path(), "trial", "python"), place.path().join("cache"));
+        let mut test = Command::new(host_executable());
+        test.args("test -w echo --plugin . --time-limit 1".split(' ')).current_dir(&dir);
+        assert!(output_within(test.env("GLOMERS_CACHE", &cache), PATIENCE).status.success());
+        let names: Vec<_> = fs::read_dir(&cache).unwrap().flatten().map(|entry| entry.file_name()).collect();
+        // Machine code has a plain hash as its key: one template, and its copies for the loader and the plugin.
+        assert_eq!(names.iter().filter(|name| name.len() == 64).count(), 3, "{names:?}");
+        assert!(!cache.join("glomers-functions").exists(), "only the optimizing compiler caches functions");
+    });
+}
 
 #[test]
 #[ignore = "suite: python"]

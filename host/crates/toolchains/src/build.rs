@@ -16,6 +16,7 @@ use super::inputs::{Inputs, hash, modified};
 use super::language::{Language, Packaging, Source, scratch_of};
 use super::layout::{components_of, test_component};
 use super::program::quoted;
+use super::python::PYTHON;
 use super::queue::Turn;
 use super::subprocess::Interrupted;
 use super::{Freshness, Profile, concerns_sources, from_here, install, messages, wasm32};
@@ -82,8 +83,14 @@ impl Build {
             let inputs = Inputs::recorded(source).unwrap_or_default().refreshed();
             return Build { result: Ok(copy.file.to_owned()), caveat, warnings: Vec::new(), inputs };
         }
-        let profile =
-            if existing.as_ref().is_some_and(Existing::is_release) { Profile::Release } else { profile };
+        let profile = if existing.as_ref().is_some_and(Existing::is_release) {
+            Profile::Release
+        } else if is_test && Language::marked(source).is_some_and(|language| language.name == PYTHON.name) {
+            // The component is the same, but the build does not wait for CPython to be optimized.
+            Profile::Draft
+        } else {
+            profile
+        };
         let (result, output, mut warnings) = collect(|| {
             let plugin = Source::at(source, profile)?;
             let (wasm, inputs) = plugin.compile()?;

@@ -40,7 +40,7 @@ pub(super) const TRAP_FLAGS: &[&str] =
     &["-fsanitize=null,return,integer-divide-by-zero", "-fsanitize-trap=null,return,integer-divide-by-zero"];
 
 fn compile(source: &Source) -> Result<Compiled> {
-    let zig = C.require(&zig::COMPILER)?;
+    let zig = zig::require(&C)?;
     let sdk = vendored_sdk::locate(source, FOLDERS)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
     let mut cc = zig.command();

@@ -13,7 +13,7 @@ use super::compiler::run_for_module;
 use super::files::File;
 use super::inputs::dep_info;
 use super::language::{Compiled, Language, Packaging, Place, Source};
-use super::tool::{Found, Registry, Tool};
+use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::{c, subprocess, zig};
 
@@ -46,8 +46,9 @@ const NLOHMANN_JSON: Tool = Tool {
 const COMPILE_FLAGS: &[&str] = &["-std=c++20", "-fno-exceptions", "-O2", "-UNDEBUG", "-Wall", "-Wextra"];
 
 fn compile(source: &Source) -> Result<Compiled> {
-    let zig = CPP.require(&zig::COMPILER)?;
+    let zig = zig::require(&CPP)?;
     let json = CPP.require(&NLOHMANN_JSON)?;
+    NLOHMANN_JSON.warn_of_losses(&json.version, &[], SDK_RISK);
     let sdk = vendored_sdk::locate(source, FOLDERS)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
     let mut preprocessor = zig.command();

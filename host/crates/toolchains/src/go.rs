@@ -1,6 +1,7 @@
 //! Go: compiled by the ordinary Go compiler for WASI preview 1 as a library, which other toolchains call a reactor, and
 //! made a component.
 
+mod links;
 mod settings;
 mod timers;
 mod variables;
@@ -11,12 +12,15 @@ use std::process::Command;
 
 use anyhow::Result;
 use glomers_protocol::diagnostics;
+use glomers_runtime::sandbox::OPTIMIZED_GO_VERSIONS;
 
 use super::compiler::run_for_module;
 use super::files::{File, update};
 use super::language::{Compiled, Language, Packaging, Place, Source};
+use super::program::go::node_source::SDK;
+use super::project::sdk_of;
 use super::subprocess::run;
-use super::tool::{Found, Registry, Tool};
+use super::tool::{Found, Registry, SDK_RISK, Tool, numbers_of};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::{from_here, inputs, integrity};
 
@@ -53,9 +57,6 @@ const FOLDERS: &[&str] = &["go"];
 pub(super) const BUILD: [&str; 5] =
     ["build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-ldflags=-w -checklinkname=0"];
 
-/// Tells the SDK that [`BUILD`] lets it link to the runtime's private functions, with which it lists pending work.
-const SDK_TAG: &str = "-tags=glomers_linkname";
-
 /// The Go compiler, set up for the plugin in one directory.
 pub(super) struct Compiler {
     go: Found,
@@ -64,13 +65,17 @@ pub(super) struct Compiler {
     workspace: Option<PathBuf>,
     /// The environment that the patched runtime needs.
     variables: Vec<(&'static str, OsString)>,
+    /// The build tags, which tell the SDK what it may use of the runtime.
+    tags: Vec<&'static str>,
 }
 
 impl Compiler {
     /// Follows the `go.work` that Go would use, unless the plugin resolves its imports only without it.
     pub fn for_plugin(directory: &Path) -> Result<Compiler> {
+        let go = GO.require(&COMPILER)?;
         let mut compiler = Compiler {
-            go: GO.require(&COMPILER)?,
+            tags: Vec::from_iter(links::VERSIONS.contains(&minor_version(&go.version)).then_some(links::TAG)),
+            go,
             directory: directory.to_owned(),
             workspace: None,
             variables: Vec::new(),
@@ -110,13 +115,31 @@ impl Compiler {
         Ok(index)
     }
 
+    /// Warns of everything that the plugin loses with this Go. The overlay must have been written.
+    fn warn_of_losses(&self) {
+        let minor = minor_version(&self.go.version);
+        let parts = [
+            (self.tags.contains(&links::TAG), links::LOSS),
+            (self.tags.contains(&timers::TAG), timers::LOSS),
+            (OPTIMIZED_GO_VERSIONS.contains(&minor), "the host optimizes the plugin less, so it runs slower"),
+        ];
+        let losses = Vec::from_iter(parts.into_iter().filter(|(fits, _)| !fits).map(|(_, loss)| loss));
+        COMPILER.warn_of_losses(&self.go.version, &losses, SDK_RISK);
+        if self.tags.contains(&links::TAG)
+            && let Some(sdk) = sdk_in_use(&self.directory)
+        {
+            links::warn_of_old_sdk(&sdk, minor);
+        }
+    }
+
     /// A call of `go`.
     pub fn command(&self) -> Command {
         let mut command = self.go.command();
         command.current_dir(&self.directory).env("PWD", &self.directory);
         command.envs(settings::stored());
         // The user's other settings are for native programs, and no newer toolchain is fetched.
-        command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off"), ("GOFLAGS", SDK_TAG)]);
+        command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off")]);
+        command.env("GOFLAGS", format!("-tags={}", self.tags.join(",")));
         command.envs([("GOTOOLCHAIN", "local"), ("GOEXPERIMENT", "")]);
         command.env("GOWORK", self.workspace.as_deref().unwrap_or(Path::new("off")));
         command.envs(self.variables.iter().cloned());
@@ -124,9 +147,21 @@ impl Compiler {
     }
 }
 
+/// The second number of a version such as `1.26.3`.
+pub(super) fn minor_version(version: &str) -> u32 {
+    numbers_of(version).get(1).copied().unwrap_or_default()
+}
+
+/// The copy of the SDK that the plugin in `directory` is compiled with.
+fn sdk_in_use(directory: &Path) -> Option<PathBuf> {
+    let mut vendored = directory.ancestors().map(|above| above.join("vendor").join(SDK));
+    vendored.find(|copy| copy.is_dir()).or_else(|| sdk_of(directory, &GO))
+}
+
 fn compile(source: &Source) -> Result<Compiled> {
     let mut go = Compiler::for_plugin(&source.dir)?;
     let overlay = go.write_overlay(&source.scratch()?)?;
+    go.warn_of_losses();
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
     let mut component =
         integrity::guard(&module.with_extension("sum"), std::slice::from_ref(&module), || {

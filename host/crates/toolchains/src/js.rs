@@ -6,6 +6,7 @@ mod bindings;
 pub(super) mod engine;
 mod imports;
 mod interpreter;
+pub(super) mod lowering;
 mod own_code;
 mod variables;
 
@@ -22,7 +23,7 @@ use super::component::{JOBS, UNINTERRUPTED, WHOLE_WORLD, contract_at, with_whole
 use super::files::{self, File};
 use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::source_map::Places;
-use super::tool::{Found, Registry, Tool};
+use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::{Inputs, inputs, subprocess};
 
@@ -99,18 +100,11 @@ const BUNDLE_FLAGS: &[&str] = &[
     "--sources-content=false",
 ];
 
-/// In what esbuild makes of async generators: how one goes on after an `await` when a loop over it was left. Told to return
-/// once more, it would skip the rest of its `finally`.
-pub(super) const RETURN_AGAIN: &str = r#"k === "return" ? k : "next""#;
+/// What may go wrong with an untested esbuild, even if no guard notices a change.
+pub(super) const ESBUILD_RISK: &str =
+    "the host edits its output, and may miss top-level variables, modules or the helpers of async code";
 
-/// What it should do: only `yield*` has to be told, or the generator would go on behind it.
-pub(super) const RETURN_ONCE: &str = r#"k === "return" && v[1] ? k : "next""#;
-
-/// How esbuild's helper for async functions begins.
-const ASYNC_HELPER: &str = "var __async = (__this, __arguments, generator) => {\n  return ";
-
-/// Makes that helper try the SDK's faster equivalent, which older SDKs lack. It adds no line, so the source map stays valid.
-const TRY_SDK_ASYNC: &str = "Promise._callAsync?.(__this, __arguments, generator) ?? ";
+const LAYOUT_LOSS: &str = "a hot swap cannot check the plugin's top-level variables and classes";
 
 /// The version of the contract that the SDK in a bundle was made for.
 fn version(bundle: &str) -> Option<&str> {
@@ -133,6 +127,13 @@ fn exports(bundle: &str, interface: &str) -> bool {
     })
 }
 
+/// Whether a bundle has the form that [`variables`] and [`own_code`] read: a comment before each module, `var`
+/// for top-level variables, and one export statement. Every SDK has such variables.
+fn has_known_layout(bundle: &str) -> bool {
+    let modules = split_exports(bundle).and_then(|(body, ..)| body.split_once("\n\n// "));
+    modules.is_some_and(|(_, code)| code.contains("\nvar "))
+}
+
 /// Whether a bundle may call `node.uninterrupted`. The SDK has that word once, where it defines the method.
 fn uses_jobs(bundle: &str) -> bool {
     bundle.matches(UNINTERRUPTED).count() > 1
@@ -149,6 +150,8 @@ fn with_jobs(bundle: &str) -> Option<String> {
 fn compile(source: &Source) -> Result<Compiled> {
     let esbuild = JS.require(&ESBUILD)?;
     let componentize = JS.require(&COMPONENTIZE)?;
+    let losses = [engine::loss(&componentize), interpreter::loss(&componentize)].into_iter().flatten();
+    COMPONENTIZE.warn_of_losses(&componentize.version, &Vec::from_iter(losses), SDK_RISK);
     let (bundle, places, inputs) = bundle(source, &esbuild)?;
     Ok((component(source, &componentize, &bundle, &places)?, inputs))
 }
@@ -183,12 +186,12 @@ fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)>
     ensure!(finished.status.success(), failure(&source.name, &finished.messages));
     let mut inputs = inputs::esbuild::of(&metafile, &source.dir)?;
     JS.markers.iter().for_each(|name| inputs.add(&source.dir.join(name)));
-    let places = add_places(source, &sdk, &bundle)?;
+    let places = patch_bundle(source, esbuild, &sdk, &bundle)?;
     Ok((bundle, places, inputs))
 }
 
 /// Has the bundle say, behind everything else, where its lines come from. Mends what is wrong in it.
-fn add_places(source: &Source, sdk: &Path, bundle: &Path) -> Result<Places> {
+fn patch_bundle(source: &Source, esbuild: &Found, sdk: &Path, bundle: &Path) -> Result<Places> {
     let read =
         |path: &Path| fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()));
     let map = read(&bundle.with_extension("js.map"))?;
@@ -196,10 +199,13 @@ fn add_places(source: &Source, sdk: &Path, bundle: &Path) -> Result<Places> {
     let is_own = |path: &Path| !path.starts_with(sdk) && !path.starts_with(&scratch);
     let text = read(bundle)?;
     let places = Places::read(&text, &map, &scratch, &source.dir, is_own)?;
+    let mut losses = Vec::from_iter((!has_known_layout(&text)).then_some(LAYOUT_LOSS));
     let text = variables::with_list(&text, &places, &source.dir).unwrap_or(text);
     let text = own_code::with_description(&text).unwrap_or(text);
-    let text = with_jobs(&text).unwrap_or(text).replace(RETURN_AGAIN, RETURN_ONCE);
-    let text = text.replacen(ASYNC_HELPER, &format!("{ASYNC_HELPER}{TRY_SDK_ASYNC}"), 1);
+    let text = with_jobs(&text).unwrap_or(text);
+    let text = lowering::GENERATOR_RETURN.apply(&text, &mut losses);
+    let text = lowering::FAST_ASYNC.apply(&text, &mut losses);
+    ESBUILD.warn_of_losses(&esbuild.version, &losses, ESBUILD_RISK);
     let text = format!("{text}\nglobalThis.glomersPlaces = {};\n", serde_json::to_string(&places)?);
     write(bundle.to_owned(), &text)?;
     Ok(places)
@@ -215,14 +221,21 @@ fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Plac
     let contract = with_whole_world(&contract_at(version), is_used);
     let parts = [&componentize.version, engine::REVISION, &contract, &text].map(str::as_bytes);
     let key = JS.cache_key(parts);
+    let fall_back = |reason: &str| {
+        diagnostics::note(format_args!(
+            "note: {} needs a full build, which is slower: {reason}",
+            source.name
+        ));
+        full_build(source, componentize, &contract, bundle, places)
+    };
     Cache::for_user().component_once(&key, || match interpreter::load(componentize, &contract, &text)? {
         Some(Outcome::Snapshot(wasm)) => Ok(wasm),
         Some(Outcome::Timeout) => bail!(timeout_message(&source.name, TOP_LEVEL_LIMIT)),
         Some(Outcome::Error(thrown)) => Err(show_failure(&source.name, &places.authored(&thrown))),
         // esbuild has parsed the bundle, so a syntax error means that it needs to be a module, as for `import.meta`.
-        Some(Outcome::SyntaxError(_) | Outcome::Unsupported(_)) | None => {
-            full_build(source, componentize, &contract, bundle, places)
-        }
+        Some(Outcome::SyntaxError(_)) => fall_back("it has syntax that only a module may have"),
+        Some(Outcome::Unsupported(reason)) => fall_back(&reason),
+        None => full_build(source, componentize, &contract, bundle, places),
     })
 }
 
@@ -289,6 +302,15 @@ fn typescript_template(place: &Place) -> Result<Vec<File>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_change_of_the_layout_is_noticed() {
+        let bundle = "var __helper;\n\n// plugin.js\nvar count = 0;\nexport {\n  node\n};\n";
+        assert!(has_known_layout(bundle));
+        for (old, new) in [("// ", "//#region "), ("var count", "let count"), ("export {", "export{")] {
+            assert!(!has_known_layout(&bundle.replace(old, new)), "{new}");
+        }
+    }
 
     #[test]
     fn a_bundle_exports_what_its_last_statement_names() {

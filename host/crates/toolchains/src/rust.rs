@@ -43,7 +43,7 @@ pub(super) const WORKLOAD: Language = Language {
     ..RUST
 };
 
-const RUSTC: Tool = Tool {
+pub(super) const RUSTC: Tool = Tool {
     name: "Rust",
     registry: Registry::Own("see https://rustup.rs"),
     package: "stable",

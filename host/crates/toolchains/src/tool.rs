@@ -1,6 +1,8 @@
 //! The tools that languages need: how each is found, which version everything here is tested with, and the command that
 //! installs it. The one place where versions are pinned: `host build`, `host toolchains` and the tests all read it here.
 
+mod losses;
+
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fmt;
@@ -10,6 +12,8 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Result, ensure};
 use glomers_protocol::{HOST, diagnostics};
+
+pub(crate) use self::losses::SDK_RISK;
 
 /// The versions that tools have reported, by the command and the time of its file. A command may build dozens of programs.
 static VERSIONS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
@@ -282,7 +286,7 @@ fn version_of_package(program: &Path, package: &str) -> Option<String> {
 }
 
 /// The first word that looks like a version: digits and dots at least, as in `go version go1.27.3 linux/amd64`.
-fn version_in(text: &str) -> Option<String> {
+pub(crate) fn version_in(text: &str) -> Option<String> {
     let words = text.split(|letter: char| letter.is_whitespace() || letter == ',' || letter == '(');
     let numbers = words.map(|word| word.trim_start_matches(|letter: char| letter.is_ascii_alphabetic()));
     let found = numbers
@@ -292,7 +296,7 @@ fn version_in(text: &str) -> Option<String> {
 }
 
 /// The numbers of a version, which compare as versions do.
-fn numbers_of(version: &str) -> Vec<u32> {
+pub(crate) fn numbers_of(version: &str) -> Vec<u32> {
     let digits = |part: &str| part.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(part.len());
     version.split('.').map_while(|part| part[..digits(part)].parse().ok()).collect()
 }

@@ -9,7 +9,7 @@ use super::component::componentize;
 use super::files::File;
 use super::inputs;
 use super::language::{Compiled, Language, Packaging, Place, Source};
-use super::tool::{Registry, Tool};
+use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 
 /// Zig, as the rest of the host knows it.
@@ -49,8 +49,15 @@ const MODULE_FLAGS: &[&str] = &["-target", "wasm32-wasi", "-mcpu=lime1+simd128",
 /// The same stack as in C.
 const PROGRAM_FLAGS: &[&str] = &["-mexec-model=reactor", "-fno-entry", "-rdynamic", "--stack", "131072"];
 
+/// Finds the compiler for a build in `language`, and warns if its version is untested.
+pub(super) fn require(language: &Language) -> Result<Found> {
+    let zig = language.require(&COMPILER)?;
+    COMPILER.warn_of_losses(&zig.version, &[], SDK_RISK);
+    Ok(zig)
+}
+
 fn compile(source: &Source) -> Result<Compiled> {
-    let zig = ZIG.require(&COMPILER)?;
+    let zig = require(&ZIG)?;
     let sdk = vendored_sdk::locate(source, FOLDERS)?;
     let scratch = source.scratch()?;
     let module = scratch.join(format!("{}.core.wasm", source.name));

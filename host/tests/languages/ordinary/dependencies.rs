@@ -12,6 +12,8 @@ use crate::support::{build_source, call, new_project};
 
 const SITE: &str = ".venv/lib/python3.12/site-packages";
 
+const PYPROJECT: &str = "[build-system]\nrequires = []\nbuild-backend = 'backend'\nbackend-path = ['.']";
+
 /// A build backend that needs no network. Like setuptools, it leaves files in the source directory.
 const BACKEND: &str = r#"
 import os, zipfile
@@ -35,15 +37,31 @@ fn getter(top_level: &str, value: &str) -> String {
 
 #[test]
 #[ignore = "suite: python"]
+fn a_requirement_without_a_wheel_is_installed_with_a_warning() {
+    with_language("python", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let (dir, source) = (new_project(place.path(), "trial", "python"), place.path().join("rules-1"));
+        write(&source, "pyproject.toml", PYPROJECT);
+        write(&source, "backend.py", BACKEND);
+        write(&source, "rules.py", "");
+        assert!(
+            call("python3", place.path(), &["-m", "tarfile", "-c", "rules-1.tar.gz", "rules-1"])
+                .status
+                .success()
+        );
+        write(&dir, "requirements.txt", "--no-index\n--find-links ..\nrules\n");
+        write(&dir, "plugin.py", "import rules");
+        assert!(assert_succeeds(&dir, "host build").contains("chosen for this machine's Python"));
+    });
+}
+
+#[test]
+#[ignore = "suite: python"]
 fn a_local_requirement_is_installed_again_only_after_an_edit() {
     with_language("python", |language| {
         let place = tempfile::tempdir().unwrap();
         let (dir, common) = (new_project(place.path(), "trial", "python"), place.path().join("common"));
-        write(
-            &common,
-            "pyproject.toml",
-            "[build-system]\nrequires = []\nbuild-backend = 'backend'\nbackend-path = ['.']",
-        );
+        write(&common, "pyproject.toml", PYPROJECT);
         write(&common, "backend.py", BACKEND);
         write(&dir, "requirements.txt", "--no-index\n../common\n");
         for edition in [1, 2] {

@@ -6,8 +6,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow};
 
-use super::{Compiler, SDK_TAG};
+use super::{Compiler, links};
 use crate::subprocess::run;
+
+/// The build tag that tells the SDK that the runtime is patched.
+pub(super) const TAG: &str = "glomers_timers";
+
+pub(super) const LOSS: &str = "a hot swap stops the plugin's monotonic clock instead of deferring its timers";
 
 /// The end of the two conditions under which a timer does not run yet: in the heap, and when its channel is read.
 const NOT_DUE: &str = " t.when > now {";
@@ -18,10 +23,13 @@ impl Compiler {
     /// Returns the path and the new text of the file to replace. If the patch does not fit this version of Go,
     /// the plugin does not export `timers`.
     pub(super) fn patch_timers(&mut self, directory: &Path) -> Result<Option<(PathBuf, String)>> {
+        // Without its links, the SDK could not expire the contexts whose timers are deferred.
+        if !self.tags.contains(&links::TAG) {
+            return Ok(None);
+        }
         let original = self.patchable_root(directory)?.map(|root| root.join("src/runtime/time.go"));
         let text = original.as_ref().and_then(|file| patched(&fs::read_to_string(file).ok()?));
-        self.variables
-            .extend(text.is_some().then(|| ("GOFLAGS", format!("{SDK_TAG},glomers_timers").into())));
+        self.tags.extend(text.is_some().then_some(TAG));
         Ok(original.zip(text))
     }
 

@@ -7,18 +7,12 @@ use serde_json::json;
 
 use crate::program::enclosing;
 use crate::program::go::node_source::{NodeSource, SDK, SourceFile};
-use crate::project::sdk_of;
 use crate::variables::is_cache;
 
 /// The path and the text of each generated file. There are none if the project's SDK is too old to use them.
 pub(super) fn files(directory: &Path) -> Vec<(PathBuf, String)> {
     let Some(module) = enclosing(directory, "go.mod") else { return Vec::new() };
-    let vendored =
-        directory.ancestors().map(|above| above.join("vendor").join(SDK)).find(|copy| copy.is_dir());
-    if !vendored
-        .or_else(|| sdk_of(directory, &super::GO))
-        .is_some_and(|sdk| sdk.join("variables.go").is_file())
-    {
+    if !super::sdk_in_use(directory).is_some_and(|sdk| sdk.join("variables.go").is_file()) {
         return Vec::new();
     }
     // Another module may be unable to import the SDK.

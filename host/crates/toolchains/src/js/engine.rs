@@ -13,6 +13,8 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use glomers_protocol::watch::Stamp;
+use glomers_runtime::sandbox::cache::{Cache, record};
 use memchr::memmem;
 use wasmparser::{Parser, Payload};
 
@@ -42,14 +44,35 @@ const MIXING_HASH: [&[u8]; 5] = [MULTIPLY, FOLD, MULTIPLY, FOLD, b"\xa7"];
 /// The flag with which componentize-qjs uses the patched engine, which this function writes to `directory`.
 /// For an unknown engine, it selects the tool's own. Neither uses the component model's async ABI.
 pub(crate) fn flag(tool: &Found, directory: &Path) -> Result<String> {
-    let libraries = native_libraries(tool.program()).into_iter();
-    let mut libraries = libraries.filter(|_| tool.version == COMPONENTIZE.version);
-    let Some(engine) = libraries.find_map(|file| patch(embedded_engine(&fs::read(file).ok()?)?)) else {
+    let Some(engine) = patched_engine(&known_libraries(tool)) else {
         return Ok("--sync".to_owned());
     };
     let file = std::path::absolute(directory.join("_engine.wasm"))?;
     files::write(&file, &engine)?;
     Ok(format!("--runtime={}", file.display()))
+}
+
+/// What a build loses if the patch does not fit the tool's engine.
+pub(crate) fn loss(tool: &Found) -> Option<&'static str> {
+    let loss = "a large Map or Set is slow if its keys are numbers or objects";
+    (!fits(&Cache::for_user(), &known_libraries(tool))).then_some(loss)
+}
+
+/// Whether the patch fits one of the libraries. Every build asks, and they are large, so a success is cached.
+fn fits(cache: &Cache, libraries: &[PathBuf]) -> bool {
+    let stamps = Vec::from_iter(libraries.iter().map(|file| (file, Stamp::of(file))));
+    let key = blake3::hash(format!("{REVISION} {stamps:?}").as_bytes());
+    record::load(cache, &key).is_some()
+        || patched_engine(libraries).inspect(|_| record::store(cache, &key, Some(b"fits"))).is_some()
+}
+
+fn patched_engine(libraries: &[PathBuf]) -> Option<Vec<u8>> {
+    libraries.iter().find_map(|file| patch(embedded_engine(&fs::read(file).ok()?)?))
+}
+
+/// The tool's libraries, if it has the pinned version.
+fn known_libraries(tool: &Found) -> Vec<PathBuf> {
+    if tool.version == COMPONENTIZE.version { native_libraries(tool.program()) } else { Vec::new() }
 }
 
 /// The tool's libraries, in the nearest `node_modules` that has any.
@@ -141,6 +164,16 @@ mod tests {
         let third = format!("(func (result i32) i64.const 0 {WEAK})");
         for module in [engine("i32.wrap_i64", ""), engine(&format!("nop {WEAK}"), ""), engine(WEAK, &third)] {
             assert_eq!(patch(&module), None);
+        }
+    }
+
+    #[test]
+    fn a_changed_library_is_checked_again() {
+        let dir = tempfile::tempdir().unwrap();
+        let (cache, libraries) = (Cache::at(dir.path(), u64::MAX), [dir.path().join("library.node")]);
+        for (hash, expected) in [(WEAK, true), ("i32.wrap_i64", false)] {
+            fs::write(&libraries[0], engine(hash, "")).unwrap();
+            assert_eq!([fits(&cache, &libraries), fits(&cache, &libraries)], [expected; 2]);
         }
     }
 

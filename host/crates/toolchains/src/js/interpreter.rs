@@ -19,10 +19,16 @@ const LOADER: &str = include_str!("loader.js");
 const FLAGS: [&str; 4] =
     ["--wit=loader.wit", "--world=loader", "--js=loader.js", "--output=interpreter.wasm"];
 
+/// What a build loses if the loader does not fit. It relies on the pinned version, which looks an export up for
+/// each call.
+pub(super) fn loss(tool: &Found) -> Option<&'static str> {
+    (tool.version != COMPONENTIZE.version)
+        .then_some("every edit needs a full build, which compiles QuickJS again")
+}
+
 /// Runs the top level of a bundle. `None` if only componentize-qjs can.
 pub(super) fn load(tool: &Found, contract: &str, bundle: &str) -> Result<Option<Outcome>> {
-    // The loader relies on this version looking an export up for each call.
-    let Some(script) = Script::of(bundle).filter(|_| tool.version == COMPONENTIZE.version) else {
+    let Some(script) = Script::of(bundle).filter(|_| loss(tool).is_none()) else {
         return Ok(None);
     };
     let cache = Cache::for_user();

@@ -11,6 +11,7 @@ use glomers_runtime::sandbox::snapshot::{self, Outcome};
 
 use super::inputs::{Inputs, Reads, mounted, mounts};
 use super::{PYTHON, SOURCES, componentize, traceback};
+use crate::Profile;
 use crate::compiler::TOP_LEVEL_LIMIT;
 use crate::component::WHOLE_WORLD;
 use crate::tool::Found;
@@ -24,13 +25,20 @@ const PACKAGES: &str = "packages";
 const SOURCE_PATHS: &str = "sources";
 
 /// Runs the top level of a plugin whose SDK implements the world of this contract.
-pub(super) fn load(tool: &Found, contract: &str, inputs: &Inputs) -> Result<(Outcome, Reads)> {
+pub(super) fn load(
+    tool: &Found,
+    contract: &str,
+    inputs: &Inputs,
+    profile: Profile,
+) -> Result<(Outcome, Reads)> {
     let contract = format!("{contract}\nworld loader {{ include {WHOLE_WORLD}; {} }}\n", snapshot::EXPORTS);
     let key = PYTHON.cache_key([&tool.version, &contract, LOADER, SOURCES].map(str::as_bytes));
     let cache = Cache::for_user();
     let build = || {
         let work = tempfile::tempdir().context("cannot create a temporary directory")?;
-        componentize(tool, work.path(), "the interpreter", (&contract, "loader"), LOADER, 0, traceback)
+        let wasm =
+            componentize(tool, work.path(), "the interpreter", (&contract, "loader"), LOADER, 0, traceback)?;
+        snapshot::of_interpreter(&wasm)
     };
     let interpreter = cache.component_once(&key, build).context("cannot build the Python interpreter")?;
 
@@ -52,7 +60,8 @@ pub(super) fn load(tool: &Found, contract: &str, inputs: &Inputs) -> Result<(Out
         let _ = sender.send(path.to_owned());
         read(&files, path)
     };
-    let outcome = snapshot::load(&cache, &interpreter, Box::new(read), TOP_LEVEL_LIMIT)?;
+    let load = if profile == Profile::Draft { snapshot::load_for_test } else { snapshot::load };
+    let outcome = load(&cache, &interpreter, Box::new(read), TOP_LEVEL_LIMIT)?;
     Ok((outcome, Reads { paths: requests.try_iter().collect(), sees_names: false }))
 }
 

@@ -30,6 +30,9 @@ ENTRY = "glomers.component"
 PRELOADED = "ast asyncio collections contextvars dataclasses enum functools itertools json logging math pathlib typing uuid zoneinfo"
 """Modules that the SDK or most plugins import. Any other module is compiled during each build that imports it."""
 
+SPARE_HEAP_BYTES = 6 << 20
+"""Room for the SDK and a typical plugin. If loading does not grow the memory, the snapshot reuses this interpreter's machine code."""
+
 _call_import = componentize_py_runtime.call_import
 _output = bytearray()
 _is_loading = False
@@ -153,3 +156,5 @@ for _name in *PRELOADED.split(), *(module.name for module in pkgutil.walk_packag
 _define_exports()
 sources.keep(sources.files_below(LIBRARY), sources.read_file)
 linecache.clearcache()
+_spare = bytes(SPARE_HEAP_BYTES)
+del _spare

@@ -8,6 +8,7 @@ mod inputs;
 mod interpreter;
 mod local_packages;
 pub(super) mod packages;
+mod pip;
 pub(super) mod project;
 mod start_order;
 
@@ -18,14 +19,15 @@ use anyhow::{Context, Result, bail};
 use glomers_protocol::{diagnostics, printable};
 use glomers_runtime::guest::Cache;
 use glomers_runtime::sandbox::cache::record;
-use glomers_runtime::sandbox::snapshot::Outcome;
+use glomers_runtime::sandbox::snapshot::{self, Outcome};
 
 use self::inputs::{Inputs, Reads};
+use super::Profile;
 use super::compiler::{TOP_LEVEL_LIMIT, run_top_level, show_failure, timeout_message};
 use super::component::{CONTRACT, JOBS, UNINTERRUPTED, WHOLE_WORLD, WORKLOAD_CONTRACT, with_whole_world};
 use super::files::{self, File};
 use super::language::{Compiled, Language, Packaging, Place, Source};
-use super::tool::{Found, Registry, Tool};
+use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION, SDK_DIR};
 
 /// Python, as the rest of the host knows it.
@@ -96,11 +98,22 @@ fn contract(inputs: &Inputs) -> String {
 }
 
 fn compile(source: &Source) -> Result<Compiled> {
-    compile_with(source, &FOR_NODES)
+    let (wasm, inputs) = compile_with(source, &FOR_NODES)?;
+    // The cached component may come from a test, which has left the interpreter unoptimized.
+    if source.profile != Profile::Draft {
+        snapshot::optimize(&Cache::for_user(), &wasm)?;
+    }
+    Ok((wasm, inputs))
 }
 
 fn compile_with(source: &Source, sdk: &Sdk) -> Result<Compiled> {
     let tool = PYTHON.require(&COMPONENTIZE)?;
+    // The loader depends on the disk, which workloads do not have, and on how this version calls exports.
+    let has_disk = sdk.world == WHOLE_WORLD;
+    let has_loader = has_disk && tool.version == COMPONENTIZE.version;
+    let loss =
+        (has_disk && !has_loader).then_some("every edit needs a full build, which compiles CPython again");
+    COMPONENTIZE.warn_of_losses(&tool.version, loss.as_slice(), SDK_RISK);
     let inputs = Inputs::of(&source.dir, sdk.folders, &tool)?;
     let contract = (sdk.contract)(&inputs);
     let (cache, key) =
@@ -113,8 +126,6 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Compiled> {
     if let Ok(wasm) = cache.component_once(&key(&reads), || bail!("it is not cached")) {
         return Ok((wasm, inputs.watched(&source.dir, &reads)));
     }
-    // The loader depends on how this version calls exports, and on the disk, which workloads do not have.
-    let has_loader = tool.version == COMPONENTIZE.version && sdk.world == WHOLE_WORLD;
     let loaded = if has_loader { snapshot(&tool, source, &contract, &inputs)? } else { None };
     let (wasm, reads) =
         loaded.map_or_else(|| full_build(&tool, source, (&contract, sdk.world), &inputs), Ok)?;
@@ -163,7 +174,7 @@ fn snapshot(
     inputs: &Inputs,
 ) -> Result<Option<(Vec<u8>, Reads)>> {
     let name = &source.name;
-    let (outcome, reads) = interpreter::load(tool, contract, inputs)?;
+    let (outcome, reads) = interpreter::load(tool, contract, inputs, source.profile)?;
     let reason = match outcome {
         Outcome::Timeout => bail!(timeout_message(name, TOP_LEVEL_LIMIT)),
         Outcome::Snapshot(_) | Outcome::Error(_) if inputs.need_linking() => {

@@ -3,13 +3,11 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result};
 
-use super::local_packages;
+use super::{local_packages, pip};
 use crate::build_directory::BuildDirectory;
-use crate::subprocess::run;
 use crate::tool::Found;
 use crate::{files, from_here, integrity, subdirectories};
 
@@ -67,20 +65,7 @@ fn install(
     let _ = fs::remove_file(&stamp);
     let _ = fs::remove_dir_all(&packages);
     fs::create_dir_all(&packages).with_context(|| format!("cannot create {}", packages.display()))?;
-    let python = tool.program().with_file_name("python3");
-    let mut pip = Command::new(if python.is_file() { &python } else { Path::new("python3") });
-    pip.args([
-        "-m",
-        "pip",
-        "install",
-        "--quiet",
-        "--disable-pip-version-check",
-        "--no-input",
-        "--no-compile",
-    ]);
-    pip.args(["--no-user", "--requirement", "requirements.txt", "--target"]).arg(&packages);
-    run(pip.current_dir(directory))?
-        .map_err(|messages| anyhow!("cannot install {}; pip reports:\n{messages}", from_here(file)))?;
+    pip::install(directory, tool, &packages)?;
     // The earlier checksum also detects an edit while pip ran, but only pip knows the sources of a new
     // requirement.
     let used = inputs(file, &packages);

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::runtime::{self, Runtime};
 use super::{LOWERING, strict};
 use crate::build_directory::BuildDirectory;
-use crate::js::{RETURN_AGAIN, RETURN_ONCE};
+use crate::js::lowering::GENERATOR_RETURN;
 use crate::program::{compile_error, directory_of, project_of};
 use crate::source_map::Places;
 use crate::subprocess::run;
@@ -39,6 +39,8 @@ pub(super) struct Bundle {
     pub source: String,
     /// The runtime that the program needs, unless it is Node.js.
     pub runtime: Option<Runtime>,
+    /// What the program loses through each patch that does not fit esbuild's output.
+    pub losses: Vec<&'static str>,
 }
 
 pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessModel) -> Result<Bundle> {
@@ -72,7 +74,8 @@ pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessM
     let (text, map) = (fs::read_to_string(&bundle)?, fs::read_to_string(bundle.with_extension("js.map"))?);
     let project = project_of(entry);
     let places = Places::read(&text, &map, &work_path, &project, |path| !path.starts_with(&work_path))?;
-    let mut text = text.replace(RETURN_AGAIN, RETURN_ONCE);
+    let mut losses = Vec::new();
+    let mut text = GENERATOR_RETURN.apply(&text, &mut losses);
     if text.starts_with("#!") {
         text.replace_range(..2, "//");
     }
@@ -82,15 +85,16 @@ pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessM
         // The entry point's "use strict" must not apply to the other modules. After a statement it has no effect.
         let prefix = if places.sources.len() > 1 { ";" } else { "" };
         let source = json!({ "name": name, "text": format!("{prefix}{text}"), "places": places });
-        return Ok(Bundle { source: source.to_string(), runtime });
+        return Ok(Bundle { source: source.to_string(), runtime, losses });
     }
     let metadata: Value = serde_json::from_slice(&fs::read(&metafile)?)?;
     let is_module = metadata["inputs"][&*name]["format"] == "esm";
+    losses.extend(strict::loss(&text));
     let (text, sloppy) = strict::separate(&runtime::redirect(&text), &name, is_module);
     // tsx converts a `.ts` module to CommonJS, unless its package says otherwise.
     let is_native_module = is_module && (!name.ends_with(".ts") || is_module_package(&project));
     let source = json!({ "name": name, "text": text, "places": places, "sloppy": sloppy, "isModule": is_native_module });
-    Ok(Bundle { source: source.to_string(), runtime })
+    Ok(Bundle { source: source.to_string(), runtime, losses })
 }
 
 fn is_module_package(project: &Path) -> bool {

@@ -16,7 +16,7 @@ use include_dir::{Dir, include_dir};
 use self::runtime::Runtime;
 use super::script::{self, Language};
 use super::{Program, directory_of, enclosing, shown};
-use crate::js::{COMPONENTIZE, ESBUILD, engine};
+use crate::js::{COMPONENTIZE, ESBUILD, ESBUILD_RISK, engine};
 use crate::vendored_sdk;
 
 pub(super) const LANGUAGE: Language = Language {
@@ -97,7 +97,17 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
         None if is_typescript => script::native("npx", &["tsx", &file]),
         None => script::native("node", &[&file]),
     };
-    script::program(&interpreter, &bundle.source, native)
+    let engine_loss = engine::loss(&componentize);
+    let notes = [
+        ESBUILD.describe_losses(&esbuild.version, &bundle.losses, ESBUILD_RISK),
+        COMPONENTIZE.describe_losses(
+            &componentize.version,
+            engine_loss.as_slice(),
+            "the shim may not fit QuickJS",
+        ),
+    ];
+    let program = script::program(&interpreter, &bundle.source, native)?;
+    Ok(Program { notes: notes.into_iter().flatten().collect(), ..program })
 }
 
 /// Adds the likely cause to a failure of the bundler: the program is for another runtime, or its packages are not installed.

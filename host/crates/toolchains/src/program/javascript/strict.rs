@@ -6,6 +6,8 @@ use std::ops::Range;
 
 use serde::Serialize;
 
+use crate::js::lowering::has_helper;
+
 const DIRECTIVE: &str = "\"use strict\";";
 
 /// A CommonJS module that was cut out of the bundle.
@@ -57,6 +59,13 @@ pub(super) fn separate(bundle: &str, entry: &str, is_module: bool) -> (String, V
     (format!("{DIRECTIVE}{}", kept.join("\n")), sloppy)
 }
 
+/// What a program loses if esbuild has wrapped its CommonJS modules in an unknown form.
+pub(super) fn loss(bundle: &str) -> Option<&'static str> {
+    let is_missed =
+        has_helper(bundle, "__commonJS") && wrapped_modules(&Vec::from_iter(bundle.lines())).is_empty();
+    is_missed.then_some("CommonJS modules may run in strict mode")
+}
+
 /// The lines between each `var require_NAME = __commonJS({` and its `});`.
 fn wrapped_modules(lines: &[&str]) -> Vec<Range<usize>> {
     let mut modules: Vec<Range<usize>> = Vec::new();
@@ -78,4 +87,16 @@ fn generated<'l>(line: &'l str, indentation: &str) -> Option<&'l str> {
     let (name, _) = line.strip_prefix(indentation).unwrap_or(line).strip_prefix("var ")?.split_once(" = ")?;
     let has_prefix = ["__", "require_", "init_"].iter().any(|prefix| name.starts_with(prefix));
     (has_prefix || name.contains("_exports")).then_some(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_changed_wrapper_is_a_loss() {
+        let bundle = "var __commonJS = 0;\n\n// a.js\nvar require_a = __commonJS({\n  a() {\n  }\n});\n";
+        assert_eq!([loss(bundle), loss("// a.js\nvar a;")], [None; 2]);
+        assert!(loss(&bundle.replace("require_a", "load_a")).is_some());
+    }
 }

@@ -28,6 +28,10 @@ pub(super) const LANGUAGE: Language = Language {
 
 static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/python/shim");
 
+/// What may go wrong if the shim and the extension meet another build of CPython.
+const SHIM_RISK: &str = "the simulator's patches of CPython may not fit, so hashes, files and waits may differ from a native run, \
+    and a stored schedule may not replay";
+
 const EXTENSION: &str = include_str!("extension.wat");
 
 /// componentize-py links every file on the module path that has this suffix.
@@ -58,7 +62,8 @@ pub(super) fn build(source: &Path) -> Result<Program> {
         script::native("env", &[&[&path, "python3"], flags, &["-m", &module]].concat())
     };
     let tool = LANGUAGE.require(&COMPONENTIZE)?;
-    let (packages, notes) = packages_of(directory, &tool);
+    let (packages, mut notes) = packages_of(directory, &tool);
+    notes.extend(COMPONENTIZE.describe_losses(&tool.version, &[], SHIM_RISK));
     let Modules { entry, files, mut inputs, .. } = modules::collect(&entry, &packages, &native)?;
     [directory, project_of(directory)].iter().for_each(|root| inputs.add(&root.join("requirements.txt")));
     inputs.record(source);

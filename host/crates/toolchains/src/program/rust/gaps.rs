@@ -13,7 +13,9 @@ use anyhow::{Result, anyhow};
 use super::TARGET;
 use crate::files::update;
 use crate::inputs::Inputs;
+use crate::rust::RUSTC;
 use crate::subprocess::run;
+use crate::tool::version_in;
 
 const REPLACEMENTS: &str = include_str!("replacements.rs.txt");
 
@@ -55,6 +57,14 @@ impl Suspects {
     pub fn occur_in(&self, wasm: &[u8]) -> bool {
         self.0.iter().any(|name| memchr::memmem::find(wasm, name.as_bytes()).is_some())
     }
+}
+
+/// Returns a note if the toolchain of `directory` is untested, because it may have renamed the functions.
+pub(super) fn version_note(directory: &Path) -> Result<Option<String>> {
+    let risk = "the simulator finds functions of the standard library by name, so it may miss a call that WASI lacks or the \
+                overflow of a thread's stack; confirm a failure with --bin";
+    let output = run(Command::new("rustc").arg("--version").current_dir(directory))?.unwrap_or_default();
+    Ok(version_in(&output).and_then(|version| RUSTC.describe_losses(&version, &[], risk)))
 }
 
 /// Compiles the replacements with the toolchain of `directory`, and returns the flags with which rustc links them.

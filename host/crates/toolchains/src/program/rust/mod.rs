@@ -208,6 +208,7 @@ fn build_target(
     let patched = patches::apply(&packages, model, &cache.path)?;
     project.settings.extend(patched.settings);
     let mut notes = patched.notes;
+    notes.extend(gaps::version_note(&project.directory)?);
     let wasm = match probes {
         Some(probes) => {
             let mut build = instrumentation::rust::Build::new(&cache.path, TARGET, probes);
@@ -466,5 +467,6 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
         compile(&mut command)?.map_or_else(failure, |wasm| finish(wasm, &inputs, &mut command))
     })?;
     inputs.record(source);
-    Ok(Module { wasm, native, notes: portability::notes(&inputs) })
+    let notes = gaps::version_note(directory)?.into_iter().chain(portability::notes(&inputs)).collect();
+    Ok(Module { wasm, native, notes })
 }

@@ -19,9 +19,11 @@ const CRATES_IO: &str = "registry+https://github.com/rust-lang/crates.io-index";
 struct Patch {
     package: &'static str,
     file: &'static str,
-    /// A version of the crate needs the patch only if the file contains this text.
+    /// The patch fits a version of the crate only if the file contains this text.
     marker: &'static str,
     edit: Edit,
+    /// What can happen without the patch.
+    loss: &'static str,
     /// A patch changes runs, so the process models of older schedules must not get it.
     is_enabled: fn(&Properties) -> bool,
 }
@@ -43,12 +45,14 @@ const PATCHES: [Patch; 4] = [
         file: "src/thread_parker/wasm.rs",
         marker: "Parking not supported",
         edit: Edit::ReplaceFile(include_str!("parker.rs.txt")),
+        loss: "a thread that waits for a lock may panic",
         is_enabled: |model| model.patches_parking_lot,
     },
     // A runtime without an I/O driver sleeps until its next timer, and input cannot wake it.
     Patch {
         package: "tokio",
         file: "src/runtime/park.rs",
+        loss: "input may not wake a runtime that waits for a timer",
         marker: IS_WASM,
         edit: Edit::ReplaceMarker(NEVER),
         is_enabled: |model| model.patches_async_runtimes,
@@ -57,6 +61,7 @@ const PATCHES: [Patch; 4] = [
     Patch {
         package: "blocking",
         file: "src/lib.rs",
+        loss: "its thread pool may panic",
         marker: IS_WASM,
         edit: Edit::ReplaceMarker(NEVER),
         is_enabled: |model| model.patches_async_runtimes,
@@ -66,6 +71,7 @@ const PATCHES: [Patch; 4] = [
     Patch {
         package: "fastrand",
         file: "src/global_rng.rs",
+        loss: "all nodes may draw the same random numbers",
         marker: "DefaultHasher::new()",
         edit: Edit::ReplaceMarker(
             "std::hash::BuildHasher::build_hasher(&std::collections::hash_map::RandomState::new())",
@@ -79,7 +85,7 @@ const PATCHES: [Patch; 4] = [
 pub(super) struct Patched {
     /// The Cargo settings that select the copies.
     pub settings: Vec<String>,
-    /// A warning for each crate that needs a patch and cannot get it.
+    /// A warning for each crate that cannot get its patch.
     pub notes: Vec<String>,
 }
 
@@ -92,14 +98,20 @@ pub(super) fn are_enabled(model: ProcessModel) -> bool {
 pub(super) fn apply(packages: &[Package], model: ProcessModel, cache: &Path) -> Result<Patched> {
     let mut patched = Patched::default();
     for patch in PATCHES.iter().filter(|patch| (patch.is_enabled)(properties(model))) {
-        let name = patch.package;
+        let Patch { package: name, loss, .. } = *patch;
         for package in packages.iter().filter(|package| package.name == name) {
             let original = package.manifest_path.with_file_name("");
-            let Some(text) = patch.edited_file(&original) else { continue };
+            let Some(text) = patch.edited_file(&original) else {
+                patched.notes.push(format!(
+                    "the simulator's patch does not fit {name} {}: {loss}; confirm a failure with --bin",
+                    package.version
+                ));
+                continue;
+            };
             if package.source.as_deref() != Some(CRATES_IO) {
                 patched.notes.push(format!(
-                    "{name} does not come from crates.io, so the host cannot patch it for the simulator; \
-                     confirm a failure with --bin"
+                    "{name} does not come from crates.io, so the host cannot patch it for the simulator: \
+                     {loss}; confirm a failure with --bin"
                 ));
                 continue;
             }
@@ -118,7 +130,7 @@ pub(super) fn apply(packages: &[Package], model: ProcessModel, cache: &Path) -> 
 }
 
 impl Patch {
-    /// The new contents of the file, if the crate in `directory` needs this patch.
+    /// The new contents of the file, if this patch fits the crate in `directory`.
     fn edited_file(&self, directory: &Path) -> Option<String> {
         let text = fs::read_to_string(directory.join(self.file)).ok()?;
         text.contains(self.marker).then(|| match self.edit {
@@ -139,4 +151,34 @@ fn copy_except(original: &Path, copy: &Path, excluded: &Path) -> Result<()> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_crate_gets_either_its_patch_or_a_note_with_the_loss() {
+        for patch in &PATCHES {
+            for (file, text, source, fits) in [
+                (patch.file, patch.marker, Some(CRATES_IO), true),
+                (patch.file, &patch.marker.to_uppercase(), Some(CRATES_IO), false),
+                ("src/moved.rs", patch.marker, Some(CRATES_IO), false),
+                (patch.file, patch.marker, None, false),
+            ] {
+                let dir = tempfile::tempdir().unwrap();
+                update(&dir.path().join("crate").join(file), text.as_bytes()).unwrap();
+                let package = json!({
+                    "name": patch.package, "version": "9.0.0", "source": source, "targets": [],
+                    "manifest_path": dir.path().join("crate/Cargo.toml"),
+                });
+                let packages = [serde_json::from_value(package).unwrap()];
+                let Patched { settings, notes } = apply(&packages, ProcessModel::LATEST, dir.path()).unwrap();
+                assert_eq!((settings.is_empty(), notes.len()), (!fits, usize::from(!fits)), "{file}: {text}");
+                assert!(notes.iter().all(|note| note.contains(patch.loss)));
+            }
+        }
+    }
 }

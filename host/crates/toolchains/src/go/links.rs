@@ -1,0 +1,57 @@
+//! Decides whether the SDK may link to private functions and variables of Go's runtime. Each project has its
+//! own copy of the SDK, so the host keeps the list of versions: a newer host then supports a newer Go.
+
+use std::fs;
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+use glomers_protocol::{HOST, diagnostics};
+
+use crate::from_here;
+
+/// The build tag that enables the links. A Go release that needs other links must get another tag, because
+/// existing copies of the SDK enable theirs for this one.
+pub(super) const TAG: &str = "glomers_linkname";
+
+/// The minor versions of Go 1 that have the names and layouts in the SDK's `runtime_*.go`.
+pub(super) const VERSIONS: RangeInclusive<u32> = 26..=27;
+
+pub(super) const LOSS: &str = "signal.Notify and signal.NotifyContext crash the plugin; the node polls for Go's timers, so they \
+    fire up to 10 ms late; a hot swap also waits for leaked goroutines, and cannot load a state above 64 MiB";
+
+/// Warns if the project's copy of the SDK disables its links for Go 1.`minor`, although the host enables them.
+pub(super) fn warn_of_old_sdk(sdk: &Path, minor: u32) {
+    let text = fs::read_to_string(sdk.join("runtime_known.go")).unwrap_or_default();
+    if excludes(&text, minor) {
+        diagnostics::note(format_args!(
+            "warning: the SDK in {} is too old for Go 1.{minor}: {LOSS}. To update it, run `{HOST} new .` in the plugin's directory",
+            from_here(sdk)
+        ));
+    }
+}
+
+/// Whether a file's build constraint excludes Go 1.`minor`. Up to 0.1.1, the SDK had such a limit.
+fn excludes(file: &str, minor: u32) -> bool {
+    let terms = file.lines().next().unwrap_or_default().split_whitespace();
+    terms.filter_map(|term| term.strip_prefix("!go1.")?.parse().ok()).any(|first: u32| minor >= first)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::go::{COMPILER, minor_version};
+
+    #[test]
+    fn only_an_old_sdk_limits_the_version_of_go() {
+        let current = crate::sdk::text("go/runtime_known.go").unwrap();
+        let old = current.replace(TAG, &format!("{TAG} && !go1.28"));
+        assert_eq!([excludes(&current, 99), excludes(&old, 27), excludes(&old, 28)], [false, false, true]);
+    }
+
+    #[test]
+    fn every_tested_version_gets_the_links() {
+        for version in COMPILER.also_tried.iter().chain([&COMPILER.version]) {
+            assert!(VERSIONS.contains(&minor_version(version)), "{version}");
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! Describes what a build loses with an untested version of a tool, or with a patch that does not fit.
+//! `PATCHES.md` lists the patches. A build reports one line for each tool, even if its result is cached.
+
+use glomers_protocol::diagnostics;
+
+use super::{Registry, Tool, numbers_of};
+
+/// What may go wrong with an untested tool that the host does not patch.
+pub(crate) const SDK_RISK: &str = "the SDK may not compile, or may behave differently";
+
+impl Tool {
+    /// Names the `losses` of a build with this version. If none are known but the version is untested, it
+    /// names the `risk` instead.
+    pub(crate) fn describe_losses(&self, version: &str, losses: &[&str], risk: &str) -> Option<String> {
+        let (name, list) = (self.name, losses.join("; "));
+        let problem = match (self.is_tested(version), losses.is_empty()) {
+            (true, true) => return None,
+            (true, false) => format!("the host's patches do not all fit {name} {version}: {list}"),
+            (false, true) => format!("{name} {version} is untested: {risk}"),
+            (false, false) => format!("{name} {version} is untested: {list}"),
+        };
+        let remedy = match self.registry {
+            _ if version == self.version => {
+                format!("Check that the installation of {name} is complete and unchanged")
+            }
+            Registry::Own(_) => format!("Use {name} {}, or a newer host", self.version),
+            _ => format!("To install {}, run: {}", self.version, self.install_line()),
+        };
+        Some(format!("{problem}. {remedy}"))
+    }
+
+    /// Reports the result of [`Tool::describe_losses`] as a warning.
+    pub(crate) fn warn_of_losses(&self, version: &str, losses: &[&str], risk: &str) {
+        if let Some(text) = self.describe_losses(version, losses, risk) {
+            diagnostics::note(format_args!("warning: {text}"));
+        }
+    }
+
+    /// The host cannot pin Go or Rust, so their bug-fix releases count as the release that they fix.
+    fn is_tested(&self, version: &str) -> bool {
+        let release = |version| numbers_of(version).into_iter().take(2);
+        let mut tested = self.also_tried.iter().chain([&self.version]);
+        self.was_tried(version)
+            || !self.is_installed_here() && tested.any(|it| release(it).eq(release(version)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{LANGUAGES, go, js};
+
+    #[test]
+    fn only_an_untested_version_or_a_loss_is_reported() {
+        for tool in LANGUAGES.iter().flat_map(|language| language.tools) {
+            for version in tool.also_tried.iter().chain([&tool.version]) {
+                assert_eq!(tool.describe_losses(version, &[], "risk"), None);
+                assert!(
+                    tool.describe_losses(version, &["one", "two"], "risk").unwrap().contains(": one; two.")
+                );
+            }
+            let text = tool.describe_losses("99.0.0", &[], "risk").unwrap();
+            assert!(text.contains("99.0.0 is untested: risk.") && text.contains(tool.version), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_bug_fix_release_is_untested_only_if_the_host_can_pin_the_tool() {
+        assert!(go::COMPILER.is_tested(&format!("{}99", go::COMPILER.version)));
+        assert!(!js::ESBUILD.is_tested(&format!("{}99", js::ESBUILD.version)));
+    }
+}
