@@ -15,8 +15,8 @@ const LARGE_CODE_BYTES: usize = 2 << 20;
 /// The value of the counter once the interpreter has been optimized.
 const OPTIMIZED: u64 = u64::MAX;
 
-/// Returns the time that the interpreter in `wasm` has run on baseline code. Returns `None` if `wasm` is not a
-/// snapshot of a large interpreter, or if the optimizing `engine` has compiled that interpreter.
+/// Returns the time that the interpreter in `wasm` has run on baseline code. Returns `None` if `wasm` is not
+/// a snapshot of a large interpreter, or if the optimizing `engine` has compiled that interpreter.
 pub(crate) fn baseline_time(cache: &Cache, engine: &Engine, wasm: &[u8]) -> Option<Counter> {
     MemoryImage::of_snapshot(wasm)?;
     let sections = Parser::new(0).parse_all(wasm).map_while(Result::ok).filter_map(|payload| match payload {

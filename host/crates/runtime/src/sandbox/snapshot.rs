@@ -14,6 +14,7 @@ use wasmtime::{Store, StoreContextMut, Trap, WasmCoreDump};
 use super::engine::TICK;
 use super::interpreter::baseline_time;
 use super::memory_image::{MemoryImage, PAGE_BYTES};
+use super::upgrade::thread_time;
 use super::{Cache, Sandbox, Tier, shared_engines};
 use crate::guest::DiskError;
 
@@ -88,7 +89,8 @@ pub fn load(cache: &Cache, interpreter: &[u8], read: ReadFile, limit: Duration) 
     load_with(cache, interpreter, read, (), limit, Tier::Optimized)
 }
 
-/// Like [`load`], but a large interpreter from [`of_interpreter`] runs on baseline code until it is optimized.
+/// Like [`load`], but a large interpreter from [`of_interpreter`] runs on baseline code until it is
+/// optimized.
 pub fn load_for_test(cache: &Cache, interpreter: &[u8], read: ReadFile, limit: Duration) -> Result<Outcome> {
     load_with(cache, interpreter, read, (), limit, Tier::Baseline)
 }
@@ -107,18 +109,23 @@ fn load_with<Arguments: ComponentNamedList + Lower>(
     lowest_tier: Tier,
 ) -> Result<Outcome> {
     let sandbox = Sandbox::new()?;
-    let is_baseline =
-        lowest_tier == Tier::Baseline && baseline_time(cache, sandbox.engine(), interpreter).is_some();
+    let time = (lowest_tier == Tier::Baseline)
+        .then(|| baseline_time(cache, sandbox.engine(), interpreter))
+        .flatten();
     let baseline = || cache.component(shared_engines::for_real_plugins().ok()?.engine(), interpreter).ok();
-    let component = is_baseline
-        .then(baseline)
-        .flatten()
+    let component = time
+        .as_ref()
+        .and_then(|_| baseline())
         .map_or_else(|| cache.component(sandbox.engine(), interpreter), Ok)?;
     let mut store = Store::new(component.engine(), Loading { read, has_used_files: false });
     store.set_epoch_deadline(limit.div_duration_f64(TICK) as u64);
     let instance = linker(&component)?.instantiate(&mut store, &component)?;
     let load = instance.get_typed_func::<Arguments, (Option<bool>,)>(&mut store, "load-plugin")?;
+    let began = thread_time();
     let result = load.call(&mut store, arguments).map(|(failure,)| failure);
+    if let Some(time) = time {
+        time.add(thread_time().saturating_sub(began).as_nanos() as u64);
+    }
     let trapped = |error: wasmtime::Error| {
         Outcome::Unsupported(format!("its top-level code trapped ({})", error.root_cause()))
     };
