@@ -112,10 +112,14 @@ fn changed_helpers_of_esbuild_are_reported_even_for_a_cached_build() {
 fn an_untested_tool_is_named_even_if_the_build_fails() {
     for (language, tool, loss) in [
         ("python", "componentize-py", "every edit needs a full build"),
+        ("js", "componentize-qjs", "objects; every edit needs a full build"),
         ("zig", "zig", "may not compile"),
         ("c", "zig", "may not compile"),
     ] {
-        let warnings = warnings_with_version(&template(language), tool, "99.0.0", "exit 1", "build");
+        let project = template(language);
+        project.write("../bin/package.json", r#"{"name": "componentize-qjs", "version": "99.0.0"}"#);
+        project.wrap("esbuild", r#"[ "$1" = --version ] && echo 1.0.0; exit"#);
+        let warnings = warnings_with_version(&project, tool, "99.0.0", "exit 1", "build");
         assert!(warnings.len() == 1 && warnings[0].contains(loss), "{language}: {warnings:?}");
     }
 }
