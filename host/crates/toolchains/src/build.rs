@@ -1,5 +1,6 @@
-//! The build that a test or a node starts by itself. It asks the compiler, and prints nothing. The caller gets
-//! the compiler's messages, the files to watch, and a caveat if the result is not the plugin's new component.
+//! The build that a test or a node starts automatically. It always calls the compiler, and prints nothing.
+//! The caller gets the compiler's messages, the files to watch, and a caveat if the result is not the
+//! plugin's new component.
 
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
@@ -21,12 +22,13 @@ use super::queue::Turn;
 use super::subprocess::Interrupted;
 use super::{Freshness, Profile, concerns_sources, from_here, install, messages, wasm32};
 
-/// Who needs a build.
+/// The kind of command that requests a build.
 #[derive(Clone, Copy)]
 pub enum Purpose<'a> {
-    /// A test of a directory, or of a name that has led to this component.
+    /// A test. If the user named the plugin instead of its directory, this holds the component that the name
+    /// resolved to.
     Test(Option<&'a Path>),
-    /// A node. It accepts another node's build of the same sources that has ended since this time.
+    /// A node. It reuses another node's build of the same sources, if that build ended after this time.
     Node(Duration),
 }
 
@@ -35,7 +37,7 @@ pub enum Purpose<'a> {
 pub struct Build {
     /// The component to run. A compile error has the compiler's first diagnostic in its text.
     pub result: Result<PathBuf>,
-    /// A line that the verdict must show.
+    /// A warning about which component runs. The verdict must show it.
     pub caveat: Option<String>,
     /// The warnings of the compiler and the host, one line each.
     pub warnings: Vec<String>,
@@ -51,7 +53,8 @@ struct Existing<'a> {
 }
 
 impl Build {
-    /// Builds the plugin in `source`, which is a canonical path. Only waits and progress go to [`diagnostics`].
+    /// Builds the plugin in `source`, which is a canonical path. Only waits and progress go to
+    /// [`diagnostics`].
     pub fn run(source: &Path, profile: Profile, purpose: Purpose<'_>) -> Build {
         let turn = Turn::wait(source, "plugin");
         let (Purpose::Node(since), Some(turn)) = (purpose, &turn) else {
@@ -114,7 +117,7 @@ impl Build {
         if let Some(CompileError { name, .. }) = error.downcast_ref() {
             error = anyhow!("{name} does not compile:\n\n{}", messages::first_error(&output));
         }
-        let caveat = existing.and_then(|existing| existing.excuse(&error, &text));
+        let caveat = existing.and_then(|existing| existing.fallback_caveat(&error, &text));
         let result = file.filter(|_| caveat.is_some()).map(Path::to_owned).ok_or(error);
         Build { result, caveat, warnings, inputs: Inputs::after_failure(source, &text).read_since(began) }
     }
@@ -127,8 +130,8 @@ impl Existing<'_> {
             && fs::read(self.file).is_ok_and(|wasm| !is_draft(&wasm))
     }
 
-    /// Why a test must not replace the file with `wasm`. The same sources give other bytes with other settings,
-    /// and in JavaScript and Python also with an empty cache.
+    /// Why a test must not replace the file with `wasm`. The same sources give other bytes with other
+    /// settings, and in JavaScript and Python also with an empty cache.
     fn reason_to_keep(&self, wasm: &[u8], inputs: &Inputs) -> Option<&'static str> {
         let has_same_files = || match Inputs::recorded(self.source) {
             Some(recorded) => recorded.files().eq(inputs.files()),
@@ -146,8 +149,9 @@ impl Existing<'_> {
         }
     }
 
-    /// The caveat with which the file runs after a failed build, unless an edit may have caused the failure.
-    fn excuse(&self, error: &anyhow::Error, messages: &str) -> Option<String> {
+    /// Returns the caveat for running the old component after a failed build. Returns `None` if an edit may
+    /// have caused the failure.
+    fn fallback_caveat(&self, error: &anyhow::Error, messages: &str) -> Option<String> {
         let is_uninstalled = |file: &PathBuf| !file.exists() && file.iter().any(|it| it == "node_modules");
         if let Freshness::Stale(changed) = &self.freshness
             && let Some(edited) = changed.iter().find(|file| !is_uninstalled(file))
@@ -177,7 +181,7 @@ impl Existing<'_> {
     }
 }
 
-/// How the caveat for an old component begins.
+/// The prefix of the caveat for an outdated component.
 pub const OLD_BUILD: &str = "warning: this used an old build: ";
 
 /// The caveat for a component whose input `edited` has changed. `advice` precedes the command that builds it.
@@ -189,7 +193,8 @@ pub fn staleness(source: &Path, component: &Path, edited: &Path, advice: &str) -
     )
 }
 
-/// Lets tests know, until this process ends, that a new component of the plugin in `source` causes a swap.
+/// Locks `source` until this process ends. The lock tells tests that replacing the plugin's component would
+/// make a node swap.
 pub fn mark_watched(source: &Path) {
     std::mem::forget(File::open(source).inspect(|directory| _ = directory.try_lock_shared()));
 }

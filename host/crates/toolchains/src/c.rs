@@ -1,4 +1,5 @@
-//! C: every `.c` file of the directory and the SDK, compiled by `zig cc` for WASI as a reactor, and made a component.
+//! Builds C plugins. `zig cc` compiles the `.c` files of the plugin and the SDK to a WASI reactor, which then
+//! becomes a component.
 
 use anyhow::Result;
 
@@ -9,7 +10,7 @@ use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::zig;
 
-/// C, as the rest of the host knows it.
+/// How the host detects, creates and builds C plugins.
 pub(super) const C: Language = Language {
     name: "c",
     title: "C",
@@ -23,19 +24,19 @@ pub(super) const C: Language = Language {
     template,
 };
 
-/// The contract as C sees it, and the SDK that stands on it.
+/// The SDK's folders: the C bindings of the WIT interface, and the library that uses them.
 const FOLDERS: &[&str] = &["abi", "c"];
 
-/// The guest's stack is part of every instance and every snapshot, as in Rust. zig puts it below the data, so an overflow
-/// traps. Without debug information zig leaves out the names of functions, which backtraces need; the rest of it goes
-/// when the component is made.
+/// The stack is small, because every instance and snapshot contains it. zig puts it below the data, so an
+/// overflow traps. `-g` keeps the function names that backtraces need; the conversion to a component strips
+/// the other debug information.
 pub(super) const LINK_FLAGS: &[&str] = &["-mexec-model=reactor", "-Wl,-z,stack-size=131072", "-g"];
 
-/// For speed, with the warnings that find mistakes. zig takes `-O2` for a wish to have no `assert`.
+/// Enables optimization and warnings. `-UNDEBUG` keeps `assert`, which zig would disable for `-O2`.
 const COMPILE_FLAGS: &[&str] = &["-std=c17", "-O2", "-UNDEBUG", "-Wall", "-Wextra"];
 
-/// Ends a node where it uses a null pointer, divides by zero or returns nothing where something is due. WebAssembly would read on at
-/// address 0, and the optimiser makes endless loops of it.
+/// Traps on a null pointer, a division by zero or a missing return value. Otherwise WebAssembly would read
+/// address 0, and the optimizer could turn such code into an infinite loop.
 pub(super) const TRAP_FLAGS: &[&str] =
     &["-fsanitize=null,return,integer-divide-by-zero", "-fsanitize-trap=null,return,integer-divide-by-zero"];
 
@@ -45,7 +46,7 @@ fn compile(source: &Source) -> Result<Compiled> {
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
     let mut cc = zig.command();
     cc.args(["cc", "--target=wasm32-wasi"]).args(COMPILE_FLAGS).args(TRAP_FLAGS).args(LINK_FLAGS);
-    // What cJSON goes down into must fit on the stack.
+    // Limit cJSON's recursion, so that it fits on the stack.
     cc.arg("-DCJSON_NESTING_LIMIT=128").arg("-I").arg(&sdk);
     cc.arg(relative_places(source));
     cc.args(with_extension(&source.dir, "c")?)
@@ -57,7 +58,8 @@ fn compile(source: &Source) -> Result<Compiled> {
     Ok((run_for_module(cc.arg(cache_flag).arg("-o").arg(&module), source, &module)?, inputs))
 }
 
-/// Has `assert` name files by their paths in the plugin's directory: the same sources give the same bytes, wherever they lie.
+/// The flag that makes the paths in `assert` messages relative, so that the output does not depend on the
+/// plugin's location.
 pub(super) fn relative_places(source: &Source) -> String {
     format!("-fmacro-prefix-map={}/=", source.dir.display())
 }

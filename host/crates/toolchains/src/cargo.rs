@@ -1,5 +1,4 @@
-//! What cargo knows about plugins that are crates: their manifests and the workspace around them. `rust` has it build
-//! them.
+//! Reads and edits the manifests of plugin crates, and finds their workspaces. The module `rust` builds them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,14 +9,14 @@ use serde::Deserialize;
 
 use crate::subprocess::run;
 
-/// A call of cargo in a directory.
+/// A command that runs Cargo in `dir`.
 pub(super) fn cargo(dir: &Path) -> Command {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.current_dir(dir).env("CARGO_TERM_PROGRESS_WHEN", "never");
     cargo
 }
 
-/// The root of the workspace that a directory lies in.
+/// The root of the workspace that contains `dir`.
 pub(super) fn workspace_root(dir: &Path) -> Result<PathBuf> {
     let manifest = run(cargo(dir).args(["locate-project", "--workspace", "--message-format", "plain"]))
         .context("Rust code needs Cargo; install Rust through rustup")?
@@ -27,12 +26,13 @@ pub(super) fn workspace_root(dir: &Path) -> Result<PathBuf> {
 
 /// The workspace around a directory, if it holds the SDK as well as plugins.
 pub(super) fn workspace_with_sdk(dir: &Path) -> Option<PathBuf> {
-    let is_it = |root: &&Path| has_sdk(root) && root.join("plugins").is_dir() && package_name(root).is_err();
+    let is_match =
+        |root: &&Path| has_sdk(root) && root.join("plugins").is_dir() && package_name(root).is_err();
     let dir = dunce::canonicalize(dir).ok()?;
-    dir.ancestors().find(is_it).map(Path::to_owned)
+    dir.ancestors().find(is_match).map(Path::to_owned)
 }
 
-/// The plugin around a directory that stands alone, with an SDK of its own.
+/// The standalone plugin that contains `dir`. Such a plugin has its own copy of the SDK.
 pub(super) fn lone_plugin(dir: &Path) -> Option<PathBuf> {
     let dir = dunce::canonicalize(dir).ok()?;
     dir.ancestors().find(|root| has_sdk(root) && is_plugin(root)).map(Path::to_owned)
@@ -52,8 +52,8 @@ pub(super) fn has_sdk(root: &Path) -> bool {
     root.join("guest-sdk/Cargo.toml").is_file()
 }
 
-/// Makes a crate a member of a workspace, in place of a missing directory of its name. All else in the manifest
-/// stays as it is written.
+/// Adds a member to a workspace, and removes any member of the same name whose directory is missing. The rest
+/// of the manifest keeps its formatting.
 pub(super) fn add_member(root: &Path, member: &str) -> Result<()> {
     let path = root.join("Cargo.toml");
     let text = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
@@ -84,7 +84,7 @@ fn covers(entry: &str, member: &str) -> bool {
     entry == member || rest.is_some_and(|rest| !rest.contains('/'))
 }
 
-/// Whether a directory is a crate that makes a plugin.
+/// Whether a directory holds a `cdylib` crate, as a plugin's does.
 pub(super) fn is_plugin(dir: &Path) -> bool {
     manifest(dir).is_ok_and(|manifest| {
         manifest.package.is_some() && manifest.lib.crate_type.iter().any(|kind| kind == "cdylib")
@@ -101,7 +101,8 @@ pub(super) fn package_name(dir: &Path) -> Result<String> {
     Ok(package.with_context(|| format!("the Cargo.toml in {} has no [package] section", dir.display()))?.name)
 }
 
-/// The name of the plugin in a crate. The name of a package cannot start with a digit, so `_3c` stands for `3c`.
+/// The name of the plugin in a crate. The name of a package cannot start with a digit, so `_3c` stands for
+/// `3c`.
 pub(super) fn plugin_name(dir: &Path) -> Result<String> {
     let package = package_name(dir)?;
     Ok(package
@@ -116,13 +117,14 @@ pub(super) fn profile(root: &Path, name: &str) -> Option<toml::Value> {
     manifest(root).ok()?.profile.remove(name)
 }
 
-/// Whether builds for testing enable checks in a crate: unless it has `checks = false` in `[package.metadata.glomers]`.
+/// Whether a crate's test builds have debug checks. `checks = false` in `[package.metadata.glomers]` disables
+/// them.
 pub(super) fn wants_checks(dir: &Path) -> bool {
     let metadata = manifest(dir).ok().and_then(|manifest| manifest.package?.metadata);
     metadata.and_then(|metadata| metadata.get("glomers")?.get("checks")?.as_bool()).unwrap_or(true)
 }
 
-/// The parts of a manifest that matter here.
+/// The fields of a `Cargo.toml` that the host reads.
 #[derive(Deserialize)]
 struct Manifest {
     package: Option<Package>,

@@ -1,4 +1,4 @@
-//! Running compilers, and what they leave: a component, or a core module that has to become one.
+//! Runs compilers, reports their failures, and converts their core modules to components.
 
 use std::collections::BTreeSet;
 use std::io::{Read, Seek};
@@ -16,15 +16,15 @@ use super::component::componentize;
 use super::language::Source;
 use super::{Inputs, files, inputs, messages, subprocess};
 
-/// How long a plugin may take whose top level runs while it is built. That is seconds, in Python more than a minute if the
-/// machine has ten other things to do.
+/// The time limit for a build that runs the plugin's top-level code. Such a build usually takes seconds, but
+/// a Python build on a busy machine can exceed a minute.
 pub(super) const TOP_LEVEL_LIMIT: Duration = Duration::from_secs(300);
 
 /// A compile error that is certainly in the user's sources, so that no other way to build them can succeed.
 #[derive(Debug)]
 pub(crate) struct SourceError {
     pub text: String,
-    /// The names of files that fail even without the others, if they are known.
+    /// The names of the files that also fail to compile on their own, if they are known.
     pub files: BTreeSet<String>,
 }
 
@@ -57,49 +57,49 @@ pub(crate) fn is_final(error: &anyhow::Error) -> bool {
     error.is::<SourceError>() || error.is::<subprocess::Interrupted>()
 }
 
-/// Runs a compiler and shows its messages. `what` is the plugin's name, for the error when it fails.
-pub(super) fn run(command: &mut Command, what: &str) -> Result<()> {
+/// Runs a compiler and shows its messages. `name` is the plugin's name, for the error when it fails.
+pub(super) fn run(command: &mut Command, name: &str) -> Result<()> {
     let finished = subprocess::show(command)?;
-    ensure!(finished.status.success(), failure(what, &finished.messages));
+    ensure!(finished.status.success(), failure(name, &finished.messages));
     Ok(())
 }
 
-/// The same for a tool that runs the plugin's top level, which may never end. It talks even when there is nothing to say:
-/// when it fails, `relevant` picks what is shown.
+/// Like [`run`], with a time limit, for a tool that runs the plugin's top-level code. Its messages are shown
+/// only if it fails, and `relevant` selects them.
 pub(super) fn run_top_level(
     command: &mut Command,
-    what: &str,
+    name: &str,
     limit: Duration,
     relevant: impl FnOnce(&str) -> String,
 ) -> Result<()> {
     subprocess::ensure_not_exiting()?;
     let program = command.get_program().to_string_lossy().into_owned();
-    // A file, which is never full.
-    let mut said = tempfile::tempfile().context("cannot create a temporary file")?;
-    let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(said.try_clone()?).spawn();
-    let status = end_of(child.with_context(|| format!("cannot run {program}"))?, limit)?;
-    let status = status.with_context(|| timeout_message(what, limit))?;
+    // Unlike a pipe, a file cannot fill up and block the tool.
+    let mut stderr = tempfile::tempfile().context("cannot create a temporary file")?;
+    let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(stderr.try_clone()?).spawn();
+    let status = wait_or_kill(child.with_context(|| format!("cannot run {program}"))?, limit)?;
+    let status = status.with_context(|| timeout_message(name, limit))?;
     if status.success() {
         return Ok(());
     }
     let mut bytes = Vec::new();
-    said.rewind()?;
-    said.read_to_end(&mut bytes)?;
+    stderr.rewind()?;
+    stderr.read_to_end(&mut bytes)?;
     let messages = messages::plain(&bytes);
     subprocess::ensure_not_interrupted(command, status, &messages)?;
-    Err(show_failure(what, &relevant(&messages)))
+    Err(show_failure(name, &relevant(&messages)))
 }
 
 /// The error for top-level code that does not end.
-pub(super) fn timeout_message(what: &str, limit: Duration) -> String {
+pub(super) fn timeout_message(name: &str, limit: Duration) -> String {
     format!(
-        "building {what} took longer than {} s and was stopped. Its top-level code runs during the build: look for an infinite loop there",
+        "building {name} took longer than {} s and was stopped. Its top-level code runs during the build: look for an infinite loop there",
         limit.as_secs()
     )
 }
 
-/// How a process ended; none if it had to be ended because its time was over.
-fn end_of(mut child: Child, limit: Duration) -> Result<Option<ExitStatus>> {
+/// Waits for a process. If it exceeds `limit`, kills it and returns `None`.
+fn wait_or_kill(mut child: Child, limit: Duration) -> Result<Option<ExitStatus>> {
     let begin = Instant::now();
     while begin.elapsed() < limit {
         if let Some(status) = child.try_wait()? {
@@ -113,20 +113,20 @@ fn end_of(mut child: Child, limit: Duration) -> Result<Option<ExitStatus>> {
 }
 
 /// Shows the messages of a failed build, and returns its error.
-pub(super) fn show_failure(what: &str, messages: &str) -> anyhow::Error {
+pub(super) fn show_failure(name: &str, messages: &str) -> anyhow::Error {
     diagnostics::output(messages.trim_end());
-    failure(what, messages)
+    failure(name, messages)
 }
 
 /// The error of a build whose messages have been shown.
-pub(super) fn failure(what: &str, messages: &str) -> anyhow::Error {
-    CompileError { name: what.to_owned(), headline: messages::headline(messages) }.into()
+pub(super) fn failure(name: &str, messages: &str) -> anyhow::Error {
+    CompileError { name: name.to_owned(), headline: messages::headline(messages) }.into()
 }
 
-/// Runs a compiler that writes a core module to a file, and makes a component of that.
+/// Runs a compiler that writes a core module to a file, and converts that module to a component.
 pub(super) fn run_for_module(compiler: &mut Command, source: &Source, module: &Path) -> Result<Vec<u8>> {
     run(compiler.current_dir(&source.dir), &source.name)?;
-    // For a Go module, this takes as long as a call of Go that has nothing to do.
+    // Cache the conversion, because it would double the time of an unchanged Go build.
     let host = format!("{:?}", std::env::current_exe().map(|own| Stamp::of(&own)));
     unless_unchanged(&module.with_extension("component.bin"), &host, &Inputs::from_iter([module]), || {
         componentize(
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_top_level_without_an_end_is_ended() {
+    fn top_level_code_is_stopped_at_the_time_limit() {
         let run = |limit| run_top_level(Command::new("sleep").arg("2"), "trial", limit, str::to_owned);
         let error = run(Duration::from_millis(1)).unwrap_err().to_string();
         assert!(

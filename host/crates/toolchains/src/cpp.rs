@@ -1,5 +1,5 @@
-//! C++: as C, with nlohmann::json from the package registry, and without exceptions, which WASI's C++ library does not
-//! have.
+//! Builds C++ plugins with `zig c++` and nlohmann::json. Exceptions are disabled, because WASI's C++ library
+//! lacks them.
 
 mod objects;
 mod preamble;
@@ -17,7 +17,7 @@ use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::{c, subprocess, zig};
 
-/// C++, as the rest of the host knows it.
+/// How the host detects, creates and builds C++ plugins.
 pub(super) const CPP: Language = Language {
     name: "cpp",
     title: "C++",
@@ -31,7 +31,7 @@ pub(super) const CPP: Language = Language {
     template,
 };
 
-/// Headers in a Python package: too large to vendor, and what C++ programmers know.
+/// The JSON library. Its headers are too large to vendor, so they come from a Python package.
 const NLOHMANN_JSON: Tool = Tool {
     name: "nlohmann-json",
     registry: Registry::PyPi,
@@ -62,13 +62,13 @@ fn compile(source: &Source) -> Result<Compiled> {
     Ok((run_for_module(linker.args(objects).arg("-o").arg(&module), source, &module)?, inputs))
 }
 
-/// The contract as C sees it, and the SDK that stands on it.
+/// The SDK's folders: the C bindings of the WIT interface, and the library that uses them.
 const FOLDERS: &[&str] = &["abi", "cpp"];
 
-/// Where the package keeps its headers.
+/// The include directory of the nlohmann-json package.
 fn json_headers(package: &Found) -> Result<PathBuf> {
-    let where_is_it = "from importlib.util import find_spec; print(find_spec('nlohmann_json').origin)";
-    let module = subprocess::run(package.command().args(["-c", where_is_it]))?.unwrap_or_default();
+    let script = "from importlib.util import find_spec; print(find_spec('nlohmann_json').origin)";
+    let module = subprocess::run(package.command().args(["-c", script]))?.unwrap_or_default();
     let dir = PathBuf::from(module).with_file_name("include");
     ensure!(
         dir.join("nlohmann/json.hpp").is_file(),

@@ -1,5 +1,5 @@
-//! Go: compiled by the ordinary Go compiler for WASI preview 1 as a library, which other toolchains call a reactor, and
-//! made a component.
+//! Builds Go plugins. The standard compiler produces a library (a reactor) for WASI preview 1, which then
+//! becomes a component.
 
 mod links;
 mod settings;
@@ -24,7 +24,7 @@ use super::tool::{Found, Registry, SDK_RISK, Tool, numbers_of};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::{from_here, inputs, integrity};
 
-/// Go, as the rest of the host knows it.
+/// How the host detects, creates and builds Go plugins.
 pub(super) const GO: Language = Language {
     name: "go",
     title: "Go",
@@ -38,7 +38,8 @@ pub(super) const GO: Language = Language {
     template,
 };
 
-/// The SDK needs what the scheduler tells of itself since 1.26. Since 1.27 `encoding/json` takes half the time.
+/// The Go compiler. The SDK needs the scheduler metrics of Go 1.26. From 1.27, `encoding/json` takes half the
+/// time.
 pub(super) const COMPILER: Tool = Tool {
     name: "go",
     registry: Registry::Own("see https://go.dev/dl"),
@@ -50,10 +51,11 @@ pub(super) const COMPILER: Tool = Tool {
     version_arguments: &["version"],
 };
 
-/// The SDK, a Go module of its own.
+/// The SDK's folder, which is a separate Go module.
 const FOLDERS: &[&str] = &["go"];
 
-/// The same sources give the same bytes, wherever they lie. Names of functions are kept for backtraces.
+/// The arguments of a build whose output does not depend on the plugin's location. It keeps function names
+/// for backtraces.
 pub(super) const BUILD: [&str; 5] =
     ["build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-ldflags=-w -checklinkname=0"];
 
@@ -99,8 +101,8 @@ impl Compiler {
         Ok(compiler)
     }
 
-    /// Writes the patched and the generated files into `scratch`, and returns the file that every build must then
-    /// pass as `-overlay`.
+    /// Writes the patched and the generated files into `scratch`, and returns the file that every build must
+    /// then pass as `-overlay`.
     pub fn write_overlay(&mut self, scratch: &Path) -> Result<PathBuf> {
         let files = self.patch_timers(scratch)?.into_iter().chain(variables::files(&self.directory));
         let mut overlay = serde_json::json!({"Replace": {}});
@@ -132,7 +134,7 @@ impl Compiler {
         }
     }
 
-    /// A call of `go`.
+    /// A command that runs `go` with the plugin's settings.
     pub fn command(&self) -> Command {
         let mut command = self.go.command();
         command.current_dir(&self.directory).env("PWD", &self.directory);
@@ -200,8 +202,8 @@ fn warn_of_differences(file: &Path) {
     }
 }
 
-/// In Maelstrom's library, a call that times out returns `context.DeadlineExceeded` itself. Plugins may rely
-/// on the SDK's `*RPCError`, and a running plugin cannot notice the comparison.
+/// Whether a line compares an error with `context.DeadlineExceeded`. That works with Maelstrom's library, but
+/// the SDK returns an `*RPCError`, on which plugins may rely.
 fn compares_timeout(code: &str) -> bool {
     code.split_once("context.DeadlineExceeded").is_some_and(|(before, _)| {
         let operand =

@@ -1,6 +1,6 @@
-//! JavaScript: esbuild bundles the plugin, the SDK and packages from npm into one module. The component is a snapshot of QuickJS
-//! after it has run that module's top level. [`interpreter`] takes the snapshot quickly, and componentize-qjs takes it for the
-//! bundles that need more.
+//! JavaScript: esbuild bundles the plugin, the SDK and packages from npm into one module. The component is a
+//! snapshot of QuickJS after it has run that module's top level. [`interpreter`] takes the snapshot quickly,
+//! and componentize-qjs takes it for the bundles that need more.
 
 mod bindings;
 pub(super) mod engine;
@@ -27,7 +27,7 @@ use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::{Inputs, inputs, subprocess};
 
-/// JavaScript, as the rest of the host knows it.
+/// How the host detects, creates and builds JavaScript plugins.
 pub(super) const JS: Language = Language {
     name: "js",
     title: "JavaScript",
@@ -41,11 +41,11 @@ pub(super) const JS: Language = Language {
     template,
 };
 
-/// It differs only in its template. A project that has been created counts as one in JavaScript.
+/// TypeScript differs only in its template. The host builds an existing project as JavaScript.
 pub(super) const TYPESCRIPT: Language =
     Language { name: "ts", title: "TypeScript", template: typescript_template, ..JS };
 
-/// Bundles modules.
+/// The bundler, which joins a plugin's modules into one.
 pub(super) const ESBUILD: Tool = Tool {
     name: "esbuild",
     registry: Registry::Npm,
@@ -57,7 +57,7 @@ pub(super) const ESBUILD: Tool = Tool {
     version_arguments: &["--version"],
 };
 
-/// QuickJS as a component, and what puts a program into it.
+/// The tool that combines QuickJS and a script into a component.
 pub(super) const COMPONENTIZE: Tool = Tool {
     name: "componentize-qjs",
     registry: Registry::Npm,
@@ -69,17 +69,17 @@ pub(super) const COMPONENTIZE: Tool = Tool {
     version_arguments: &[],
 };
 
-/// The SDK.
+/// The SDK's folder.
 const FOLDERS: &[&str] = &["js"];
 
-/// One module for QuickJS, which supports the current language. Only what waits for promises becomes generators that
-/// wait for those of the SDK: nothing runs the jobs of QuickJS's own once the component is made.
+/// esbuild's flags for a plugin. They turn async code into generators that use the SDK's promises, because
+/// nothing runs the jobs of QuickJS's own promises in a component.
 const BUNDLE_FLAGS: &[&str] = &[
     "--bundle",
     "--format=esm",
     "--platform=neutral",
-    // Where a package comes for Node.js and for browsers, the latter is nearer: it needs no modules of Node.js. That for
-    // workers needs no page either.
+    // Prefer a package's variants for workers and browsers, which need no Node.js modules. The variant for
+    // workers needs no DOM either.
     "--main-fields=browser,module,main",
     "--conditions=module,worker,browser",
     "--external:glomers:node/*",
@@ -88,14 +88,14 @@ const BUNDLE_FLAGS: &[&str] = &[
     "--supported:async-generator=false",
     "--supported:for-await=false",
     "--supported:top-level-await=false",
-    // QuickJS does not know them yet.
+    // QuickJS does not support decorators.
     "--supported:decorators=false",
-    // What packages ask of Node.js before they know where they are.
+    // Many packages read `process.env` without checking that they run in Node.js.
     "--define:process.env.NODE_ENV=\"production\"",
     "--define:process.env={}",
     "--charset=utf8",
     "--log-level=warning",
-    // Where each line comes from, for stacks.
+    // Stack traces need the source map.
     "--sourcemap=external",
     "--sources-content=false",
 ];
@@ -112,7 +112,8 @@ fn version(bundle: &str) -> Option<&str> {
     import.split(['"', '\'']).next()
 }
 
-/// Splits a bundle into the text before its export statement, the list in that statement, and the text after the list.
+/// Splits a bundle into the text before its export statement, the list in that statement, and the text after
+/// the list.
 fn split_exports(bundle: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = bundle.rsplit_once("\nexport {")?;
     let (list, after) = rest.split_once('}')?;
@@ -121,14 +122,14 @@ fn split_exports(bundle: &str) -> Option<(&str, &str, &str)> {
 
 /// Whether a bundle, and so the SDK in it, exports an interface of the contract.
 fn exports(bundle: &str, interface: &str) -> bool {
-    // `name` or `other as name`.
+    // An entry has the form `name` or `other as name`.
     split_exports(bundle).is_some_and(|(_, list, _)| {
         list.split(',').any(|export| export.split_whitespace().last() == Some(interface))
     })
 }
 
-/// Whether a bundle has the form that [`variables`] and [`own_code`] read: a comment before each module, `var`
-/// for top-level variables, and one export statement. Every SDK has such variables.
+/// Whether a bundle has the form that [`variables`] and [`own_code`] read: a comment before each module,
+/// `var` for top-level variables, and one export statement. Every SDK has such variables.
 fn has_known_layout(bundle: &str) -> bool {
     let modules = split_exports(bundle).and_then(|(body, ..)| body.split_once("\n\n// "));
     modules.is_some_and(|(_, code)| code.contains("\nvar "))
@@ -156,8 +157,8 @@ fn compile(source: &Source) -> Result<Compiled> {
     Ok((component(source, &componentize, &bundle, &places)?, inputs))
 }
 
-/// One module of everything. The SDK comes first, for it replaces what the engine has, and last, for it exports what the
-/// contract asks for. Also where its lines come from.
+/// Bundles the plugin, and returns the bundle's path, source map and inputs. The SDK's globals come before
+/// the plugin, because they replace the engine's, and its exports come last.
 fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)> {
     let scratch = source.scratch()?;
     // esbuild resolves the link to a shared SDK in the paths that it reports.
@@ -190,7 +191,7 @@ fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)>
     Ok((bundle, places, inputs))
 }
 
-/// Has the bundle say, behind everything else, where its lines come from. Mends what is wrong in it.
+/// Applies the host's patches to the bundle's file, and appends the source location of each line.
 fn patch_bundle(source: &Source, esbuild: &Found, sdk: &Path, bundle: &Path) -> Result<Places> {
     let read =
         |path: &Path| fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()));
@@ -211,8 +212,8 @@ fn patch_bundle(source: &Source, esbuild: &Found, sdk: &Path, bundle: &Path) -> 
     Ok(places)
 }
 
-/// The component of a bundle. No two are alike, for the moment it was made at is in it; so that a plugin that has not
-/// changed stays the same, and compiled, one is made only of something new.
+/// Builds the component of a bundle, or takes it from the cache. A snapshot contains the time of its build,
+/// so only the cache keeps an unchanged plugin identical.
 fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Places) -> Result<Vec<u8>> {
     let text = fs::read_to_string(bundle).with_context(|| format!("cannot read {}", bundle.display()))?;
     let version = version(&text).context("the SDK in glomers/ does not import the plugin interface; delete that directory to use the host's SDK")?;
@@ -232,14 +233,16 @@ fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Plac
         Some(Outcome::Snapshot(wasm)) => Ok(wasm),
         Some(Outcome::Timeout) => bail!(timeout_message(&source.name, TOP_LEVEL_LIMIT)),
         Some(Outcome::Error(thrown)) => Err(show_failure(&source.name, &places.authored(&thrown))),
-        // esbuild has parsed the bundle, so a syntax error means that it needs to be a module, as for `import.meta`.
+        // esbuild has parsed the bundle, so a syntax error means that it needs to be a module, as for
+        // `import.meta`.
         Some(Outcome::SyntaxError(_)) => fall_back("it has syntax that only a module may have"),
         Some(Outcome::Unsupported(reason)) => fall_back(&reason),
         None => full_build(source, componentize, &contract, bundle, places),
     })
 }
 
-/// Has componentize-qjs run the top level. It compiles QuickJS on every call, which takes seconds.
+/// Runs the plugin's top level with componentize-qjs, which takes seconds, because it compiles QuickJS on
+/// every call.
 fn full_build(
     source: &Source,
     componentize: &Found,
@@ -253,14 +256,14 @@ fn full_build(
     command.arg(engine::flag(componentize, &scratch)?).args(["--world", WHOLE_WORLD]);
     command.arg("--wit").arg(write(scratch.join("node.wit"), contract)?);
     command.arg("--js").arg(bundle).arg("--output").arg(&component);
-    let relevant = |said: &str| places.authored(thrown(said));
+    let relevant = |output: &str| places.authored(thrown(output));
     run_top_level(command.current_dir(&source.dir), &source.name, TOP_LEVEL_LIMIT, relevant)?;
     fs::read(&component).with_context(|| format!("cannot read {}", component.display()))
 }
 
-/// Of what componentize-qjs says, what the plugin's top level has thrown.
-fn thrown(said: &str) -> &str {
-    said.split_once("JavaScript module evaluation: ").map_or(said, |(_, thrown)| thrown)
+/// Extracts the exception of the plugin's top-level code from the output of componentize-qjs.
+fn thrown(output: &str) -> &str {
+    output.split_once("JavaScript module evaluation: ").map_or(output, |(_, thrown)| thrown)
 }
 
 fn write(path: PathBuf, text: &str) -> Result<PathBuf> {

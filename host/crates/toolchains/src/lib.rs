@@ -1,5 +1,6 @@
-//! Builds plugins and programs from source. For a plugin, it detects the language, calls that language's toolchain, checks the
-//! component against the WIT interface, and writes `<name>.wasm`. Each language has its own module.
+//! Builds plugins and programs from source. For a plugin, it detects the language, calls that language's
+//! toolchain, checks the component against the WIT interface, and writes `<name>.wasm`. Each language has its
+//! own module.
 
 mod backdating;
 mod build;
@@ -70,20 +71,20 @@ pub use self::sources::{concerns_sources, patch_files, source_dirs};
 pub use self::tool::{Found, Missing, Registry, Tool, directory, has_program};
 use glomers_protocol::HOST;
 
-/// Every language there is, in the order shown to people.
+/// All supported languages, in the order in which the host lists them.
 pub const LANGUAGES: &[&Language] =
     &[&rust::RUST, &c::C, &cpp::CPP, &zig::ZIG, &go::GO, &js::JS, &python::PYTHON];
 
-/// Those that have an SDK for workloads too. Others have the contract, `wit/workload.wit`.
+/// The languages that also have an SDK for workloads. Other languages implement `wit/workload.wit` directly.
 pub const WORKLOAD_LANGUAGES: &[&Language] = &[&rust::WORKLOAD, &python::WORKLOAD];
 
 impl Language {
-    /// The language of this name, as in `--lang`.
+    /// Looks a language up by the name that `--lang` takes.
     pub fn named(name: &str) -> Option<&'static Language> {
         LANGUAGES.iter().copied().chain([&js::TYPESCRIPT]).find(|language| language.name == name)
     }
 
-    /// The same for a workload. Fails, in words, if there is no SDK for it.
+    /// Like [`Language::named`], for a workload. Fails if the language has no workload SDK.
     pub fn for_workloads(name: &str) -> Result<&'static Language> {
         let found = WORKLOAD_LANGUAGES.iter().find(|language| language.name == name).copied();
         found.with_context(|| {
@@ -95,7 +96,7 @@ impl Language {
         })
     }
 
-    /// The language whose marker is in a directory. The first in the list counts. A Go plugin's `go.mod` may be in a parent.
+    /// The first language whose marker file is in `dir`. A Go plugin's `go.mod` may be in a parent directory.
     pub fn marked(dir: &Path) -> Option<&'static Language> {
         let all = LANGUAGES.iter().chain(WORKLOAD_LANGUAGES);
         let marked = all.copied().find(|language| !language.markers_in(dir).is_empty());
@@ -103,8 +104,8 @@ impl Language {
     }
 }
 
-/// Builds every plugin crate of the workspace that `dir` lies in: all members below its `plugins` directory.
-/// The profile is [`Profile::Release`].
+/// Builds all crates in the `plugins` directory of the workspace that contains `dir`, with
+/// [`Profile::Release`].
 pub fn workspace(dir: &Path) -> Result<Vec<Built>> {
     workspace_with(dir, Profile::Release)
 }
@@ -114,7 +115,7 @@ pub fn workspace_with(dir: &Path, profile: Profile) -> Result<Vec<Built>> {
     part_of_workspace(dir, profile, &|_| true)
 }
 
-/// Like [`workspace_with`], for the crates whose directories are wanted.
+/// Like [`workspace_with`], but builds only the crates whose directories `is_wanted` accepts.
 pub fn part_of_workspace(
     dir: &Path,
     profile: Profile,
@@ -122,19 +123,19 @@ pub fn part_of_workspace(
 ) -> Result<Vec<Built>> {
     let around = std::path::absolute(dir).context("cannot read the working directory")?;
     if !around.ancestors().any(|dir| dir.join("Cargo.toml").is_file()) {
-        // Cargo could only say that it is none of its own.
+        // This error lists every language's marker files, while Cargo's would name only `Cargo.toml`.
         language_of(dir)?;
     }
     rust::workspace(dir, profile, is_wanted)
 }
 
-/// Builds the plugin in a directory, whatever its language. The component goes to `place`, or else to where its language
-/// puts it. The profile is [`Profile::Release`].
+/// Builds the plugin in `dir` with [`Profile::Release`]. The component goes to `place`, or else to the
+/// default directory of its language.
 pub fn one(dir: &Path, place: Option<&Path>) -> Result<Built> {
     one_with(dir, place, Profile::Release)
 }
 
-/// The same, sooner: the component does the same and is slower.
+/// Like [`one`], with [`Profile::Draft`]: the build is faster, and the component runs slower.
 pub fn draft(dir: &Path) -> Result<Built> {
     one_with(dir, None, Profile::Draft)
 }
@@ -156,7 +157,8 @@ pub fn is_module(path: &Path) -> bool {
     !path.is_dir() && path.extension().is_some_and(|ending| ending == "wasm" || ending == "wat")
 }
 
-/// Builds a plugin from a core module or a component, in the binary or the text format. The component goes to `place`.
+/// Builds a plugin from a core module or a component, in the binary or the text format. The component goes to
+/// `place`.
 pub fn from_module(file: &Path, place: &Path) -> Result<Built> {
     let cannot_use = || format!("cannot use {}", file.display());
     let mut wasm = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
@@ -166,19 +168,19 @@ pub fn from_module(file: &Path, place: &Path) -> Result<Built> {
     let component = to_component(&wasm).with_context(cannot_use)?;
     let name = file.file_stem().unwrap_or_default().to_string_lossy();
     install::check(&name, &component)?;
-    // The input is never replaced. It loads as it is.
+    // Never overwrite the input with its component. The host can load the module directly.
     let output = place.join(format!("{name}.wasm"));
     let is_in_place = dunce::canonicalize(&output).ok() == dunce::canonicalize(file).ok();
     install::install(&output, if is_in_place { &wasm } else { &component })
 }
 
-/// Where the component of the plugin in a directory is put.
+/// The path to which a build writes the component of the plugin in `dir`.
 pub fn component_of(dir: &Path) -> Result<PathBuf> {
     Ok(layout::components_of(dir)?.swap_remove(0))
 }
 
-/// Plugins of the workspace around `dir` that are not crates: the directories below its `plugins`, two levels deep, that
-/// bear a language's marker. Ordinary programs are left out.
+/// Lists the workspace's plugins that are not crates. It searches two levels below `plugins` for marker
+/// files, and skips ordinary programs.
 pub fn other_languages(dir: &Path) -> Result<Vec<(PathBuf, &'static Language)>> {
     let plugins = cargo::workspace_root(dir)?.join("plugins");
     let mut found = Vec::new();
@@ -198,7 +200,7 @@ pub fn is_plugin(dir: &Path) -> bool {
     Language::marked(dir).is_some_and(|language| language.is_plugin(dir))
 }
 
-/// Whether there are crates of further plugins in the `plugins` of a directory.
+/// Whether `dir/plugins` contains any crates.
 pub fn has_others(dir: &Path) -> bool {
     rust::crates_below(dir).is_ok_and(|crates| !crates.is_empty())
 }

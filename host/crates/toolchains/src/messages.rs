@@ -1,4 +1,5 @@
-//! Interprets the text that compilers print: removes control sequences, recognizes progress, and finds the first error.
+//! Interprets the text that compilers print: removes control sequences, recognizes progress, and finds the
+//! first error.
 
 use glomers_protocol::excerpt;
 
@@ -43,8 +44,8 @@ pub(crate) fn plain(output: &[u8]) -> String {
     String::from_utf8_lossy(output).split('\n').map(visible).collect::<Vec<_>>().join("\n")
 }
 
-/// The signal with which a compiler was stopped, as Go or Cargo reports it. A crash does not count, because a damaged cache can
-/// cause one, and another attempt repairs that.
+/// The signal with which a compiler was stopped, as Go or Cargo reports it. A crash does not count, because a
+/// damaged cache can cause one, and another attempt repairs that.
 pub(crate) fn reported_signal(messages: &str) -> Option<&str> {
     let is_quoted_source = |line: &&str| line.contains(" | ");
     messages.lines().filter(|line| !is_quoted_source(line)).find_map(|line| {
@@ -162,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn of_many_errors_the_first_is_shown_whole() {
+    fn only_the_first_error_is_shown_in_full() {
         let rust = "warning: unused: `error`\n --> src/lib.rs:1:1\n\nerror[E0425]: cannot find value `x`\n --> src/lib.rs:3:5\n  |\n\n\
                     error: aborting due to 1 previous error\n";
         assert_eq!(first_error(rust), "error[E0425]: cannot find value `x`\n --> src/lib.rs:3:5\n  |");

@@ -1,4 +1,4 @@
-//! Rust: plugin crates, compiled by cargo for `wasm32-wasip2`. A whole workspace is built with one call of cargo.
+//! Builds Rust plugins with Cargo for `wasm32-wasip2`. One call of Cargo can build a whole workspace.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ use super::tool::{Registry, Tool};
 use super::wasm32::{self, FLAGS, TARGET};
 use super::{Inputs, compiler, inputs, layout, sdk, subprocess};
 
-/// Rust, as the rest of the host knows it.
+/// How the host detects, creates and builds Rust plugins.
 pub(super) const RUST: Language = Language {
     name: "rust",
     title: "Rust",
@@ -36,7 +36,7 @@ pub(super) const RUST: Language = Language {
     template,
 };
 
-/// Workloads in Rust.
+/// How the host creates and builds Rust workloads.
 pub(super) const WORKLOAD: Language = Language {
     makes_workloads: true,
     template: |place| template_of(place, "workload-template", &["workload"]),
@@ -54,7 +54,7 @@ pub(super) const RUSTC: Tool = Tool {
     version_arguments: &["--version"],
 };
 
-/// Builds the wanted plugin crates of the workspace that `dir` lies in, among the members below its `plugins` directory.
+/// Builds the plugin crates that `is_wanted` accepts, in the workspace that contains `dir`.
 pub(super) fn workspace(
     dir: &Path,
     profile: Profile,
@@ -73,8 +73,9 @@ pub(super) fn workspace(
     build_crates(&root, crates, profile, &|_| None)
 }
 
-/// Builds plugin crates of the workspace at `root`, with one call of Cargo for all that have the same settings. Cargo unifies the
-/// features of their dependencies. `place` maps a crate's directory to another directory for its component.
+/// Builds plugin crates of the workspace at `root`, with one call of Cargo for all that have the same
+/// settings. Cargo unifies the features of their dependencies. `place` maps a crate's directory to another
+/// directory for its component.
 pub fn build_crates(
     root: &Path,
     mut crates: Vec<PathBuf>,
@@ -96,7 +97,7 @@ pub fn build_crates(
     Ok(built)
 }
 
-/// The plugin crates in the `plugins` of a directory.
+/// The crates in `root/plugins`.
 pub(super) fn crates_below(root: &Path) -> Result<Vec<PathBuf>> {
     let mut crates = super::subdirectories(&root.join("plugins"))?;
     crates.retain(|dir| dir.join("Cargo.toml").is_file());
@@ -138,7 +139,7 @@ fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Resul
     built
 }
 
-/// The call of cargo that builds these crates.
+/// The Cargo command that builds these crates.
 pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Command> {
     add_target(root, TARGET)?;
     let mut cargo = cargo(root);
@@ -173,7 +174,7 @@ pub(super) fn last_component(output: &str) -> Result<Vec<u8>> {
     artefacts(output).last().context("cargo built no component")?.contents()
 }
 
-/// A component as cargo made it.
+/// A component in Cargo's target directory, with the directory of its crate.
 struct Artefact {
     dir: PathBuf,
     wasm: PathBuf,
@@ -195,7 +196,7 @@ impl Artefact {
     }
 }
 
-/// The lines of cargo's JSON output that matter here.
+/// A message in Cargo's JSON output that announces a compiled artefact.
 #[derive(Deserialize)]
 struct CargoMessage {
     manifest_path: PathBuf,
@@ -210,16 +211,16 @@ fn artefacts(output: &str) -> impl Iterator<Item = Artefact> {
     })
 }
 
-/// This workspace's manifest, from which a copy of the SDK takes what it would inherit here.
+/// This repository's manifest. A copy of the SDK takes its inherited settings from it.
 const WORKSPACE: &str = include_str!("../../../../Cargo.toml");
 
-/// A crate: in a workspace with the SDK a member of it, elsewhere a workspace of its own with a copy of the SDK, so that
-/// nothing is needed but crates.io.
+/// The files of a new plugin crate. It joins a surrounding workspace that has the SDK. Otherwise it gets its
+/// own workspace and a copy of the SDK, so that it depends only on crates.io.
 fn template(place: &Place) -> Result<Vec<File>> {
     template_of(place, "template", &[])
 }
 
-/// The crate in a folder of the SDK, which needs these features of it.
+/// The files of a new crate from the template in `folder`. The crate enables these `features` of the SDK.
 fn template_of(place: &Place, folder: &str, features: &[&str]) -> Result<Vec<File>> {
     let name = format!("{}{}", if place.name.starts_with(char::is_numeric) { "_" } else { "" }, place.name);
     let mut files = sdk::template(folder, &name)?;
@@ -258,11 +259,11 @@ pub(super) fn sdk_files() -> Result<Vec<File>> {
     Ok(files)
 }
 
-/// The manifest of a plugin that stands alone, as its author would have written it.
+/// The manifest of a new standalone plugin.
 fn manifest(name: &str, features: &[&str]) -> Result<String> {
-    let ours: toml::Table = toml::from_str(WORKSPACE)?;
-    let mut profile = ours["profile"]["plugin"].as_table().context("a profile is a table")?.clone();
-    // What it says of crates is about those of this repository.
+    let repository: toml::Table = toml::from_str(WORKSPACE)?;
+    let mut profile = repository["profile"]["plugin"].as_table().context("a profile is a table")?.clone();
+    // The overrides for single packages apply only to this repository.
     profile.remove("package");
     Ok(format!(
         r#"{}
@@ -281,7 +282,7 @@ pub(super) fn as_member(manifest: &str) -> &str {
     manifest.split("\n# The profile of").next().unwrap_or(manifest)
 }
 
-/// What every crate of a plugin says of itself.
+/// The manifest sections that every plugin crate has.
 fn package(name: &str, sdk: &str, features: &[&str]) -> String {
     let features = if features.is_empty() { String::new() } else { format!(", features = {features:?}") };
     format!(
@@ -301,25 +302,25 @@ serde_json = "1.0"
     )
 }
 
-/// The manifest of the SDK with all that it inherits from this workspace written out, but for the lints, which are for us.
+/// The SDK's manifest with its inherited settings filled in, and without this repository's lints.
 fn without_workspace(manifest: &str) -> Result<String> {
-    let ours: toml::Table = toml::from_str(WORKSPACE)?;
+    let repository: toml::Table = toml::from_str(WORKSPACE)?;
     let mut sdk: toml::Table = toml::from_str(manifest)?;
     sdk.remove("lints");
-    write_out(&mut sdk, &ours["workspace"]);
+    fill_in_inherited(&mut sdk, &repository["workspace"]);
     Ok(toml::to_string(&sdk)?)
 }
 
-/// Replaces every `key.workspace = true` by what the workspace says of that key.
-fn write_out(table: &mut toml::Table, workspace: &toml::Value) {
+/// Replaces every `key.workspace = true` with the workspace's value for that key.
+fn fill_in_inherited(table: &mut toml::Table, workspace: &toml::Value) {
     for (key, value) in table.iter_mut() {
         let Some(inner) = value.as_table_mut() else { continue };
         if !inner.contains_key("workspace") {
-            write_out(inner, workspace);
+            fill_in_inherited(inner, workspace);
             continue;
         }
-        let said = |section: &str| workspace.get(section).and_then(|section| section.get(key));
-        if let Some(inherited) = said("package").or_else(|| said("dependencies")) {
+        let lookup = |section: &str| workspace.get(section).and_then(|section| section.get(key));
+        if let Some(inherited) = lookup("package").or_else(|| lookup("dependencies")) {
             *value = inherited.clone();
         }
     }

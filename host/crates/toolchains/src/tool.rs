@@ -1,5 +1,5 @@
-//! The tools that languages need: how each is found, which version everything here is tested with, and the command that
-//! installs it. The one place where versions are pinned: `host build`, `host toolchains` and the tests all read it here.
+//! Finds and installs the tools that each language needs. A [`Tool`] pins the version that `host build`,
+//! `host toolchains` and the tests use.
 
 mod losses;
 
@@ -15,53 +15,55 @@ use glomers_protocol::{HOST, diagnostics};
 
 pub(crate) use self::losses::SDK_RISK;
 
-/// The versions that tools have reported, by the command and the time of its file. A command may build dozens of programs.
+/// Caches each tool's version by its command and its file's modification time, because one host command may
+/// build dozens of programs.
 static VERSIONS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 
 /// A tool from a package registry.
 #[derive(Debug)]
 pub struct Tool {
-    /// What people call it.
+    /// The tool's name in messages.
     pub name: &'static str,
-    /// Where it comes from.
+    /// The registry that provides the tool.
     pub registry: Registry,
-    /// Its name there.
+    /// The name of the tool's package in that registry.
     pub package: &'static str,
-    /// The version that is installed, and that the tests run with.
+    /// The version that the host installs, and that the tests use.
     pub version: &'static str,
-    /// Other versions that were seen to work.
+    /// Other versions that are known to work.
     pub also_tried: &'static [&'static str],
-    /// The oldest version that can work, if that is known. Older ones are as good as none.
+    /// The oldest version that can work, if that is known. An older tool counts as missing.
     pub oldest: Option<&'static str>,
-    /// Command lines that may be this tool, the best first. Programs are looked up in [`directory`], then in `PATH`.
+    /// The commands that may start this tool, in order of preference. Programs are looked up in
+    /// [`directory`], then in `PATH`.
     pub commands: &'static [&'static [&'static str]],
-    /// Arguments that make it say its version. If there are none, it cannot, and the manifest of its npm package is
-    /// read.
+    /// The arguments that make the tool print its version. If there are none, the version comes from the
+    /// manifest of its npm package.
     pub version_arguments: &'static [&'static str],
 }
 
 /// Where packages come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Registry {
-    /// PyPI, through pip, into a virtual environment of its own.
+    /// pip installs the tool from PyPI into the host's virtual environment.
     PyPi,
-    /// npm, into a prefix of its own.
+    /// npm installs the tool under the host's own prefix.
     Npm,
-    /// None that anybody can install from: what a person does instead, in words.
+    /// The host cannot install the tool. The text tells the user how to get it.
     Own(&'static str),
 }
 
-/// A tool that is there.
+/// An installed tool.
 #[derive(Clone, Debug)]
 pub struct Found {
     program: PathBuf,
     arguments: &'static [&'static str],
-    /// What it says its version is.
+    /// The version that the tool reports.
     pub version: String,
 }
 
 impl Found {
-    /// A call of the tool, to which arguments can be added.
+    /// A command that starts the tool. The caller adds the arguments.
     pub fn command(&self) -> Command {
         let mut command = Command::new(&self.program);
         command.args(self.arguments).env("PATH", search_path());
@@ -74,27 +76,27 @@ impl Found {
         Found { program, ..self.clone() }
     }
 
-    /// The program, as a path.
+    /// The path of the tool's executable.
     pub fn program(&self) -> &Path {
         &self.program
     }
 }
 
-/// A tool that is not there. Says in one line what is missing and what to run.
+/// The error for a missing tool. Its one line names the tool and how to install it.
 #[derive(Debug)]
 pub struct Missing {
-    /// Its name, and which versions would do.
+    /// The tool's name, with its oldest usable version.
     tool: String,
-    /// Who needs it, as the beginning of a sentence.
-    who: String,
-    /// What to do about it.
-    next: String,
+    /// The start of the message, such as `C plugins need`.
+    prefix: String,
+    /// How to install the tool.
+    remedy: String,
 }
 
 impl Missing {
-    /// A tool of a kit, as `host toolchains` calls it, and who needs it: `C plugins need`.
-    pub(super) fn new(tool: &Tool, kit: &'static str, who: String) -> Missing {
-        let next = match tool.is_installed_here() {
+    /// `kit` is the argument of `host toolchains --install` that installs the tool.
+    pub(super) fn new(tool: &Tool, kit: &'static str, prefix: String) -> Missing {
+        let remedy = match tool.is_installed_here() {
             true => format!("run `{HOST} toolchains --install {kit}`, or: {}", tool.install_line()),
             false => tool.install_line(),
         };
@@ -102,22 +104,21 @@ impl Missing {
             Some(oldest) => format!("{} {oldest} or newer", tool.name),
             None => tool.name.to_owned(),
         };
-        Missing { tool, who, next }
+        Missing { tool, prefix, remedy }
     }
 }
 
 impl fmt::Display for Missing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Missing { tool, who, next } = self;
-        write!(f, "{who} {tool}, which is not installed; {next}")
+        let Missing { tool, prefix, remedy } = self;
+        write!(f, "{prefix} {tool}, which is not installed; {remedy}")
     }
 }
 
 impl std::error::Error for Missing {}
 
 impl Tool {
-    /// Looks for the tool. The first candidate that can say its version counts, one of a version that was tried before
-    /// others.
+    /// Finds the first installation with a tested version, or else the first one that is new enough.
     pub fn find(&self) -> Option<Found> {
         let candidates = self.commands.iter().flat_map(|command| {
             let (program, arguments) = command.split_first().expect("a command has a program");
@@ -140,17 +141,17 @@ impl Tool {
         self.oldest.is_none_or(|oldest| numbers_of(version) >= numbers_of(oldest))
     }
 
-    /// Whether this version is one that was tried.
+    /// Whether exactly this version is known to work.
     pub fn was_tried(&self, version: &str) -> bool {
         version == self.version || self.also_tried.contains(&version)
     }
 
-    /// Whether [`install`](Self::install) can install it.
+    /// Whether [`install`](Self::install) can install the tool.
     pub fn is_installed_here(&self) -> bool {
         !matches!(self.registry, Registry::Own(_))
     }
 
-    /// The command that installs it, for a person to run, or what else to do.
+    /// The shell command that installs the tool, or else instructions for the user.
     pub fn install_line(&self) -> String {
         let steps: Vec<_> = self.install_steps().iter().map(|step| shell_line(step)).collect();
         match self.registry {
@@ -159,7 +160,7 @@ impl Tool {
         }
     }
 
-    /// Installs it into [`directory`].
+    /// Installs the tool into [`directory`].
     pub fn install(&self) -> Result<()> {
         ensure!(self.is_installed_here(), "{}", self.install_line());
         self.registry.check_folder(&directory())?;
@@ -209,7 +210,8 @@ impl Tool {
         }
         let mut command = Command::new(program);
         command.args(arguments).args(self.version_arguments).stdin(Stdio::null());
-        // Otherwise Go first switches to the toolchain that a `go.mod` names, and fails if it cannot download that.
+        // Otherwise Go first switches to the toolchain that a `go.mod` names, and fails if it cannot download
+        // that.
         command.env("GOTOOLCHAIN", "local");
         let key = format!("{command:?} {:?}", program.metadata().and_then(|file| file.modified()).ok());
         let versions = || VERSIONS.lock().unwrap_or_else(PoisonError::into_inner);
@@ -224,7 +226,8 @@ impl Tool {
 }
 
 impl Registry {
-    /// Refuses to install over other files: `venv` overwrites scripts, and npm rewrites manifests and prunes packages.
+    /// Refuses to install over other files: `venv` overwrites scripts, and npm rewrites manifests and prunes
+    /// packages.
     fn check_folder(&self, toolchains: &Path) -> Result<()> {
         let (name, own): (&str, &[&str]) = match self {
             Registry::PyPi => ("python", &["bin/python-zig", "bin/componentize-py"]),
@@ -244,7 +247,8 @@ impl Registry {
     }
 }
 
-/// Where tools are installed: `$GLOMERS_TOOLCHAINS`, or `glomers/toolchains` in the platform's data directory.
+/// Where tools are installed: `$GLOMERS_TOOLCHAINS`, or `glomers/toolchains` in the platform's data
+/// directory.
 pub fn directory() -> PathBuf {
     std::env::var_os("GLOMERS_TOOLCHAINS").map(PathBuf::from).unwrap_or_else(|| {
         dirs::data_dir().unwrap_or_else(|| PathBuf::from(".")).join("glomers").join("toolchains")
@@ -257,7 +261,7 @@ pub fn has_program(name: impl AsRef<Path>) -> bool {
     name.is_absolute() && name.is_file() || !programs(name).is_empty()
 }
 
-/// Every file of this name that may be the program, the best first.
+/// All files with this name on the search path, in order of preference.
 fn programs(name: impl AsRef<Path>) -> Vec<PathBuf> {
     let mut name = name.as_ref().to_owned();
     if name.extension().is_none() {
@@ -268,16 +272,16 @@ fn programs(name: impl AsRef<Path>) -> Vec<PathBuf> {
     found.filter(|path| path.is_file()).collect()
 }
 
-/// `PATH`, and before it the directories that [`Tool::install`] fills.
+/// The directories that [`Tool::install`] fills, followed by `PATH`.
 fn search_path() -> OsString {
-    let ours = [directory().join("python/bin"), directory().join("node/node_modules/.bin")];
+    let installed = [directory().join("python/bin"), directory().join("node/node_modules/.bin")];
     let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::join_paths(ours.into_iter().chain(std::env::split_paths(&path))).unwrap_or(path)
+    std::env::join_paths(installed.into_iter().chain(std::env::split_paths(&path))).unwrap_or(path)
 }
 
 /// The version of the npm package that a program belongs to, by its manifest.
 fn version_of_package(program: &Path, package: &str) -> Option<String> {
-    // What npm puts into `.bin` are links into the package.
+    // The entries of npm's `.bin` are links into their packages.
     let program = dunce::canonicalize(program).ok()?;
     let manifests = program.ancestors().filter_map(|dir| std::fs::read(dir.join("package.json")).ok());
     let mut manifests = manifests.filter_map(|text| serde_json::from_slice::<serde_json::Value>(&text).ok());
@@ -285,7 +289,7 @@ fn version_of_package(program: &Path, package: &str) -> Option<String> {
     manifest["version"].as_str().map(str::to_owned)
 }
 
-/// The first word that looks like a version: digits and dots at least, as in `go version go1.27.3 linux/amd64`.
+/// Extracts the first version number from a text such as `go version go1.27.3 linux/amd64`.
 pub(crate) fn version_in(text: &str) -> Option<String> {
     let words = text.split(|letter: char| letter.is_whitespace() || letter == ',' || letter == '(');
     let numbers = words.map(|word| word.trim_start_matches(|letter: char| letter.is_ascii_alphabetic()));
@@ -295,13 +299,13 @@ pub(crate) fn version_in(text: &str) -> Option<String> {
     found.map(str::to_owned)
 }
 
-/// The numbers of a version, which compare as versions do.
+/// Splits a version into its numbers, so that versions can be compared.
 pub(crate) fn numbers_of(version: &str) -> Vec<u32> {
     let digits = |part: &str| part.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(part.len());
     version.split('.').map_while(|part| part[..digits(part)].parse().ok()).collect()
 }
 
-/// A command as a line for the shell.
+/// Joins the words of a command, quoted for the shell.
 fn shell_line(words: &[OsString]) -> String {
     let words: Vec<_> = words.iter().map(|word| word.to_string_lossy()).collect();
     shlex::try_join(words.iter().map(|word| &**word)).expect("no argument of a process holds a NUL")
@@ -327,15 +331,15 @@ mod tests {
     }
 
     #[test]
-    fn versions_are_found_in_what_tools_say() {
-        for (said, version) in [
+    fn a_version_is_extracted_from_the_output_of_a_tool() {
+        for (output, version) in [
             ("0.17.1\n", Some("0.17.1")),
             ("go version go1.27.3 linux/amd64\n", Some("1.27.3")),
             ("v22.1.0", Some("22.1.0")),
             ("rustc 1.95.0 (f2d3ce0bd 2026-03-21)", Some("1.95.0")),
             ("no version here", None),
         ] {
-            assert_eq!(version_in(said).as_deref(), version);
+            assert_eq!(version_in(output).as_deref(), version);
         }
     }
 
@@ -347,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tool_that_does_not_say_its_version_is_known_by_its_package() {
+    fn a_version_is_read_from_the_manifest_of_an_npm_package() {
         let place = tempfile::tempdir().unwrap();
         let package = place.path().join("node_modules/tool");
         std::fs::create_dir_all(package.join("bin")).unwrap();

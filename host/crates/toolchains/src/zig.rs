@@ -1,4 +1,4 @@
-//! Zig: `plugin.zig` is a module beside the SDK's, and the SDK's `start.zig` the root of the program. No libc.
+//! Builds Zig plugins, without libc. The SDK's `start.zig` is the root module, and imports `plugin.zig`.
 
 use std::fs;
 
@@ -12,7 +12,7 @@ use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 
-/// Zig, as the rest of the host knows it.
+/// How the host detects, creates and builds Zig plugins.
 pub(super) const ZIG: Language = Language {
     name: "zig",
     title: "Zig",
@@ -26,7 +26,7 @@ pub(super) const ZIG: Language = Language {
     template,
 };
 
-/// Compiles C, C++ and Zig, and brings their libraries for WASI along.
+/// The compiler for C, C++ and Zig. It includes their standard libraries for WASI.
 pub(super) const COMPILER: Tool = Tool {
     name: "zig",
     registry: Registry::PyPi,
@@ -38,15 +38,15 @@ pub(super) const COMPILER: Tool = Tool {
     version_arguments: &["version"],
 };
 
-/// Zig needs no header of the contract.
+/// The SDK's folder. Zig does not use the C bindings in `abi`.
 const FOLDERS: &[&str] = &["zig"];
 
-/// What each module is compiled with. With safety checks: a trap with a message instead of a wrong answer, for 3 to 13 %
-/// more time an event of echo, and half as much code again. SIMD is in every engine that runs components, and Zig's
-/// library searches text with it.
+/// The flags for each module. Safety checks turn a wrong result into a trap with a message; they cost echo 3
+/// to 13% more time per event, and 50% more code. Zig's library searches text with SIMD, which every engine
+/// for components supports.
 const MODULE_FLAGS: &[&str] = &["-target", "wasm32-wasi", "-mcpu=lime1+simd128", "-O", "safe"];
 
-/// The same stack as in C.
+/// The linker's flags. The stack has the same size as that of a C plugin.
 const PROGRAM_FLAGS: &[&str] = &["-mexec-model=reactor", "-fno-entry", "-rdynamic", "--stack", "131072"];
 
 /// Finds the compiler for a build in `language`, and warns if its version is untested.

@@ -19,7 +19,8 @@ pub(super) const VERSIONS: RangeInclusive<u32> = 26..=27;
 pub(super) const LOSS: &str = "signal.Notify and signal.NotifyContext crash the plugin; the node polls for Go's timers, so they \
     fire up to 10 ms late; a hot swap also waits for leaked goroutines, and cannot load a state above 64 MiB";
 
-/// Warns if the project's copy of the SDK disables its links for Go 1.`minor`, although the host enables them.
+/// Warns if the project's copy of the SDK disables its links for Go 1.`minor`, although the host enables
+/// them.
 pub(super) fn warn_of_old_sdk(sdk: &Path, minor: u32) {
     let text = fs::read_to_string(sdk.join("runtime_known.go")).unwrap_or_default();
     if excludes(&text, minor) {

@@ -14,14 +14,15 @@ pub(super) const TAG: &str = "glomers_timers";
 
 pub(super) const LOSS: &str = "a hot swap stops the plugin's monotonic clock instead of deferring its timers";
 
-/// The end of the two conditions under which a timer does not run yet: in the heap, and when its channel is read.
+/// The end of the two conditions under which a timer does not run yet: in the heap, and when its channel is
+/// read.
 const NOT_DUE: &str = " t.when > now {";
 const NOT_DUE_OR_DEFERRED: &str = " t.when > now || t.when <= timersDeferredUntil {";
 const VARIABLE: &str = "\n//go:linkname timersDeferredUntil\nvar timersDeferredUntil int64\n";
 
 impl Compiler {
-    /// Returns the path and the new text of the file to replace. If the patch does not fit this version of Go,
-    /// the plugin does not export `timers`.
+    /// Returns the path and the new text of the file to replace. If the patch does not fit this version of
+    /// Go, the plugin does not export `timers`.
     pub(super) fn patch_timers(&mut self, directory: &Path) -> Result<Option<(PathBuf, String)>> {
         // Without its links, the SDK could not expire the contexts whose timers are deferred.
         if !self.tags.contains(&links::TAG) {

@@ -1,5 +1,5 @@
-//! Generates the files that pass a plugin's top-level variables to the SDK's `WatchVariable`. They exist only in
-//! the build's overlay.
+//! Generates the files that pass a plugin's top-level variables to the SDK's `WatchVariable`. They exist only
+//! in the build's overlay.
 
 use std::path::{Path, PathBuf};
 

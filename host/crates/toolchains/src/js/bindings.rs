@@ -1,5 +1,5 @@
-//! Finds the names that a declaration binds, including those of a destructuring pattern. The input is esbuild's
-//! output, so it is valid JavaScript without types.
+//! Finds the names that a declaration binds, including those of a destructuring pattern. The input is
+//! esbuild's output, so it is valid JavaScript without types.
 
 /// The keywords after which a slash begins a regular expression.
 const OPERATORS: [&str; 9] = ["case", "delete", "else", "in", "of", "return", "typeof", "void", "yield"];

@@ -1,5 +1,6 @@
-//! The fast way to build a plugin: evaluate its bundle in an interpreter that componentize-qjs has built once, and take a snapshot.
-//! QuickJS can evaluate only scripts at run time, so the bundle becomes a function with the same line numbers.
+//! The fast way to build a plugin: evaluate its bundle in an interpreter that componentize-qjs has built
+//! once, and take a snapshot. QuickJS can evaluate only scripts at run time, so the bundle becomes a function
+//! with the same line numbers.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -19,8 +20,8 @@ const LOADER: &str = include_str!("loader.js");
 const FLAGS: [&str; 4] =
     ["--wit=loader.wit", "--world=loader", "--js=loader.js", "--output=interpreter.wasm"];
 
-/// What a build loses if the loader does not fit. It relies on the pinned version, which looks an export up for
-/// each call.
+/// What a build loses if the loader does not fit. It relies on the pinned version, which looks an export up
+/// for each call.
 pub(super) fn loss(tool: &Found) -> Option<&'static str> {
     (tool.version != COMPONENTIZE.version)
         .then_some("every edit needs a full build, which compiles QuickJS again")
@@ -65,7 +66,8 @@ struct Script<'a> {
 }
 
 impl Script<'_> {
-    /// Replaces the default imports that the SDK has. Any other import stays, and is a syntax error in a script.
+    /// Replaces the default imports that the SDK has. Any other import stays, and is a syntax error in a
+    /// script.
     fn of(bundle: &str) -> Option<Script<'_>> {
         let (body, exports, rest) = split_exports(bundle)?;
         let (mut text, mut imports) =

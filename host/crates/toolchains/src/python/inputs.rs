@@ -35,12 +35,12 @@ pub(super) struct Inputs {
     pub installed: Vec<PathBuf>,
 }
 
-/// What the top level of a plugin has asked for.
+/// The files that a plugin's top-level code has tried to read.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Reads {
     /// The [`mounted`] paths of files, which need not exist.
     pub paths: BTreeSet<String>,
-    /// Whether it could list directories.
+    /// Whether the top-level code was able to list directories.
     pub sees_names: bool,
 }
 
@@ -59,14 +59,15 @@ pub(super) fn mounted(index: usize, path: &Path) -> String {
 }
 
 impl Inputs {
-    /// Reads the project in `dir`, and installs its requirements if they have changed. `sdk` are the folders of the host's SDK.
+    /// Reads the project in `dir`, and installs its requirements if they have changed. `sdk` are the folders
+    /// of the host's SDK.
     pub fn of(dir: &Path, sdk: &[&str], tool: &Found) -> Result<Inputs> {
         let project = project(dir, sdk)?;
         let directories = [dir, project_of(dir)];
         let environment = packages::of_environment(&directories);
         environment.iter().for_each(|packages| local_packages::warn_of_stale_copies(packages, dir));
         let required = match packages::of_requirements(&directories, tool) {
-            // The environment may have them all, and the machine may be offline.
+            // The virtual environment may already have all requirements, and the machine may be offline.
             Err(error) if environment.is_some() && !error.is::<Interrupted>() => {
                 diagnostics::note(format_args!(
                     "warning: using only the packages of the virtual environment: {error:#}"
@@ -93,7 +94,7 @@ impl Inputs {
         let mut inputs = crate::Inputs::from_iter(packages::requirement_sources(&[dir, project_of(dir)]));
         for file in own.chain(editable.cloned()).chain([dir.join("requirements.txt")]) {
             inputs.add(&file);
-            // A package would hide the module.
+            // A new package with the same name would hide the module.
             inputs.add(&file.with_extension("").join("__init__.py"));
             inputs.add_scan(file.parent().unwrap_or(dir), &[".py"]);
         }
@@ -124,7 +125,8 @@ impl Inputs {
         PYTHON.cache_key(settings.iter().copied().chain(parts.iter().map(String::as_str)).map(str::as_bytes))
     }
 
-    /// Whether there is a WebAssembly extension module or a configuration file, which only componentize-py can handle.
+    /// Whether there is a WebAssembly extension module or a configuration file, which only componentize-py
+    /// can handle.
     pub fn need_linking(&self) -> bool {
         let paths = self.project.keys().chain(self.packages.iter().flat_map(Listing::keys));
         let mut names = paths.filter_map(|path| path.file_name()?.to_str());
@@ -229,7 +231,7 @@ fn collect(
         if file.is_dir() {
             collect(&file, &path, &[], &above, listing)?;
         } else if file.is_file() {
-            // Nothing else, such as a pipe, is a source, and reading it might never end.
+            // Skip special files such as pipes, because reading one might never end.
             listing.insert(path, file);
         }
     }
@@ -240,7 +242,7 @@ fn collect(
 mod tests {
     use super::*;
 
-    /// The paths of what a project in this directory is made from, without the SDK.
+    /// The paths of the sources of the project in `dir`, without the SDK.
     fn found(dir: &Path) -> Result<Vec<String>> {
         fs::create_dir_all(dir.join(SDK_DIR)).unwrap();
         Ok(project(dir, &[])?.keys().map(|path| path.display().to_string()).collect())
@@ -252,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn sources_are_files_and_what_links_lead_to_once() {
+    fn sources_include_link_targets_without_cycles() {
         let (place, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let dir = place.path();
         for path in ["plugin.py", "package/a.py", "__pycache__/a.pyc", ".git/a.py", "environment/pyvenv.cfg"]
@@ -271,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn what_host_makes_is_no_source_and_a_package_in_its_place_is_refused() {
+    fn output_directories_are_skipped_and_must_not_be_packages() {
         for name in RESULTS {
             let place = tempfile::tempdir().unwrap();
             for path in
@@ -282,9 +284,9 @@ mod tests {
             assert_eq!(found(place.path()).unwrap(), ["package/store/a.py", "plugin.py"]);
             write(place.path(), &format!("{name}/__init__.py"));
             let refused = found(place.path()).unwrap_err().to_string();
-            let said =
+            let output =
                 format!("the directory {name:?} is reserved for build and test output; rename your package");
-            assert_eq!(refused, said);
+            assert_eq!(refused, output);
         }
     }
 }

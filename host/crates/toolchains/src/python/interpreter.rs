@@ -1,5 +1,5 @@
-//! The fast way to build a plugin: load it into an interpreter that componentize-py has built once, and take a snapshot.
-//! componentize-py itself would spend many seconds compiling CPython on every call.
+//! The fast way to build a plugin: load it into an interpreter that componentize-py has built once, and take
+//! a snapshot. componentize-py itself would spend many seconds compiling CPython on every call.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -20,9 +20,9 @@ use crate::sources::files_below;
 const MANIFESTS: [&str; 3] = ["pyproject.toml", "setup.cfg", "setup.py"];
 
 struct Origin {
-    /// The `direct_url.json`.
+    /// The path of the package's `direct_url.json`.
     record: PathBuf,
-    /// A directory or an archive.
+    /// The directory or archive from which the package was installed.
     source: PathBuf,
     is_editable: bool,
 }

@@ -1,8 +1,10 @@
-//! Python: a component is a snapshot of CPython after it has imported the plugin and the SDK. [`interpreter`] takes that snapshot
-//! quickly. componentize-py takes it for workloads, and for plugins that need more than imports, such as reading a file.
+//! Python: a component is a snapshot of CPython after it has imported the plugin and the SDK. [`interpreter`]
+//! takes that snapshot quickly. componentize-py takes it for workloads, and for plugins that need more than
+//! imports, such as reading a file.
 //!
-//! The same sources give a different component each time, because CPython draws its hash seed and the state of `random` from the
-//! operating system. A component is therefore kept in the cache, and reused until a module changes, or a file that the top level has read.
+//! The same sources give a different component each time, because CPython draws its hash seed and the state
+//! of `random` from the operating system. A component is therefore kept in the cache, and reused until a
+//! module changes, or a file that the top level has read.
 
 mod inputs;
 mod interpreter;
@@ -30,7 +32,7 @@ use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION, SDK_DIR};
 
-/// Python, as the rest of the host knows it.
+/// How the host detects, creates and builds Python plugins.
 pub(super) const PYTHON: Language = Language {
     name: "python",
     title: "Python",
@@ -44,7 +46,7 @@ pub(super) const PYTHON: Language = Language {
     template,
 };
 
-/// Workloads in Python.
+/// How the host creates and builds Python workloads.
 pub(super) const WORKLOAD: Language = Language {
     markers: &["workload.py"],
     makes_workloads: true,
@@ -55,7 +57,7 @@ pub(super) const WORKLOAD: Language = Language {
     ..PYTHON
 };
 
-/// CPython 3.14 for WebAssembly, and what links a plugin to it.
+/// The tool that combines CPython 3.14 and a plugin into a component.
 pub(super) const COMPONENTIZE: Tool = Tool {
     name: "componentize-py",
     registry: Registry::PyPi,
@@ -67,7 +69,7 @@ pub(super) const COMPONENTIZE: Tool = Tool {
     version_arguments: &["--version"],
 };
 
-/// An SDK and the contract that it is for.
+/// An SDK, and the WIT world that it implements.
 struct Sdk {
     folders: &'static [&'static str],
     contract: fn(&Inputs) -> String,
@@ -84,10 +86,10 @@ const SOURCES: &str = include_str!("sources.py");
 /// The main module of a full build.
 const FULL_BUILD: &str = include_str!("full_build.py");
 
-/// The file of either SDK that exports what the contract asks for.
+/// The file that defines the component's exports, in both SDKs.
 const ENTRY_FILE: &str = "component.py";
 
-/// The contract of nodes, with the world of this SDK.
+/// The WIT text for a node, with a world of the interfaces that the project's SDK implements.
 fn contract(inputs: &Inputs) -> String {
     let entry = inputs.project.get(&Path::new(SDK_DIR).join(ENTRY_FILE));
     let entry = entry.map(|entry| String::from_utf8_lossy(entry).to_lowercase()).unwrap_or_default();
@@ -197,7 +199,8 @@ fn snapshot(
     Ok(None)
 }
 
-/// Runs componentize-py on the module with the text `main`. The directory `0` in `work` holds the project, and the following `packages` directories hold packages.
+/// Runs componentize-py on the module with the text `main`. The directory `0` in `work` holds the project,
+/// and the following `packages` directories hold packages.
 fn componentize(
     tool: &Found,
     work: &Path,
@@ -221,15 +224,15 @@ fn componentize(
     fs::read(work.join("plugin.wasm")).context("componentize-py wrote no component")
 }
 
-/// The plugin's own traceback, with paths as in its directory. The tool's error has a frame of the tool itself before it
-/// and the last line again after it.
-fn traceback(said: &str) -> String {
-    let said = said.split_once("AssertionError: ").map_or(said, |(_, rest)| rest);
-    let said = said.split_once("\n\n\nCaused by:").map_or(said, |(first, _)| first);
+/// Extracts the plugin's traceback from the output of componentize-py, and makes its paths relative to the
+/// project.
+fn traceback(output: &str) -> String {
+    let output = output.split_once("AssertionError: ").map_or(output, |(_, rest)| rest);
+    let output = output.split_once("\n\n\nCaused by:").map_or(output, |(first, _)| first);
     let is_own = |line: &&str| {
         !line.contains("/0/_glomers_main.py") && line.trim() != "from glomers.component import *"
     };
-    said.trim_end().lines().filter(is_own).collect::<Vec<_>>().join("\n").replace("\"/0/", "\"")
+    output.trim_end().lines().filter(is_own).collect::<Vec<_>>().join("\n").replace("\"/0/", "\"")
 }
 
 fn template(place: &Place) -> Result<Vec<File>> {
@@ -249,13 +252,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_the_tool_s_error_the_plugin_s_part_is_shown() {
-        let said = "Traceback (most recent call last):\n  File \"/x/bin/componentize-py\", line 8, in <module>\n\
+    fn a_traceback_omits_the_frames_of_the_tool() {
+        let output = "Traceback (most recent call last):\n  File \"/x/bin/componentize-py\", line 8, in <module>\n\
             AssertionError: Traceback (most recent call last):\n  File \"/0/plugin.py\", line 1, in <module>\n\
             NameError: name 'nod' is not defined\n\n\nCaused by:\n    NameError: name 'nod' is not defined\n";
         let shown = "Traceback (most recent call last):\n  File \"plugin.py\", line 1, in <module>\n\
             NameError: name 'nod' is not defined";
-        assert_eq!(traceback(said), shown);
+        assert_eq!(traceback(output), shown);
         assert_eq!(traceback("no such world\n"), "no such world");
     }
 

@@ -1,4 +1,5 @@
-//! Finds a project's third-party packages: those of its virtual environment, and those that its `requirements.txt` lists.
+//! Finds a project's third-party packages: those of its virtual environment, and those that its
+//! `requirements.txt` lists.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -38,9 +39,9 @@ pub(super) fn editable(packages: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Installs the `requirements.txt` of the first of these directories that has one, and returns the directory of the packages. That is
-/// in the cache, and pip runs again only when one of its [`inputs`] changes. `tool` is componentize-py, whose
-/// Python has pip.
+/// Installs the `requirements.txt` of the first of these directories that has one, and returns the directory
+/// of the packages. That is in the cache, and pip runs again only when one of its [`inputs`] changes. `tool`
+/// is componentize-py, whose Python has pip.
 pub(crate) fn of_requirements(directories: &[&Path], tool: &Found) -> Result<Option<PathBuf>> {
     let Some((directory, file)) = requirements_file(directories) else { return Ok(None) };
     let cache = BuildDirectory::open(&file)?;

@@ -1,5 +1,5 @@
-//! Warns of a plugin whose start hook runs before `on_load`, because it has no `on_init`. Released plugins may
-//! rely on that order. The check reads the sources, so that a cached build warns too.
+//! Warns of a plugin whose start hook runs before `on_load`, because it has no `on_init`. Released plugins
+//! may rely on that order. The check reads the sources, so that a cached build warns too.
 
 use std::fs;
 use std::path::Path;

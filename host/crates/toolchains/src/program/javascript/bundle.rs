@@ -1,4 +1,5 @@
-//! Bundles a program and its packages into one CommonJS module. Only Node.js's built-in modules remain to be required.
+//! Bundles a program and its packages into one CommonJS module. Only Node.js's built-in modules remain to be
+//! required.
 
 use std::fs;
 use std::path::Path;
@@ -82,7 +83,8 @@ pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessM
     let name = entry.file_name().unwrap_or_default().to_string_lossy();
     let runtime = Runtime::of_bundle(&text);
     if !properties(model).has_revised_javascript_shim {
-        // The entry point's "use strict" must not apply to the other modules. After a statement it has no effect.
+        // The entry point's "use strict" must not apply to the other modules. After a statement it has no
+        // effect.
         let prefix = if places.sources.len() > 1 { ";" } else { "" };
         let source = json!({ "name": name, "text": format!("{prefix}{text}"), "places": places });
         return Ok(Bundle { source: source.to_string(), runtime, losses });
@@ -102,8 +104,9 @@ fn is_module_package(project: &Path) -> bool {
     serde_json::from_slice::<Value>(&manifest).is_ok_and(|manifest| manifest["type"] == "module")
 }
 
-/// Ends the async function that the banner of an ES module begins. Imports move behind it and exports are dropped; all other lines
-/// stay where the source map expects them. esbuild starts such statements, and no others, with these words in the first column.
+/// Ends the async function that the banner of an ES module begins. Imports move behind it and exports are
+/// dropped; all other lines stay where the source map expects them. esbuild starts such statements, and no
+/// others, with these words in the first column.
 fn close_function(module: &str) -> String {
     let (mut body, mut imports) = (String::new(), String::new());
     let mut keyword = None;

@@ -1,6 +1,6 @@
-//! JavaScript and TypeScript programs. The interpreter is QuickJS with the modules in `shim/`, which provide a part of Node.js.
-//! It is built once; a program is only its bundle. `compat/shim-v1/` is the shim of the first process model. Stored schedules depend on
-//! its order of events, so it does not change.
+//! JavaScript and TypeScript programs. The interpreter is QuickJS with the modules in `shim/`, which provide
+//! a part of Node.js. It is built once; a program is only its bundle. `compat/shim-v1/` is the shim of the
+//! first process model. Stored schedules depend on its order of events, so it does not change.
 
 mod bundle;
 mod runtime;
@@ -33,7 +33,8 @@ static SHIM_V1: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascri
 /// The files and directories of the plugin SDK that the shim imports.
 const FROM_SDK: &[&str] = &["encoding.js", "owner.js", "places.js", "promise.js", "utf8.js", "web"];
 
-/// Nothing runs the jobs of QuickJS's own promises, so code that awaits becomes generators that use the SDK's promises.
+/// Nothing runs the jobs of QuickJS's own promises, so code that awaits becomes generators that use the SDK's
+/// promises.
 const LOWERING: &[&str] = &[
     "--target=esnext",
     "--supported:async-await=false",
@@ -110,7 +111,8 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     Ok(Program { notes: notes.into_iter().flatten().collect(), ..program })
 }
 
-/// Adds the likely cause to a failure of the bundler: the program is for another runtime, or its packages are not installed.
+/// Adds the likely cause to a failure of the bundler: the program is for another runtime, or its packages are
+/// not installed.
 fn explain(error: anyhow::Error, entry: &Path) -> anyhow::Error {
     let directory = directory_of(entry);
     if ["deno.json", "deno.jsonc", "deno.lock"].iter().any(|name| enclosing(directory, name).is_some()) {

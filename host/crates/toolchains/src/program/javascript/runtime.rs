@@ -1,4 +1,5 @@
-//! Recognizes programs for Bun and Deno. They get no verdict, but a Node.js program may still test which runtime it is in.
+//! Recognizes programs for Bun and Deno. They get no verdict, but a Node.js program may still test which
+//! runtime it is in.
 
 use std::path::Path;
 
@@ -26,7 +27,7 @@ impl Runtime {
         }
     }
 
-    /// How the specifiers begin that only this runtime can import.
+    /// The prefixes of the module specifiers that only this runtime can import.
     fn specifiers(self) -> &'static [&'static str] {
         match self {
             Runtime::Bun => &["bun\"", "bun:"],
@@ -79,8 +80,8 @@ pub(super) fn flags(model: ProcessModel) -> &'static [&'static str] {
     }
 }
 
-/// Completes the work of [`flags`]: exactly the expressions that throw in Node.js reach the trap. `typeof Bun` does not throw,
-/// and `globalThis.Bun.stdin` does.
+/// Completes the work of [`flags`]: exactly the expressions that throw in Node.js reach the trap.
+/// `typeof Bun` does not throw, and `globalThis.Bun.stdin` does.
 pub(super) fn redirect(text: &str) -> String {
     Runtime::ALL.into_iter().map(Runtime::name).fold(text.to_owned(), |text, name| {
         text.replace(&format!("typeof {TRAP}.{name}"), &format!("typeof globalThis.{name}"))

@@ -1,5 +1,6 @@
-//! Gives each module of a bundle its own mode. ES modules are strict and CommonJS modules are not, but esbuild puts both into one
-//! script, and a function cannot leave strict mode. So the bundle becomes strict, and the shim compiles the CommonJS modules apart.
+//! Gives each module of a bundle its own mode. ES modules are strict and CommonJS modules are not, but
+//! esbuild puts both into one script, and a function cannot leave strict mode. So the bundle becomes strict,
+//! and the shim compiles the CommonJS modules apart.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -19,7 +20,8 @@ pub(super) struct Sloppy {
     text: String,
 }
 
-/// Returns the new bundle, whose lines keep their numbers, and the modules that it loads with `__sloppy(INDEX, VARIABLES)`.
+/// Returns the new bundle, whose lines keep their numbers, and the modules that it loads with
+/// `__sloppy(INDEX, VARIABLES)`.
 pub(super) fn separate(bundle: &str, entry: &str, is_module: bool) -> (String, Vec<Sloppy>) {
     let lines: Vec<_> = bundle.split('\n').collect();
     let mut modules = wrapped_modules(&lines);
@@ -82,7 +84,8 @@ fn wrapped_modules(lines: &[&str]) -> Vec<Range<usize>> {
     modules
 }
 
-/// The name of the helper, module loader or namespace that esbuild declares in this line. Only these are visible to other modules.
+/// The name of the helper, module loader or namespace that esbuild declares in this line. Only these are
+/// visible to other modules.
 fn generated<'l>(line: &'l str, indentation: &str) -> Option<&'l str> {
     let (name, _) = line.strip_prefix(indentation).unwrap_or(line).strip_prefix("var ")?.split_once(" = ")?;
     let has_prefix = ["__", "require_", "init_"].iter().any(|prefix| name.starts_with(prefix));

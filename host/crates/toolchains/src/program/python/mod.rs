@@ -1,5 +1,5 @@
-//! Python programs. The interpreter is CPython with the package in `shim/`, which connects the standard library to the
-//! simulator. It is built once; a program is only its source files.
+//! Python programs. The interpreter is CPython with the package in `shim/`, which connects the standard
+//! library to the simulator. It is built once; a program is only its source files.
 
 mod modules;
 
@@ -82,8 +82,9 @@ fn interpreter_files() -> Result<Vec<(PathBuf, Vec<u8>)>> {
     Ok(shim.map(|(path, text)| (path, text.into_bytes())).chain([extension]).collect())
 }
 
-/// The directories of packages for a program in `directory`: the active virtual environment or else the project's, and then the
-/// project's requirements. The program may not need those, so a failure to install them is only a note.
+/// The directories of packages for a program in `directory`: the active virtual environment or else the
+/// project's, and then the project's requirements. The program may not need those, so a failure to install
+/// them is only a note.
 fn packages_of(directory: &Path, tool: &Found) -> (Vec<PathBuf>, Vec<String>) {
     let directories = [directory, project_of(directory)];
     let active = std::env::var_os("VIRTUAL_ENV").and_then(|path| packages::site_packages(Path::new(&path)));

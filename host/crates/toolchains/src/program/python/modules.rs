@@ -1,5 +1,6 @@
-//! Collects the modules that a Python program may import. Imports are resolved at run time, so this errs on the side of too
-//! many: it takes every module and directory of the project whose name occurs in a file that it has already taken.
+//! Collects the modules that a Python program may import. Imports are resolved at run time, so this errs on
+//! the side of too many: it takes every module and directory of the project whose name occurs in a file that
+//! it has already taken.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -15,7 +16,7 @@ use crate::python::project::project_of;
 const PROJECT: &str = "/program";
 const PACKAGES: &str = "/site-packages";
 
-/// The most source text. Every node holds a copy.
+/// The limit on the total size of the sources. Every node holds a copy of them.
 const MAX_BYTES: usize = 32 << 20;
 
 #[derive(Default)]
@@ -28,7 +29,7 @@ pub(super) struct Modules {
     bytes: usize,
     /// Every word in the files.
     words: BTreeSet<String>,
-    /// The top-level names in their import statements.
+    /// The top-level module names in the files' import statements.
     imports: BTreeSet<String>,
 }
 
@@ -58,7 +59,7 @@ pub(super) fn collect(entry: &Path, packages: &[PathBuf], native: &Native) -> Re
 }
 
 impl Modules {
-    /// `above` are the enclosing directories; a link to one of them would lead in a circle.
+    /// `above` are the enclosing directories; a link to one of them would form a cycle.
     fn search(&mut self, directory: &Path, inside: &str, above: &[PathBuf]) -> Result<()> {
         let (Ok(here), Ok(entries)) = (dunce::canonicalize(directory), fs::read_dir(directory)) else {
             return Ok(());

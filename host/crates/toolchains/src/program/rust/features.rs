@@ -10,7 +10,8 @@ use crate::program::{Variant, directory_of, quoted, shown};
 
 const NO_DEFAULTS: &str = "--no-default-features";
 
-/// Cargo's flags for the `chosen` features, or else for the defaults. Those that the target requires are always on.
+/// Cargo's flags for the `chosen` features, or else for the defaults. Those that the target requires are
+/// always on.
 pub(super) fn flags(package: &Package, target: &Target, chosen: Option<&[String]>) -> Result<Vec<String>> {
     let is_known = |name: &&String| name.contains('/') || package.features.contains_key(*name);
     if let Some(name) = chosen.unwrap_or_default().iter().find(|name| !is_known(name)) {
@@ -26,7 +27,8 @@ pub(super) fn flags(package: &Package, target: &Target, chosen: Option<&[String]
     Ok(flags)
 }
 
-/// Names the features that the package's code tests for and that are off, unless the user has chosen features.
+/// Names the features that the package's code tests for and that are off, unless the user has chosen
+/// features.
 pub(super) fn note(executable: &Executable<'_>, inputs: &Inputs) -> Option<String> {
     let Executable { source, package, target, features, .. } = executable;
     if features.iter().any(|flag| flag == NO_DEFAULTS) {

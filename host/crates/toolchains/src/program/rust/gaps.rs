@@ -1,8 +1,9 @@
-//! Prepares a program that calls functions which Rust's standard library lacks on WASI. The simulator finds these functions by name,
-//! and either redirects them to a replacement or ends the run without a verdict.
+//! Prepares a program that calls functions which Rust's standard library lacks on WASI. The simulator finds
+//! these functions by name, and either redirects them to a replacement or ends the run without a verdict.
 //!
-//! Most of them only return an error, so even light optimization inlines them. A program that may call one is therefore built a second
-//! time without optimization, and that module is used if it does contain the function.
+//! Most of them only return an error, so even light optimization inlines them. A program that may call one is
+//! therefore built a second time without optimization, and that module is used if it does contain the
+//! function.
 
 use std::fs;
 use std::path::Path;
@@ -67,7 +68,8 @@ pub(super) fn version_note(directory: &Path) -> Result<Option<String>> {
     Ok(version_in(&output).and_then(|version| RUSTC.describe_losses(&version, &[], risk)))
 }
 
-/// Compiles the replacements with the toolchain of `directory`, and returns the flags with which rustc links them.
+/// Compiles the replacements with the toolchain of `directory`, and returns the flags with which rustc links
+/// them.
 pub(super) fn link_flags(directory: &Path, cache: &Path) -> Result<Vec<String>> {
     let rustc = || {
         let mut rustc = Command::new("rustc");

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use crate::files::with_extension;
 
-/// The errors of types, arguments and borrows. Unresolved imports, methods and traits are missing, because a library
-/// may lack an item on WebAssembly.
+/// The errors of types, arguments and borrows. Unresolved imports, methods and traits are missing, because a
+/// library may lack an item on WebAssembly.
 const PORTABLE_CODES: &str = "E0061 E0106 E0308 E0373 E0381 E0382 E0384 E0499 E0502 E0505 E0506 E0507 E0515 E0594 E0596 E0597 E0716 E0728 E0765";
 
-/// How syntax errors begin.
+/// The prefixes of rustc's messages for syntax errors.
 const SYNTAX_ERRORS: [&str; 4] =
     ["expected ", "unexpected ", "mismatched closing", "this file contains an unclosed"];
 
@@ -18,7 +18,8 @@ const PLATFORM_CODE: [&str; 10] =
     ["cfg", "::*", "libc", "nix::", "rustix", "ffi::", "os::", "size_of", "include!", "#[path"];
 const PORTABLE_CODE: [&str; 5] = ["cfg(test)", "super::*", "crate::*", "prelude::*", "collections::*"];
 
-/// Whether these messages of a build of the sources in these directories are certain to be independent of the platform.
+/// Whether these messages of a build of the sources in these directories are certain to be independent of the
+/// platform.
 pub(super) fn are_certain(messages: &str, directories: &[PathBuf]) -> bool {
     let files = |directory: &PathBuf| with_extension(directory, "rs").unwrap_or_default();
     are_portable_errors(messages)

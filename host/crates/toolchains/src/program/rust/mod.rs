@@ -34,25 +34,26 @@ use crate::{first_error, integrity, source_dirs};
 
 const TARGET: &str = "wasm32-wasip1-threads";
 
-/// tokio's I/O and threads need `tokio_unstable` on WASI. The stack has the size of a native one, and memory may grow to 4 GiB,
-/// so that only the simulator's limit applies.
+/// tokio's I/O and threads need `tokio_unstable` on WASI. The stack has the size of a native one, and memory
+/// may grow to 4 GiB, so that only the simulator's limit applies.
 const FLAGS: [&str; 3] =
     ["--cfg=tokio_unstable", "-Clink-arg=-zstack-size=8388608", "-Clink-arg=--max-memory=4294901760"];
 
-/// Builds quickly and keeps the names of functions.
+/// Cargo profile settings for a fast build that keeps function names.
 const PROFILE: [(&str, &str); 5] =
     [("OPT_LEVEL", "1"), ("LTO", "off"), ("STRIP", "debuginfo"), ("DEBUG", "false"), ("INCREMENTAL", "true")];
 
-/// The beginnings of the project's flags that are ignored: those that would override [`PROFILE`], and those that turn a warning that
-/// only WebAssembly has into an error.
+/// The prefixes of the project's rustc flags that the build ignores. They would override [`PROFILE`], or turn
+/// a WebAssembly-only warning into an error.
 const IGNORED_FLAGS: &str = "-O -g -Copt-level -Clto -Cembed-bitcode -Cstrip -Cdebuginfo -D -F";
 
-/// `usize` has only 32 bits here. With these checks its overflow ends the run without a verdict, instead of giving a wrong number.
+/// `usize` has only 32 bits here. With these checks its overflow ends the run without a verdict, instead of
+/// giving a wrong number.
 const OVERFLOW_CHECKS: [&str; 2] =
     ["profile.release.overflow-checks=true", r#"profile.release.package."*".overflow-checks=false"#];
 
-/// Enables `debug_assert!` in the workspace's own crates. In dependencies such as tokio it could change the points at which threads
-/// switch, and so the outcome of stored schedules.
+/// Enables `debug_assert!` in the workspace's own crates. In dependencies such as tokio it could change the
+/// points at which threads switch, and so the outcome of stored schedules.
 const ASSERTIONS: [&str; 2] =
     ["profile.release.debug-assertions=true", r#"profile.release.package."*".debug-assertions=false"#];
 
@@ -64,7 +65,7 @@ fn metadata(source: &Path) -> Result<Metadata> {
     Metadata::of_workspace(directory_of(source))?.map_err(|error| compile_error(source, &error))
 }
 
-/// The executables that `source` may mean.
+/// The binaries or examples that `source` may refer to.
 fn candidates<'m>(metadata: &'m Metadata, source: &Path) -> Vec<(&'m Package, &'m Target)> {
     let source = if source.ends_with("Cargo.toml") { directory_of(source) } else { source };
     let all = metadata
@@ -97,7 +98,7 @@ pub(super) fn has_binaries(source: &Path) -> bool {
     })
 }
 
-/// Builds the program, with coverage probes if there is a place to list them.
+/// Builds the program. With `probes`, it adds coverage probes and lists them there.
 pub(super) fn build(
     variant: &Variant,
     model: ProcessModel,
@@ -147,7 +148,7 @@ struct Executable<'a> {
     metadata: &'a Metadata,
     package: &'a Package,
     target: &'a Target,
-    /// Cargo's flags for its features.
+    /// The Cargo flags that select the executable's features.
     features: Vec<String>,
 }
 
@@ -248,7 +249,8 @@ fn build_target(
     Ok(Module { wasm, native, notes })
 }
 
-/// Returns `wasm`, or the result of `build_unoptimized` if the program calls a function that WASI lacks. See [`gaps`].
+/// Returns `wasm`, or the result of `build_unoptimized` if the program calls a function that WASI lacks. See
+/// [`gaps`].
 fn with_visible_gaps(
     wasm: Vec<u8>,
     model: ProcessModel,
@@ -302,7 +304,8 @@ impl Project<'_> {
         Ok(serde_json::from_str::<Metadata>(&json).map(|metadata| metadata.packages).unwrap_or_default())
     }
 
-    /// The call of Cargo. If there are `unoptimized` inputs, it builds their packages for [`gaps`].
+    /// The Cargo command for the build. The packages of any `unoptimized` inputs are built without
+    /// optimization, for [`gaps`].
     fn build_command(&self, unoptimized: Option<&Inputs>) -> Result<Command> {
         let mut command = self.cargo(if unoptimized.is_some() { "rustc" } else { "build" });
         command.args(["--release", "--target", TARGET]).args(&self.selection);
@@ -312,7 +315,8 @@ impl Project<'_> {
         match &self.flags {
             Some(flags) => {
                 flags.apply(&mut command);
-                // It overrides the profile and the configuration. Another value changes the code, and so where threads switch.
+                // This variable overrides the profile and the configuration. Another value would change the
+                // code, and so the points at which threads switch.
                 command.env("CARGO_INCREMENTAL", "1");
             }
             None => rustflags::append(&mut command, TARGET, &FLAGS.map(str::to_owned)),
@@ -320,7 +324,8 @@ impl Project<'_> {
         command.args(self.settings.iter().flat_map(|setting| ["--config", setting]));
         command.envs(PROFILE.map(|(key, value)| (format!("CARGO_PROFILE_RELEASE_{key}"), value)));
         if let Some(inputs) = unoptimized {
-            // Only the user's packages change, including path dependencies outside the workspace. The others are not compiled again.
+            // Only the user's packages change, including path dependencies outside the workspace. The others
+            // are not compiled again.
             let manifests = inputs.files().filter(|file| file.ends_with("Cargo.toml"));
             let names = manifests.filter_map(|manifest| package_name(directory_of(manifest)).ok());
             command.args(names.map(|name| format!("--config=profile.release.package.{name}.opt-level=0")));
@@ -331,7 +336,8 @@ impl Project<'_> {
 
     /// Runs a build. The inner result is the module or Cargo's messages.
     fn compile(&self, command: &mut Command) -> Result<Result<Vec<u8>, String>> {
-        // A patch removes the package's source from the lock file, and the next build could then choose another version.
+        // A patch removes the package's source from the lock file, and the next build could then choose
+        // another version.
         let lock = self.root.join("Cargo.lock");
         let unpatched = fs::read(&lock).ok().filter(|_| self.flags.is_some());
         let outcome = run(command);
@@ -374,8 +380,8 @@ fn tokio_version(root: &Path) -> Option<(u32, u32)> {
     })
 }
 
-/// Fails if the errors of a build are certainly mistakes. Otherwise it shows the first, because the native build that decides may
-/// take long. `directories` hold all of the user's sources, if they are known.
+/// Fails if a native build would certainly have the same errors. Otherwise it shows the first error now,
+/// because the native check may take long. `directories` hold all of the user's sources, if they are known.
 fn report_failure(source: &Path, messages: &str, directories: Option<&[PathBuf]>) -> Result<()> {
     ensure!(
         !directories.is_some_and(|directories| mistakes::are_certain(messages, directories)),

@@ -1,8 +1,9 @@
 //! Patches the crates that compile for WebAssembly, but would not behave as they do natively. The build uses
 //! copies of them in the cache.
 //!
-//! Most of them assume that WebAssembly has no threads, because stable Rust does not report the target feature
-//! `atomics`. Setting that feature for the whole build would enable code that needs a nightly compiler.
+//! Most of them assume that WebAssembly has no threads, because stable Rust does not report the target
+//! feature `atomics`. Setting that feature for the whole build would enable code that needs a nightly
+//! compiler.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -39,7 +40,7 @@ const IS_WASM: &str = r#"target_family = "wasm""#;
 const NEVER: &str = "any()";
 
 const PATCHES: [Patch; 4] = [
-    // It panics when a thread must wait. `parking_lot` and `dashmap` depend on it.
+    // This crate panics when a thread must wait. `parking_lot` and `dashmap` depend on it.
     Patch {
         package: "parking_lot_core",
         file: "src/thread_parker/wasm.rs",

@@ -1,4 +1,5 @@
-//! Notes on source code that means something else on WebAssembly than on a native machine, where the simulator cannot tell at run time.
+//! Notes on source code that means something else on WebAssembly than on a native machine, where the
+//! simulator cannot tell at run time.
 
 use std::fs;
 
@@ -30,7 +31,7 @@ const DIFFERENCES: [(&[&str], &str); 2] = [
     ),
 ];
 
-/// A note for the first line of each kind.
+/// Returns a note for the first occurrence of each kind of unportable code.
 pub(super) fn notes(inputs: &Inputs) -> Vec<String> {
     let sources =
         inputs.files().filter(|file| file.extension() == Some("rs".as_ref()) && !file.ends_with("build.rs"));
