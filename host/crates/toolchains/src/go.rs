@@ -1,6 +1,7 @@
-//! Go: compiled by the ordinary Go compiler for WASI preview 1 as a library, which other toolchains call a reactor, and
-//! made a component.
+//! Builds Go plugins. The standard compiler produces a library (a reactor) for WASI preview 1, which then
+//! becomes a component.
 
+mod links;
 mod settings;
 mod timers;
 mod variables;
@@ -11,16 +12,19 @@ use std::process::Command;
 
 use anyhow::Result;
 use glomers_protocol::diagnostics;
+use glomers_runtime::sandbox::OPTIMIZED_GO_VERSIONS;
 
 use super::compiler::run_for_module;
 use super::files::{File, update};
 use super::language::{Compiled, Language, Packaging, Place, Source};
+use super::program::go::node_source::SDK;
+use super::project::sdk_of;
 use super::subprocess::run;
-use super::tool::{Found, Registry, Tool};
+use super::tool::{Found, Registry, SDK_RISK, Tool, numbers_of};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::{from_here, inputs, integrity};
 
-/// Go, as the rest of the host knows it.
+/// How the host detects, creates and builds Go plugins.
 pub(super) const GO: Language = Language {
     name: "go",
     title: "Go",
@@ -34,7 +38,8 @@ pub(super) const GO: Language = Language {
     template,
 };
 
-/// The SDK needs what the scheduler tells of itself since 1.26. Since 1.27 `encoding/json` takes half the time.
+/// The Go compiler. The SDK needs the scheduler metrics of Go 1.26. From 1.27, `encoding/json` takes half the
+/// time.
 pub(super) const COMPILER: Tool = Tool {
     name: "go",
     registry: Registry::Own("see https://go.dev/dl"),
@@ -46,15 +51,13 @@ pub(super) const COMPILER: Tool = Tool {
     version_arguments: &["version"],
 };
 
-/// The SDK, a Go module of its own.
+/// The SDK's folder, which is a separate Go module.
 const FOLDERS: &[&str] = &["go"];
 
-/// The same sources give the same bytes, wherever they lie. Names of functions are kept for backtraces.
+/// The arguments of a build whose output does not depend on the plugin's location. It keeps function names
+/// for backtraces.
 pub(super) const BUILD: [&str; 5] =
     ["build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-ldflags=-w -checklinkname=0"];
-
-/// Tells the SDK that [`BUILD`] lets it link to the runtime's private functions, with which it lists pending work.
-const SDK_TAG: &str = "-tags=glomers_linkname";
 
 /// The Go compiler, set up for the plugin in one directory.
 pub(super) struct Compiler {
@@ -64,13 +67,17 @@ pub(super) struct Compiler {
     workspace: Option<PathBuf>,
     /// The environment that the patched runtime needs.
     variables: Vec<(&'static str, OsString)>,
+    /// The build tags, which tell the SDK what it may use of the runtime.
+    tags: Vec<&'static str>,
 }
 
 impl Compiler {
     /// Follows the `go.work` that Go would use, unless the plugin resolves its imports only without it.
     pub fn for_plugin(directory: &Path) -> Result<Compiler> {
+        let go = GO.require(&COMPILER)?;
         let mut compiler = Compiler {
-            go: GO.require(&COMPILER)?,
+            tags: Vec::from_iter(links::VERSIONS.contains(&minor_version(&go.version)).then_some(links::TAG)),
+            go,
             directory: directory.to_owned(),
             workspace: None,
             variables: Vec::new(),
@@ -94,8 +101,8 @@ impl Compiler {
         Ok(compiler)
     }
 
-    /// Writes the patched and the generated files into `scratch`, and returns the file that every build must then
-    /// pass as `-overlay`.
+    /// Writes the patched and the generated files into `scratch`, and returns the file that every build must
+    /// then pass as `-overlay`.
     pub fn write_overlay(&mut self, scratch: &Path) -> Result<PathBuf> {
         let files = self.patch_timers(scratch)?.into_iter().chain(variables::files(&self.directory));
         let mut overlay = serde_json::json!({"Replace": {}});
@@ -110,13 +117,31 @@ impl Compiler {
         Ok(index)
     }
 
-    /// A call of `go`.
+    /// Warns of everything that the plugin loses with this Go. The overlay must have been written.
+    fn warn_of_losses(&self) {
+        let minor = minor_version(&self.go.version);
+        let parts = [
+            (self.tags.contains(&links::TAG), links::LOSS),
+            (self.tags.contains(&timers::TAG), timers::LOSS),
+            (OPTIMIZED_GO_VERSIONS.contains(&minor), "the host optimizes the plugin less, so it runs slower"),
+        ];
+        let losses = Vec::from_iter(parts.into_iter().filter(|(fits, _)| !fits).map(|(_, loss)| loss));
+        COMPILER.warn_of_losses(&self.go.version, &losses, SDK_RISK);
+        if self.tags.contains(&links::TAG)
+            && let Some(sdk) = sdk_in_use(&self.directory)
+        {
+            links::warn_of_old_sdk(&sdk, minor);
+        }
+    }
+
+    /// A command that runs `go` with the plugin's settings.
     pub fn command(&self) -> Command {
         let mut command = self.go.command();
         command.current_dir(&self.directory).env("PWD", &self.directory);
         command.envs(settings::stored());
         // The user's other settings are for native programs, and no newer toolchain is fetched.
-        command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off"), ("GOFLAGS", SDK_TAG)]);
+        command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off")]);
+        command.env("GOFLAGS", format!("-tags={}", self.tags.join(",")));
         command.envs([("GOTOOLCHAIN", "local"), ("GOEXPERIMENT", "")]);
         command.env("GOWORK", self.workspace.as_deref().unwrap_or(Path::new("off")));
         command.envs(self.variables.iter().cloned());
@@ -124,9 +149,21 @@ impl Compiler {
     }
 }
 
+/// The second number of a version such as `1.26.3`.
+pub(super) fn minor_version(version: &str) -> u32 {
+    numbers_of(version).get(1).copied().unwrap_or_default()
+}
+
+/// The copy of the SDK that the plugin in `directory` is compiled with.
+fn sdk_in_use(directory: &Path) -> Option<PathBuf> {
+    let mut vendored = directory.ancestors().map(|above| above.join("vendor").join(SDK));
+    vendored.find(|copy| copy.is_dir()).or_else(|| sdk_of(directory, &GO))
+}
+
 fn compile(source: &Source) -> Result<Compiled> {
     let mut go = Compiler::for_plugin(&source.dir)?;
     let overlay = go.write_overlay(&source.scratch()?)?;
+    go.warn_of_losses();
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
     let mut component =
         integrity::guard(&module.with_extension("sum"), std::slice::from_ref(&module), || {
@@ -165,8 +202,8 @@ fn warn_of_differences(file: &Path) {
     }
 }
 
-/// In Maelstrom's library, a call that times out returns `context.DeadlineExceeded` itself. Plugins may rely
-/// on the SDK's `*RPCError`, and a running plugin cannot notice the comparison.
+/// Whether a line compares an error with `context.DeadlineExceeded`. That works with Maelstrom's library, but
+/// the SDK returns an `*RPCError`, on which plugins may rely.
 fn compares_timeout(code: &str) -> bool {
     code.split_once("context.DeadlineExceeded").is_some_and(|(before, _)| {
         let operand =

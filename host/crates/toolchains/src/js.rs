@@ -1,11 +1,12 @@
-//! JavaScript: esbuild bundles the plugin, the SDK and packages from npm into one module. The component is a snapshot of QuickJS
-//! after it has run that module's top level. [`interpreter`] takes the snapshot quickly, and componentize-qjs takes it for the
-//! bundles that need more.
+//! JavaScript: esbuild bundles the plugin, the SDK and packages from npm into one module. The component is a
+//! snapshot of QuickJS after it has run that module's top level. [`interpreter`] takes the snapshot quickly,
+//! and componentize-qjs takes it for the bundles that need more.
 
 mod bindings;
 pub(super) mod engine;
 mod imports;
 mod interpreter;
+pub(super) mod lowering;
 mod own_code;
 mod variables;
 
@@ -22,11 +23,11 @@ use super::component::{JOBS, UNINTERRUPTED, WHOLE_WORLD, contract_at, with_whole
 use super::files::{self, File};
 use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::source_map::Places;
-use super::tool::{Found, Registry, Tool};
+use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::{Inputs, inputs, subprocess};
 
-/// JavaScript, as the rest of the host knows it.
+/// How the host detects, creates and builds JavaScript plugins.
 pub(super) const JS: Language = Language {
     name: "js",
     title: "JavaScript",
@@ -40,11 +41,11 @@ pub(super) const JS: Language = Language {
     template,
 };
 
-/// It differs only in its template. A project that has been created counts as one in JavaScript.
+/// TypeScript differs only in its template. The host builds an existing project as JavaScript.
 pub(super) const TYPESCRIPT: Language =
     Language { name: "ts", title: "TypeScript", template: typescript_template, ..JS };
 
-/// Bundles modules.
+/// The bundler, which joins a plugin's modules into one.
 pub(super) const ESBUILD: Tool = Tool {
     name: "esbuild",
     registry: Registry::Npm,
@@ -56,7 +57,7 @@ pub(super) const ESBUILD: Tool = Tool {
     version_arguments: &["--version"],
 };
 
-/// QuickJS as a component, and what puts a program into it.
+/// The tool that combines QuickJS and a script into a component.
 pub(super) const COMPONENTIZE: Tool = Tool {
     name: "componentize-qjs",
     registry: Registry::Npm,
@@ -68,17 +69,17 @@ pub(super) const COMPONENTIZE: Tool = Tool {
     version_arguments: &[],
 };
 
-/// The SDK.
+/// The SDK's folder.
 const FOLDERS: &[&str] = &["js"];
 
-/// One module for QuickJS, which supports the current language. Only what waits for promises becomes generators that
-/// wait for those of the SDK: nothing runs the jobs of QuickJS's own once the component is made.
+/// esbuild's flags for a plugin. They turn async code into generators that use the SDK's promises, because
+/// nothing runs the jobs of QuickJS's own promises in a component.
 const BUNDLE_FLAGS: &[&str] = &[
     "--bundle",
     "--format=esm",
     "--platform=neutral",
-    // Where a package comes for Node.js and for browsers, the latter is nearer: it needs no modules of Node.js. That for
-    // workers needs no page either.
+    // Prefer a package's variants for workers and browsers, which need no Node.js modules. The variant for
+    // workers needs no DOM either.
     "--main-fields=browser,module,main",
     "--conditions=module,worker,browser",
     "--external:glomers:node/*",
@@ -87,30 +88,23 @@ const BUNDLE_FLAGS: &[&str] = &[
     "--supported:async-generator=false",
     "--supported:for-await=false",
     "--supported:top-level-await=false",
-    // QuickJS does not know them yet.
+    // QuickJS does not support decorators.
     "--supported:decorators=false",
-    // What packages ask of Node.js before they know where they are.
+    // Many packages read `process.env` without checking that they run in Node.js.
     "--define:process.env.NODE_ENV=\"production\"",
     "--define:process.env={}",
     "--charset=utf8",
     "--log-level=warning",
-    // Where each line comes from, for stacks.
+    // Stack traces need the source map.
     "--sourcemap=external",
     "--sources-content=false",
 ];
 
-/// In what esbuild makes of async generators: how one goes on after an `await` when a loop over it was left. Told to return
-/// once more, it would skip the rest of its `finally`.
-pub(super) const RETURN_AGAIN: &str = r#"k === "return" ? k : "next""#;
+/// What may go wrong with an untested esbuild, even if no guard notices a change.
+pub(super) const ESBUILD_RISK: &str =
+    "the host edits its output, and may miss top-level variables, modules or the helpers of async code";
 
-/// What it should do: only `yield*` has to be told, or the generator would go on behind it.
-pub(super) const RETURN_ONCE: &str = r#"k === "return" && v[1] ? k : "next""#;
-
-/// How esbuild's helper for async functions begins.
-const ASYNC_HELPER: &str = "var __async = (__this, __arguments, generator) => {\n  return ";
-
-/// Makes that helper try the SDK's faster equivalent, which older SDKs lack. It adds no line, so the source map stays valid.
-const TRY_SDK_ASYNC: &str = "Promise._callAsync?.(__this, __arguments, generator) ?? ";
+const LAYOUT_LOSS: &str = "a hot swap cannot check the plugin's top-level variables and classes";
 
 /// The version of the contract that the SDK in a bundle was made for.
 fn version(bundle: &str) -> Option<&str> {
@@ -118,7 +112,8 @@ fn version(bundle: &str) -> Option<&str> {
     import.split(['"', '\'']).next()
 }
 
-/// Splits a bundle into the text before its export statement, the list in that statement, and the text after the list.
+/// Splits a bundle into the text before its export statement, the list in that statement, and the text after
+/// the list.
 fn split_exports(bundle: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = bundle.rsplit_once("\nexport {")?;
     let (list, after) = rest.split_once('}')?;
@@ -127,10 +122,17 @@ fn split_exports(bundle: &str) -> Option<(&str, &str, &str)> {
 
 /// Whether a bundle, and so the SDK in it, exports an interface of the contract.
 fn exports(bundle: &str, interface: &str) -> bool {
-    // `name` or `other as name`.
+    // An entry has the form `name` or `other as name`.
     split_exports(bundle).is_some_and(|(_, list, _)| {
         list.split(',').any(|export| export.split_whitespace().last() == Some(interface))
     })
+}
+
+/// Whether a bundle has the form that [`variables`] and [`own_code`] read: a comment before each module,
+/// `var` for top-level variables, and one export statement. Every SDK has such variables.
+fn has_known_layout(bundle: &str) -> bool {
+    let modules = split_exports(bundle).and_then(|(body, ..)| body.split_once("\n\n// "));
+    modules.is_some_and(|(_, code)| code.contains("\nvar "))
 }
 
 /// Whether a bundle may call `node.uninterrupted`. The SDK has that word once, where it defines the method.
@@ -149,12 +151,14 @@ fn with_jobs(bundle: &str) -> Option<String> {
 fn compile(source: &Source) -> Result<Compiled> {
     let esbuild = JS.require(&ESBUILD)?;
     let componentize = JS.require(&COMPONENTIZE)?;
+    let losses = [engine::loss(&componentize), interpreter::loss(&componentize)].into_iter().flatten();
+    COMPONENTIZE.warn_of_losses(&componentize.version, &Vec::from_iter(losses), SDK_RISK);
     let (bundle, places, inputs) = bundle(source, &esbuild)?;
     Ok((component(source, &componentize, &bundle, &places)?, inputs))
 }
 
-/// One module of everything. The SDK comes first, for it replaces what the engine has, and last, for it exports what the
-/// contract asks for. Also where its lines come from.
+/// Bundles the plugin, and returns the bundle's path, source map and inputs. The SDK's globals come before
+/// the plugin, because they replace the engine's, and its exports come last.
 fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)> {
     let scratch = source.scratch()?;
     // esbuild resolves the link to a shared SDK in the paths that it reports.
@@ -183,12 +187,12 @@ fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)>
     ensure!(finished.status.success(), failure(&source.name, &finished.messages));
     let mut inputs = inputs::esbuild::of(&metafile, &source.dir)?;
     JS.markers.iter().for_each(|name| inputs.add(&source.dir.join(name)));
-    let places = add_places(source, &sdk, &bundle)?;
+    let places = patch_bundle(source, esbuild, &sdk, &bundle)?;
     Ok((bundle, places, inputs))
 }
 
-/// Has the bundle say, behind everything else, where its lines come from. Mends what is wrong in it.
-fn add_places(source: &Source, sdk: &Path, bundle: &Path) -> Result<Places> {
+/// Applies the host's patches to the bundle's file, and appends the source location of each line.
+fn patch_bundle(source: &Source, esbuild: &Found, sdk: &Path, bundle: &Path) -> Result<Places> {
     let read =
         |path: &Path| fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()));
     let map = read(&bundle.with_extension("js.map"))?;
@@ -196,17 +200,20 @@ fn add_places(source: &Source, sdk: &Path, bundle: &Path) -> Result<Places> {
     let is_own = |path: &Path| !path.starts_with(sdk) && !path.starts_with(&scratch);
     let text = read(bundle)?;
     let places = Places::read(&text, &map, &scratch, &source.dir, is_own)?;
+    let mut losses = Vec::from_iter((!has_known_layout(&text)).then_some(LAYOUT_LOSS));
     let text = variables::with_list(&text, &places, &source.dir).unwrap_or(text);
     let text = own_code::with_description(&text).unwrap_or(text);
-    let text = with_jobs(&text).unwrap_or(text).replace(RETURN_AGAIN, RETURN_ONCE);
-    let text = text.replacen(ASYNC_HELPER, &format!("{ASYNC_HELPER}{TRY_SDK_ASYNC}"), 1);
+    let text = with_jobs(&text).unwrap_or(text);
+    let text = lowering::GENERATOR_RETURN.apply(&text, &mut losses);
+    let text = lowering::FAST_ASYNC.apply(&text, &mut losses);
+    ESBUILD.warn_of_losses(&esbuild.version, &losses, ESBUILD_RISK);
     let text = format!("{text}\nglobalThis.glomersPlaces = {};\n", serde_json::to_string(&places)?);
     write(bundle.to_owned(), &text)?;
     Ok(places)
 }
 
-/// The component of a bundle. No two are alike, for the moment it was made at is in it; so that a plugin that has not
-/// changed stays the same, and compiled, one is made only of something new.
+/// Builds the component of a bundle, or takes it from the cache. A snapshot contains the time of its build,
+/// so only the cache keeps an unchanged plugin identical.
 fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Places) -> Result<Vec<u8>> {
     let text = fs::read_to_string(bundle).with_context(|| format!("cannot read {}", bundle.display()))?;
     let version = version(&text).context("the SDK in glomers/ does not import the plugin interface; delete that directory to use the host's SDK")?;
@@ -215,18 +222,27 @@ fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Plac
     let contract = with_whole_world(&contract_at(version), is_used);
     let parts = [&componentize.version, engine::REVISION, &contract, &text].map(str::as_bytes);
     let key = JS.cache_key(parts);
+    let fall_back = |reason: &str| {
+        diagnostics::note(format_args!(
+            "note: {} needs a full build, which is slower: {reason}",
+            source.name
+        ));
+        full_build(source, componentize, &contract, bundle, places)
+    };
     Cache::for_user().component_once(&key, || match interpreter::load(componentize, &contract, &text)? {
         Some(Outcome::Snapshot(wasm)) => Ok(wasm),
         Some(Outcome::Timeout) => bail!(timeout_message(&source.name, TOP_LEVEL_LIMIT)),
         Some(Outcome::Error(thrown)) => Err(show_failure(&source.name, &places.authored(&thrown))),
-        // esbuild has parsed the bundle, so a syntax error means that it needs to be a module, as for `import.meta`.
-        Some(Outcome::SyntaxError(_) | Outcome::Unsupported(_)) | None => {
-            full_build(source, componentize, &contract, bundle, places)
-        }
+        // esbuild has parsed the bundle, so a syntax error means that it needs to be a module, as for
+        // `import.meta`.
+        Some(Outcome::SyntaxError(_)) => fall_back("it has syntax that only a module may have"),
+        Some(Outcome::Unsupported(reason)) => fall_back(&reason),
+        None => full_build(source, componentize, &contract, bundle, places),
     })
 }
 
-/// Has componentize-qjs run the top level. It compiles QuickJS on every call, which takes seconds.
+/// Runs the plugin's top level with componentize-qjs, which takes seconds, because it compiles QuickJS on
+/// every call.
 fn full_build(
     source: &Source,
     componentize: &Found,
@@ -240,14 +256,14 @@ fn full_build(
     command.arg(engine::flag(componentize, &scratch)?).args(["--world", WHOLE_WORLD]);
     command.arg("--wit").arg(write(scratch.join("node.wit"), contract)?);
     command.arg("--js").arg(bundle).arg("--output").arg(&component);
-    let relevant = |said: &str| places.authored(thrown(said));
+    let relevant = |output: &str| places.authored(thrown(output));
     run_top_level(command.current_dir(&source.dir), &source.name, TOP_LEVEL_LIMIT, relevant)?;
     fs::read(&component).with_context(|| format!("cannot read {}", component.display()))
 }
 
-/// Of what componentize-qjs says, what the plugin's top level has thrown.
-fn thrown(said: &str) -> &str {
-    said.split_once("JavaScript module evaluation: ").map_or(said, |(_, thrown)| thrown)
+/// Extracts the exception of the plugin's top-level code from the output of componentize-qjs.
+fn thrown(output: &str) -> &str {
+    output.split_once("JavaScript module evaluation: ").map_or(output, |(_, thrown)| thrown)
 }
 
 fn write(path: PathBuf, text: &str) -> Result<PathBuf> {
@@ -289,6 +305,15 @@ fn typescript_template(place: &Place) -> Result<Vec<File>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_change_of_the_layout_is_noticed() {
+        let bundle = "var __helper;\n\n// plugin.js\nvar count = 0;\nexport {\n  node\n};\n";
+        assert!(has_known_layout(bundle));
+        for (old, new) in [("// ", "//#region "), ("var count", "let count"), ("export {", "export{")] {
+            assert!(!has_known_layout(&bundle.replace(old, new)), "{new}");
+        }
+    }
 
     #[test]
     fn a_bundle_exports_what_its_last_statement_names() {

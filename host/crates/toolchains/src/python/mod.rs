@@ -1,13 +1,16 @@
-//! Python: a component is a snapshot of CPython after it has imported the plugin and the SDK. [`interpreter`] takes that snapshot
-//! quickly. componentize-py takes it for workloads, and for plugins that need more than imports, such as reading a file.
+//! Python: a component is a snapshot of CPython after it has imported the plugin and the SDK. [`interpreter`]
+//! takes that snapshot quickly. componentize-py takes it for workloads, and for plugins that need more than
+//! imports, such as reading a file.
 //!
-//! The same sources give a different component each time, because CPython draws its hash seed and the state of `random` from the
-//! operating system. A component is therefore kept in the cache, and reused until a module changes, or a file that the top level has read.
+//! The same sources give a different component each time, because CPython draws its hash seed and the state
+//! of `random` from the operating system. A component is therefore kept in the cache, and reused until a
+//! module changes, or a file that the top level has read.
 
 mod inputs;
 mod interpreter;
 mod local_packages;
 pub(super) mod packages;
+mod pip;
 pub(super) mod project;
 mod start_order;
 
@@ -18,17 +21,18 @@ use anyhow::{Context, Result, bail};
 use glomers_protocol::{diagnostics, printable};
 use glomers_runtime::guest::Cache;
 use glomers_runtime::sandbox::cache::record;
-use glomers_runtime::sandbox::snapshot::Outcome;
+use glomers_runtime::sandbox::snapshot::{self, Outcome};
 
 use self::inputs::{Inputs, Reads};
+use super::Profile;
 use super::compiler::{TOP_LEVEL_LIMIT, run_top_level, show_failure, timeout_message};
 use super::component::{CONTRACT, JOBS, UNINTERRUPTED, WHOLE_WORLD, WORKLOAD_CONTRACT, with_whole_world};
 use super::files::{self, File};
 use super::language::{Compiled, Language, Packaging, Place, Source};
-use super::tool::{Found, Registry, Tool};
+use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION, SDK_DIR};
 
-/// Python, as the rest of the host knows it.
+/// How the host detects, creates and builds Python plugins.
 pub(super) const PYTHON: Language = Language {
     name: "python",
     title: "Python",
@@ -42,7 +46,7 @@ pub(super) const PYTHON: Language = Language {
     template,
 };
 
-/// Workloads in Python.
+/// How the host creates and builds Python workloads.
 pub(super) const WORKLOAD: Language = Language {
     markers: &["workload.py"],
     makes_workloads: true,
@@ -53,7 +57,7 @@ pub(super) const WORKLOAD: Language = Language {
     ..PYTHON
 };
 
-/// CPython 3.14 for WebAssembly, and what links a plugin to it.
+/// The tool that combines CPython 3.14 and a plugin into a component.
 pub(super) const COMPONENTIZE: Tool = Tool {
     name: "componentize-py",
     registry: Registry::PyPi,
@@ -65,7 +69,7 @@ pub(super) const COMPONENTIZE: Tool = Tool {
     version_arguments: &["--version"],
 };
 
-/// An SDK and the contract that it is for.
+/// An SDK, and the WIT world that it implements.
 struct Sdk {
     folders: &'static [&'static str],
     contract: fn(&Inputs) -> String,
@@ -82,10 +86,10 @@ const SOURCES: &str = include_str!("sources.py");
 /// The main module of a full build.
 const FULL_BUILD: &str = include_str!("full_build.py");
 
-/// The file of either SDK that exports what the contract asks for.
+/// The file that defines the component's exports, in both SDKs.
 const ENTRY_FILE: &str = "component.py";
 
-/// The contract of nodes, with the world of this SDK.
+/// The WIT text for a node, with a world of the interfaces that the project's SDK implements.
 fn contract(inputs: &Inputs) -> String {
     let entry = inputs.project.get(&Path::new(SDK_DIR).join(ENTRY_FILE));
     let entry = entry.map(|entry| String::from_utf8_lossy(entry).to_lowercase()).unwrap_or_default();
@@ -96,11 +100,22 @@ fn contract(inputs: &Inputs) -> String {
 }
 
 fn compile(source: &Source) -> Result<Compiled> {
-    compile_with(source, &FOR_NODES)
+    let (wasm, inputs) = compile_with(source, &FOR_NODES)?;
+    // The cached component may come from a test, which has left the interpreter unoptimized.
+    if source.profile != Profile::Draft {
+        snapshot::optimize(&Cache::for_user(), &wasm)?;
+    }
+    Ok((wasm, inputs))
 }
 
 fn compile_with(source: &Source, sdk: &Sdk) -> Result<Compiled> {
     let tool = PYTHON.require(&COMPONENTIZE)?;
+    // The loader depends on the disk, which workloads do not have, and on how this version calls exports.
+    let has_disk = sdk.world == WHOLE_WORLD;
+    let has_loader = has_disk && tool.version == COMPONENTIZE.version;
+    let loss =
+        (has_disk && !has_loader).then_some("every edit needs a full build, which compiles CPython again");
+    COMPONENTIZE.warn_of_losses(&tool.version, loss.as_slice(), SDK_RISK);
     let inputs = Inputs::of(&source.dir, sdk.folders, &tool)?;
     let contract = (sdk.contract)(&inputs);
     let (cache, key) =
@@ -113,8 +128,6 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Compiled> {
     if let Ok(wasm) = cache.component_once(&key(&reads), || bail!("it is not cached")) {
         return Ok((wasm, inputs.watched(&source.dir, &reads)));
     }
-    // The loader depends on how this version calls exports, and on the disk, which workloads do not have.
-    let has_loader = tool.version == COMPONENTIZE.version && sdk.world == WHOLE_WORLD;
     let loaded = if has_loader { snapshot(&tool, source, &contract, &inputs)? } else { None };
     let (wasm, reads) =
         loaded.map_or_else(|| full_build(&tool, source, (&contract, sdk.world), &inputs), Ok)?;
@@ -163,7 +176,7 @@ fn snapshot(
     inputs: &Inputs,
 ) -> Result<Option<(Vec<u8>, Reads)>> {
     let name = &source.name;
-    let (outcome, reads) = interpreter::load(tool, contract, inputs)?;
+    let (outcome, reads) = interpreter::load(tool, contract, inputs, source.profile)?;
     let reason = match outcome {
         Outcome::Timeout => bail!(timeout_message(name, TOP_LEVEL_LIMIT)),
         Outcome::Snapshot(_) | Outcome::Error(_) if inputs.need_linking() => {
@@ -186,7 +199,8 @@ fn snapshot(
     Ok(None)
 }
 
-/// Runs componentize-py on the module with the text `main`. The directory `0` in `work` holds the project, and the following `packages` directories hold packages.
+/// Runs componentize-py on the module with the text `main`. The directory `0` in `work` holds the project,
+/// and the following `packages` directories hold packages.
 fn componentize(
     tool: &Found,
     work: &Path,
@@ -210,15 +224,15 @@ fn componentize(
     fs::read(work.join("plugin.wasm")).context("componentize-py wrote no component")
 }
 
-/// The plugin's own traceback, with paths as in its directory. The tool's error has a frame of the tool itself before it
-/// and the last line again after it.
-fn traceback(said: &str) -> String {
-    let said = said.split_once("AssertionError: ").map_or(said, |(_, rest)| rest);
-    let said = said.split_once("\n\n\nCaused by:").map_or(said, |(first, _)| first);
+/// Extracts the plugin's traceback from the output of componentize-py, and makes its paths relative to the
+/// project.
+fn traceback(output: &str) -> String {
+    let output = output.split_once("AssertionError: ").map_or(output, |(_, rest)| rest);
+    let output = output.split_once("\n\n\nCaused by:").map_or(output, |(first, _)| first);
     let is_own = |line: &&str| {
         !line.contains("/0/_glomers_main.py") && line.trim() != "from glomers.component import *"
     };
-    said.trim_end().lines().filter(is_own).collect::<Vec<_>>().join("\n").replace("\"/0/", "\"")
+    output.trim_end().lines().filter(is_own).collect::<Vec<_>>().join("\n").replace("\"/0/", "\"")
 }
 
 fn template(place: &Place) -> Result<Vec<File>> {
@@ -238,13 +252,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_the_tool_s_error_the_plugin_s_part_is_shown() {
-        let said = "Traceback (most recent call last):\n  File \"/x/bin/componentize-py\", line 8, in <module>\n\
+    fn a_traceback_omits_the_frames_of_the_tool() {
+        let output = "Traceback (most recent call last):\n  File \"/x/bin/componentize-py\", line 8, in <module>\n\
             AssertionError: Traceback (most recent call last):\n  File \"/0/plugin.py\", line 1, in <module>\n\
             NameError: name 'nod' is not defined\n\n\nCaused by:\n    NameError: name 'nod' is not defined\n";
         let shown = "Traceback (most recent call last):\n  File \"plugin.py\", line 1, in <module>\n\
             NameError: name 'nod' is not defined";
-        assert_eq!(traceback(said), shown);
+        assert_eq!(traceback(output), shown);
         assert_eq!(traceback("no such world\n"), "no such world");
     }
 

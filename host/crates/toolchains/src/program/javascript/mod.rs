@@ -1,6 +1,6 @@
-//! JavaScript and TypeScript programs. The interpreter is QuickJS with the modules in `shim/`, which provide a part of Node.js.
-//! It is built once; a program is only its bundle. `compat/shim-v1/` is the shim of the first process model. Stored schedules depend on
-//! its order of events, so it does not change.
+//! JavaScript and TypeScript programs. The interpreter is QuickJS with the modules in `shim/`, which provide
+//! a part of Node.js. It is built once; a program is only its bundle. `compat/shim-v1/` is the shim of the
+//! first process model. Stored schedules depend on its order of events, so it does not change.
 
 mod bundle;
 mod runtime;
@@ -16,7 +16,7 @@ use include_dir::{Dir, include_dir};
 use self::runtime::Runtime;
 use super::script::{self, Language};
 use super::{Program, directory_of, enclosing, shown};
-use crate::js::{COMPONENTIZE, ESBUILD, engine};
+use crate::js::{COMPONENTIZE, ESBUILD, ESBUILD_RISK, engine};
 use crate::vendored_sdk;
 
 pub(super) const LANGUAGE: Language = Language {
@@ -33,7 +33,8 @@ static SHIM_V1: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascri
 /// The files and directories of the plugin SDK that the shim imports.
 const FROM_SDK: &[&str] = &["encoding.js", "owner.js", "places.js", "promise.js", "utf8.js", "web"];
 
-/// Nothing runs the jobs of QuickJS's own promises, so code that awaits becomes generators that use the SDK's promises.
+/// Nothing runs the jobs of QuickJS's own promises, so code that awaits becomes generators that use the SDK's
+/// promises.
 const LOWERING: &[&str] = &[
     "--target=esnext",
     "--supported:async-await=false",
@@ -97,10 +98,21 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
         None if is_typescript => script::native("npx", &["tsx", &file]),
         None => script::native("node", &[&file]),
     };
-    script::program(&interpreter, &bundle.source, native)
+    let engine_loss = engine::loss(&componentize);
+    let notes = [
+        ESBUILD.describe_losses(&esbuild.version, &bundle.losses, ESBUILD_RISK),
+        COMPONENTIZE.describe_losses(
+            &componentize.version,
+            engine_loss.as_slice(),
+            "the shim may not fit QuickJS",
+        ),
+    ];
+    let program = script::program(&interpreter, &bundle.source, native)?;
+    Ok(Program { notes: notes.into_iter().flatten().collect(), ..program })
 }
 
-/// Adds the likely cause to a failure of the bundler: the program is for another runtime, or its packages are not installed.
+/// Adds the likely cause to a failure of the bundler: the program is for another runtime, or its packages are
+/// not installed.
 fn explain(error: anyhow::Error, entry: &Path) -> anyhow::Error {
     let directory = directory_of(entry);
     if ["deno.json", "deno.jsonc", "deno.lock"].iter().any(|name| enclosing(directory, name).is_some()) {

@@ -1,5 +1,5 @@
-//! Python programs. The interpreter is CPython with the package in `shim/`, which connects the standard library to the
-//! simulator. It is built once; a program is only its source files.
+//! Python programs. The interpreter is CPython with the package in `shim/`, which connects the standard
+//! library to the simulator. It is built once; a program is only its source files.
 
 mod modules;
 
@@ -27,6 +27,10 @@ pub(super) const LANGUAGE: Language = Language {
 };
 
 static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/python/shim");
+
+/// What may go wrong if the shim and the extension meet another build of CPython.
+const SHIM_RISK: &str = "the simulator's patches of CPython may not fit, so hashes, files and waits may differ from a native run, \
+    and a stored schedule may not replay";
 
 const EXTENSION: &str = include_str!("extension.wat");
 
@@ -58,7 +62,8 @@ pub(super) fn build(source: &Path) -> Result<Program> {
         script::native("env", &[&[&path, "python3"], flags, &["-m", &module]].concat())
     };
     let tool = LANGUAGE.require(&COMPONENTIZE)?;
-    let (packages, notes) = packages_of(directory, &tool);
+    let (packages, mut notes) = packages_of(directory, &tool);
+    notes.extend(COMPONENTIZE.describe_losses(&tool.version, &[], SHIM_RISK));
     let Modules { entry, files, mut inputs, .. } = modules::collect(&entry, &packages, &native)?;
     [directory, project_of(directory)].iter().for_each(|root| inputs.add(&root.join("requirements.txt")));
     inputs.record(source);
@@ -77,8 +82,9 @@ fn interpreter_files() -> Result<Vec<(PathBuf, Vec<u8>)>> {
     Ok(shim.map(|(path, text)| (path, text.into_bytes())).chain([extension]).collect())
 }
 
-/// The directories of packages for a program in `directory`: the active virtual environment or else the project's, and then the
-/// project's requirements. The program may not need those, so a failure to install them is only a note.
+/// The directories of packages for a program in `directory`: the active virtual environment or else the
+/// project's, and then the project's requirements. The program may not need those, so a failure to install
+/// them is only a note.
 fn packages_of(directory: &Path, tool: &Found) -> (Vec<PathBuf>, Vec<String>) {
     let directories = [directory, project_of(directory)];
     let active = std::env::var_os("VIRTUAL_ENV").and_then(|path| packages::site_packages(Path::new(&path)));

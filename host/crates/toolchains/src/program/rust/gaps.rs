@@ -1,8 +1,9 @@
-//! Prepares a program that calls functions which Rust's standard library lacks on WASI. The simulator finds these functions by name,
-//! and either redirects them to a replacement or ends the run without a verdict.
+//! Prepares a program that calls functions which Rust's standard library lacks on WASI. The simulator finds
+//! these functions by name, and either redirects them to a replacement or ends the run without a verdict.
 //!
-//! Most of them only return an error, so even light optimization inlines them. A program that may call one is therefore built a second
-//! time without optimization, and that module is used if it does contain the function.
+//! Most of them only return an error, so even light optimization inlines them. A program that may call one is
+//! therefore built a second time without optimization, and that module is used if it does contain the
+//! function.
 
 use std::fs;
 use std::path::Path;
@@ -13,7 +14,9 @@ use anyhow::{Result, anyhow};
 use super::TARGET;
 use crate::files::update;
 use crate::inputs::Inputs;
+use crate::rust::RUSTC;
 use crate::subprocess::run;
+use crate::tool::version_in;
 
 const REPLACEMENTS: &str = include_str!("replacements.rs.txt");
 
@@ -57,7 +60,16 @@ impl Suspects {
     }
 }
 
-/// Compiles the replacements with the toolchain of `directory`, and returns the flags with which rustc links them.
+/// Returns a note if the toolchain of `directory` is untested, because it may have renamed the functions.
+pub(super) fn version_note(directory: &Path) -> Result<Option<String>> {
+    let risk = "the simulator finds functions of the standard library by name, so it may miss a call that WASI lacks or the \
+                overflow of a thread's stack; confirm a failure with --bin";
+    let output = run(Command::new("rustc").arg("--version").current_dir(directory))?.unwrap_or_default();
+    Ok(version_in(&output).and_then(|version| RUSTC.describe_losses(&version, &[], risk)))
+}
+
+/// Compiles the replacements with the toolchain of `directory`, and returns the flags with which rustc links
+/// them.
 pub(super) fn link_flags(directory: &Path, cache: &Path) -> Result<Vec<String>> {
     let rustc = || {
         let mut rustc = Command::new("rustc");

@@ -1,0 +1,52 @@
+//! Runs pip for the Python in which plugins and programs run, which need not be the machine's.
+
+use std::ffi::OsStr;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Result, bail};
+use glomers_protocol::diagnostics;
+
+use crate::subprocess::run;
+use crate::tool::Found;
+use crate::{files, from_here};
+
+/// The version of the CPython in componentize-py.
+const VERSION: &str = "3.14";
+
+const INSTALL: &str = "install --quiet --disable-pip-version-check --no-input --no-compile --no-user --requirement requirements.txt";
+
+/// Installs the `requirements.txt` of `directory` into `target`. `tool` is componentize-py, whose Python has
+/// pip.
+pub(super) fn install(directory: &Path, tool: &Found, target: &Path) -> Result<()> {
+    // As a file, the script keeps the project's modules off pip's search path.
+    let script = target.with_file_name("run_pip.py");
+    files::update(&script, include_bytes!("run_pip.py"))?;
+    let python = tool.program().with_file_name("python3");
+    let pip = |launch: &OsStr, flags: &[&str]| {
+        let mut pip = Command::new(if python.is_file() { &python } else { Path::new("python3") });
+        pip.arg(launch).args(INSTALL.split(' ')).args(flags).arg("--target").arg(target);
+        run(pip.current_dir(directory))
+    };
+    let Err(for_guest) = pip(script.as_ref(), &["--python-version", VERSION, "--only-binary=:all:"])? else {
+        return Ok(());
+    };
+    let file = from_here(&directory.join("requirements.txt"));
+    let reason = for_guest.lines().rfind(|line| line.starts_with("ERROR")).unwrap_or("pip failed");
+    // pip accepts source archives only when it resolves for its own Python.
+    match pip("-mpip".as_ref(), &[])? {
+        Ok(_) => diagnostics::note(format_args!(
+            "warning: the packages of {file} were chosen for this machine's Python, and may not suit Python {VERSION}, \
+             for which pip can use only wheels ({reason})"
+        )),
+        Err(messages) if messages.contains(reason) => {
+            bail!("cannot install {file}; pip reports:\n{messages}")
+        }
+        Err(messages) => {
+            bail!(
+                "cannot install {file}; pip reports:\n{messages}\nWith only wheels for Python {VERSION}: {reason}"
+            )
+        }
+    }
+    Ok(())
+}
