@@ -68,7 +68,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let Arguments { file, plugin, settings, cluster_wait, request_timeout } = arguments;
     let timeouts = Timeouts { cluster_wait, request_timeout };
     let text = read_text(&file).with_context(|| format!("cannot read {}", file.display()))?;
-    let plugin = plugin::load_for_node(&plugin::find(&plugin, plugin::Rebuild::Always)?)?;
+    let plugin = plugin::load_for_check(&plugin::find(&plugin, plugin::Rebuild::Always)?)?;
     let messages = conversation::hold(&plugin, Limits::default(), timeouts, settings, &text)
         .with_context(|| file.display().to_string())?;
     ensure!(

@@ -37,7 +37,7 @@ pub(super) fn check(name: &str, wasm: &[u8]) -> Result<()> {
             Component::load(sandbox, &cache, name, wasm, Limits::default()).map_err(anyhow::Error::msg);
         return loaded.map(drop).with_context(|| format!("{name} is not a workload"));
     }
-    draft::load_for_node(sandbox, &cache, wasm).map(drop).with_context(|| format!("{name} is not a plugin"))
+    draft::load_for_check(sandbox, &cache, wasm).map(drop).with_context(|| format!("{name} is not a plugin"))
 }
 
 /// Validates a component and writes it to `file`, unless the file already has the same contents.

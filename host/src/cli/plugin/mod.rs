@@ -57,10 +57,10 @@ pub(super) fn optimize(path: &Path) -> Result<()> {
     while_compiling(path, || load::plugin(path, &wasm, 1)).map(drop)
 }
 
-/// Loads a plugin as a real node does.
-pub(super) fn load_for_node(path: &Path) -> Result<Plugin> {
+/// Loads a plugin for a short check.
+pub(super) fn load_for_check(path: &Path) -> Result<Plugin> {
     let (wasm, engine) = (read(path)?, load::engine(1)?);
-    while_compiling(path, || Ok(draft::load_for_node(engine, &Cache::for_user(), &wasm)?))
+    while_compiling(path, || Ok(draft::load_for_check(engine, &Cache::for_user(), &wasm)?))
         .with_context(|| format!("cannot use {}", path.display()))
 }
 

@@ -171,6 +171,17 @@ fn partial_patch_note(version: &str, losses: &[&str]) -> Option<String> {
     })
 }
 
+fn untested_note(version: &str) -> Option<String> {
+    let minor = crate::go::minor_version(&crate::tool::version_in(version)?);
+    (!glomers_runtime::sandbox::OPTIMIZED_GO_VERSIONS.contains(&minor)).then(|| {
+        format!(
+            "{version} is untested for programs: the host optimizes its code less, and a failure may lack the stacks of \
+             goroutines. Use Go {}, or a newer host",
+            COMPILER.version
+        )
+    })
+}
+
 fn stock_runtime_note(version: &str) -> String {
     format!(
         "the simulator's runtime patch does not apply to {version}, so the stock runtime is used. Goroutines run in the same order \
@@ -354,7 +365,8 @@ impl Build {
                         shown(source)
                     );
                     let notes = match has_overlay {
-                        true => partial_patch_note(&environment.goversion, &patch.losses),
+                        true => partial_patch_note(&environment.goversion, &patch.losses)
+                            .or_else(|| untested_note(&environment.goversion)),
                         false => Some(stock_runtime_note(&environment.goversion)),
                     };
                     return Ok(Module { wasm, native: self.native(), notes: Vec::from_iter(notes) });
