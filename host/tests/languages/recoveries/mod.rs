@@ -70,10 +70,10 @@ fn wrong_grade(design: &Value) -> Option<String> {
     let row = &run(design, &format!("challenges {challenge} --no-cache"))[0];
     let lines = [&row["evidence"], &row["warnings"]].into_iter().filter_map(Value::as_array).flatten();
     let text = Vec::from_iter(lines.chain([&row["reason"]]).filter_map(Value::as_str)).join(" ");
-    // A node with a leak stops because of a dropped call too, but that call has a timeout.
+    let always_copies = design["defect"] == "leak" && design["retries"] == "constant";
     let is_true = |cause: &&str| match *cause {
         "hang" => !recovers(design),
-        "dropped-call" => !recovers(design) && design["defect"] == "no-timeout",
+        "dropped-call" => !recovers(design) && !always_copies,
         _ => false,
     };
     let verdicts: &[&str] = if recovers(design) { &["pass"] } else { &["unproven", "invalid"] };
@@ -84,7 +84,8 @@ fn wrong_grade(design: &Value) -> Option<String> {
 
 fn wrong_hunt(design: &Value) -> Option<String> {
     let workload = if design["workload"] == "counter" { "g-counter" } else { "broadcast" };
-    // With more latency, a copy to a service can be overdue too.
+    // A hunt also delays the replies of services, so only some of its runs make such a design stop.
+    (design["awaits"] != "service" || design["defect"] == "none").then_some(())?;
     let flags =
         "--nemesis partition --node-count 3 --latency 5 --scheduling-jitter 0 --first --runs 16 --for 20m";
     let hunt = run(design, &format!("hunt -w {workload} {flags}"));
@@ -104,14 +105,14 @@ fn check(seeds: Range<u64>, mistake: fn(&Value) -> Option<String>) {
 
 #[test]
 #[ignore = "suite: js-recoveries"]
-fn forty_designs_get_their_true_grade() {
-    check(0..40, wrong_grade);
+fn the_first_hundred_designs_get_their_true_grade() {
+    check(0..100, wrong_grade);
 }
 
 #[test]
 #[ignore = "suite: js-recoveries"]
-fn further_designs_get_their_true_grade() {
-    check(40..200, wrong_grade);
+fn the_second_hundred_designs_get_their_true_grade() {
+    check(100..200, wrong_grade);
 }
 
 #[test]

@@ -59,7 +59,7 @@ pub fn unresponsive_node(run: &Run) -> Option<String> {
             "{node} stopped answering `{kind}` requests at {time}, and answered none in the {waited_s} s after the run"
         ),
         Some(error) => format!(
-            "{node} stopped serving `{kind}` requests at {time}, and still refused them {waited_s} s after the run, with {}",
+            "{node} stopped serving `{kind}` requests at {time}, and still refused them {waited_s} s after the run ({})",
             quote(error)
         ),
     })

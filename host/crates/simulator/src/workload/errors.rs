@@ -273,6 +273,12 @@ pub(crate) fn error_code(op: &Op) -> Option<ErrorCode> {
     if name == NO_ANSWER { Some(ErrorCode::TIMEOUT) } else { ErrorCode::named(&name) }
 }
 
+/// The name and the text of the error with which an operation ended.
+pub(crate) fn error_text(op: &Op) -> Option<String> {
+    let (name, text) = parts(op.error.as_deref()?);
+    Some(text.into_iter().fold(name, |name, text| format!("{name}: {text}")))
+}
+
 /// Whether a correct node may also return this error for operation `f`.
 pub(crate) fn is_expected(f: &str, code: ErrorCode) -> bool {
     use ErrorCode as E;

@@ -10,7 +10,7 @@ use crate::clients::PendingOperation;
 use crate::journal::MessageId;
 use crate::liveness::Failure;
 use crate::outcome::Stall;
-use crate::workload::errors::{error_code, is_expected};
+use crate::workload::errors::{error_code, error_text, is_expected};
 use crate::workload::probes::Data;
 use crate::workload::{Invocation, RPC_TIMEOUT_NS};
 
@@ -99,7 +99,7 @@ impl Loop<'_> {
             f: unserved.f.clone(),
             since_ns: unserved.since_ns,
             waited_ns: self.world.now_ns - began_ns,
-            error: unserved.refusal.as_ref().and_then(|op| op.error.as_ref()).map(|error| error.to_string()),
+            error: unserved.refusal.as_ref().and_then(error_text),
             has_stopped: true,
             is_doubt: false,
         })

@@ -190,7 +190,7 @@ fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
     if last.is_dropped {
         return vec![format!(
             "the network dropped that `{request}`, and {} did not recover; check that the call has a timeout, \
-             and that the node holds no lock and keeps reading its input while it waits",
+             that the node releases its locks and slots when the call fails, and that it keeps reading its input",
             last.src
         )];
     }
