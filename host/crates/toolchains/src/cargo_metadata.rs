@@ -1,4 +1,5 @@
-//! The parts of the output of `cargo metadata` that builds of plugins and programs read.
+//! Runs `cargo metadata` and parses its output. Only the fields that the host needs to build Rust plugins and
+//! programs are declared.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -44,15 +45,17 @@ impl Target {
         self.kind.iter().any(|own| own == kind)
     }
 
-    /// The path of the target's output, relative to the profile's directory.
+    /// The path of the file that Cargo builds for this target, relative to the output directory of the Cargo
+    /// profile, such as `target/release`.
     pub fn output(&self) -> PathBuf {
         Path::new(if self.is("example") { "examples" } else { "" }).join(&self.name)
     }
 }
 
 impl Metadata {
-    /// Reads the members of the workspace around `directory`, and writes no lock file. The inner error is
-    /// Cargo's message.
+    /// Lists the members of the Cargo workspace that contains `directory`, without writing a lock file. The
+    /// outer error means that Cargo could not be run or its output is invalid. The inner error is the message
+    /// of a Cargo command that failed.
     pub fn of_workspace(directory: &Path) -> Result<Result<Metadata, String>> {
         let output = run(cargo(directory).args(["metadata", "--no-deps", "--format-version=1"]));
         match output.context("Rust code needs Cargo; install Rust through rustup")? {

@@ -1,5 +1,5 @@
-//! A copy of a Cargo project in the cache. Cargo can then update the lock file and run build scripts without
-//! touching the original.
+//! Maintains the mirror: a copy of the user's Cargo project in the host's cache. The host builds from this
+//! copy, so that Cargo can update the lock file and run build scripts without touching the original.
 //!
 //! The workspace and its local dependencies are copied. The files around them appear as symbolic links to the
 //! originals, so that a relative path in a source or a build script leads to the same contents as in a native
@@ -17,33 +17,34 @@ use super::inputs::Inputs;
 use super::local_dependencies::with_local_dependencies;
 use super::sources::files_below;
 
-/// The name of the cache subdirectory for the copies. It must not be `source`, because an earlier release
-/// that may share the cache follows links in that directory and deletes the files that it finds.
+/// The name of the cache subdirectory that holds the copy of the user's project. It must not be `source`: an
+/// older release of the host may share the cache, and that release follows symbolic links in `source` and
+/// deletes the files that it finds.
 const DIRECTORY: &str = "mirror";
 
-/// The size in bytes above which a file is linked instead of copied. Users often keep Maelstrom and its
-/// results in their repository.
+/// A project file larger than this many bytes is symlinked into the cache instead of copied. Such files are
+/// common, because users often keep the Maelstrom test tool and its results in their repository.
 const MAX_FILE: u64 = 8 << 20;
 
-/// The copy of one workspace and of the local packages that it depends on.
+/// A copy, in the host's cache, of one Cargo workspace and of the local packages that it depends on.
 pub(super) struct Mirror {
     base: PathBuf,
 }
 
 impl Mirror {
-    /// Returns the mirror in `cache` without copying any files.
+    /// Returns a `Mirror` that maps the paths of a project to paths below `cache`. It copies no files.
     pub fn empty(cache: &Path) -> Mirror {
         // Canonicalize the path, because Cargo reports canonical paths.
         Mirror { base: dunce::canonicalize(cache).unwrap_or_else(|_| cache.to_owned()).join(DIRECTORY) }
     }
 
-    /// Brings the copy of the workspace at `root` up to date. Unchanged files keep their times, so Cargo does
-    /// not rebuild them. The Rust sources among `inputs` are copied wherever they are, so that they can be
-    /// instrumented.
+    /// Copies the Cargo workspace at `root` into `cache`, or updates an existing copy. Unchanged files keep
+    /// their modification times, so Cargo does not rebuild them. The `.rs` files in `inputs` are copied even
+    /// if they lie outside the workspace, so that the host can instrument them.
     pub fn of(root: &Path, cache: &Path, inputs: Option<&Inputs>) -> Result<Mirror> {
         let mirror = Mirror::empty(cache);
-        // The local dependencies include patches from Cargo configurations above the workspace. Reverse the
-        // list, so that the root is copied first.
+        // The local dependencies include the `[patch]` entries of Cargo configurations in the workspace's
+        // parent directories. The loop pops from the end, so reverse the list to copy `root` first.
         let mut pending: Vec<_> = with_local_dependencies(root).into_iter().rev().collect();
         let mut copied = Vec::<PathBuf>::new();
         let Listing { mut files, mut links } = Listing::default();
@@ -88,8 +89,8 @@ impl Mirror {
                 Some(text) => text.into_bytes(),
                 None => fs::read(file).with_context(|| format!("cannot read {}", file.display()))?,
             };
-            // Make the copy its own workspace, so that Cargo does not search the cache's parent directories
-            // for one.
+            // Append `[workspace]` to the copied root manifest, so that Cargo does not search the cache's
+            // parent directories for a workspace.
             if *file == root.join("Cargo.toml")
                 && parse(file).is_some_and(|manifest| !manifest.contains_key("workspace"))
             {
@@ -103,16 +104,16 @@ impl Mirror {
         Ok(mirror)
     }
 
-    /// Creates the mirror's directories for `files`, links all other entries of the original directories into
-    /// them, and removes stale entries. Afterwards no copy lies behind a symbolic link, so writing a copy
-    /// cannot change an original.
+    /// Creates the directories in the cache that will hold the copies of `files`. The other entries of the
+    /// original directories become symbolic links there, and stale entries are removed. Afterwards no path of
+    /// a copy leads through a symbolic link, so writing a copy cannot change the user's file.
     fn create_layout(&self, files: &BTreeSet<PathBuf>, links: &BTreeMap<PathBuf, PathBuf>) -> Result<()> {
         let originals: BTreeSet<_> =
             files.iter().chain(links.keys()).flat_map(|file| file.ancestors().skip(1)).collect();
         let directories: BTreeSet<_> = originals.iter().map(|directory| self.path(directory)).collect();
         let copies: BTreeSet<_> = files.iter().map(|file| self.path(file)).collect();
-        // Do not link `.cargo`, which Cargo would read twice, or output directories, which a build script
-        // must not modify.
+        // Create no symbolic link to `.cargo`, because Cargo would read its configuration twice. Create none
+        // to output directories either, because a build script must not modify them.
         let is_omitted = |path: &Path| {
             path.ends_with(".cargo") || path.ends_with("target") && is_output(path) || is_cache(path)
         };
@@ -153,32 +154,35 @@ impl Mirror {
         Ok(())
     }
 
-    /// Makes Cargo compile the copied packages again.
+    /// Sets the modification time of every copied file to now, so that Cargo compiles the copied packages
+    /// again.
     pub fn touch_sources(&self) {
         files_below(&self.base, &|path| !path.is_symlink()).iter().for_each(|file| touch(file));
     }
 
-    /// Returns the path of a file's copy. It contains the original's whole absolute path, so relative paths
-    /// between packages still work.
+    /// Returns the path in the cache to which the file `original` is copied. That path ends with the whole
+    /// absolute path of `original`, so relative paths between packages still work.
     pub fn path(&self, original: &Path) -> PathBuf {
         self.base.join(
             original.components().filter(|part| matches!(part, Component::Normal(_))).collect::<PathBuf>(),
         )
     }
 
-    /// Maps a path in the mirror back to the original file. Other absolute paths are returned unchanged.
+    /// Maps the path of a copy in the cache back to the user's original file. Other absolute paths are
+    /// returned unchanged.
     pub fn original(&self, copy: &Path) -> PathBuf {
         let root = self.base.ancestors().last().unwrap_or(&self.base);
         root.join(copy.strip_prefix(&self.base).unwrap_or(copy))
     }
 
-    /// Replaces the copy's paths in a compiler's messages with the original ones.
+    /// Rewrites a compiler's messages so that they name the user's original files instead of the copies in
+    /// the cache.
     pub fn restore_paths(&self, messages: &str) -> String {
         messages.replace(&*self.base.to_string_lossy(), "")
     }
 
-    /// Rewrites the absolute paths in a Cargo manifest or configuration to point into the mirror. Returns the
-    /// new text, or `None` if the file has no such paths.
+    /// Rewrites the absolute paths in a Cargo manifest or configuration so that they point to the copies in
+    /// the cache. Returns the new text, or `None` if the file has no such paths.
     fn with_mirrored_paths(&self, file: &Path) -> Option<String> {
         let mut has_changed = false;
         let table = visit_directories(file, |path, directory| {
@@ -190,8 +194,8 @@ impl Mirror {
         has_changed.then(|| table.to_string())
     }
 
-    /// Replaces the copy's lock file only when the user's has changed, because the build may have updated the
-    /// copy.
+    /// Copies the user's `Cargo.lock` into the cache, but only if the copy is missing or the user's file has
+    /// changed since it was saved in `last_seen`. This preserves the updates that Cargo has made to the copy.
     fn sync_lock_file(&self, lock: &Path, last_seen: &Path) -> Result<()> {
         let Ok(current) = fs::read(lock) else { return Ok(()) };
         if fs::read(last_seen).ok().as_ref() != Some(&current) || !self.path(lock).is_file() {
@@ -202,18 +206,19 @@ impl Mirror {
     }
 }
 
-/// The contents of the directories that are copied.
+/// The files and symbolic links found in the project directories that are to be copied into the cache.
 #[derive(Default)]
 struct Listing {
     files: BTreeSet<PathBuf>,
-    /// Links to directories, with their targets. They stay links, because `link/..` is the parent of the
-    /// target.
+    /// Maps each symbolic link to a directory to its target. These are recreated as links instead of being
+    /// copied as directories, because `link/..` must still resolve to the parent of the target.
     links: BTreeMap<PathBuf, PathBuf>,
 }
 
 impl Listing {
-    /// Adds the files below a directory that may be sources. `parents` holds the directories being listed, to
-    /// stop at cycles of links.
+    /// Recursively adds the files below `directory`, except build output, editor files and very large files.
+    /// `parents` holds the directories that the recursion is currently in, to detect cycles of symbolic
+    /// links.
     fn add(&mut self, directory: &Path, parents: &mut Vec<PathBuf>) -> Result<()> {
         let real = dunce::canonicalize(directory)?;
         if parents.iter().any(|parent| parent.starts_with(&real)) {
@@ -240,7 +245,8 @@ impl Listing {
     }
 }
 
-/// Gives a copy the permissions of its original. It stays writable, so that it can be updated.
+/// Gives the file `copy` the permissions of `original`. The owner can always read and write `copy`, so that a
+/// later build can update it.
 #[cfg(unix)]
 fn copy_permissions(original: &Path, copy: &Path) -> std::io::Result<()> {
     use std::os::unix::fs::PermissionsExt;
@@ -248,8 +254,8 @@ fn copy_permissions(original: &Path, copy: &Path) -> std::io::Result<()> {
     fs::set_permissions(copy, fs::Permissions::from_mode(original.metadata()?.permissions().mode() | 0o600))
 }
 
-/// Whether a directory holds a tool's output. The names `store` and `target` are not enough to decide,
-/// because source modules use them too.
+/// Whether a directory holds files that a tool has generated, such as Cargo's `target`, Maelstrom's `store`
+/// or `.git`. The names `store` and `target` are not enough to decide, because source modules use them too.
 pub(super) fn is_output(directory: &Path) -> bool {
     let has = |name: &str| directory.join(name).symlink_metadata().is_ok();
     let name = directory.file_name().unwrap_or_default();
@@ -259,7 +265,8 @@ pub(super) fn is_output(directory: &Path) -> bool {
         || [".git", ".jj", ".direnv", ".venv", "node_modules"].iter().any(|other| name == *other)
 }
 
-/// Whether a directory is the one in which programs are built. The cache may be inside the project.
+/// Whether `directory` is the `programs` directory of the host's cache, where the host builds users'
+/// programs. The cache may lie inside the project that is being copied.
 fn is_cache(directory: &Path) -> bool {
     let real = || dunce::canonicalize(glomers_runtime::guest::Cache::for_user().directory()?).ok();
     directory.ends_with("programs") && real().as_deref() == directory.parent()
@@ -273,8 +280,9 @@ fn local_paths(file: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// Parses a manifest or a Cargo configuration. Calls `visit` with each `path` value or workspace member that
-/// names a directory, and with that directory.
+/// Parses `file` if it is a Cargo manifest or configuration, and returns the parsed table. For each `path`
+/// value or workspace member that names a directory, calls `visit` with the editable string and the canonical
+/// path of the directory.
 fn visit_directories(file: &Path, mut visit: impl FnMut(&mut String, PathBuf)) -> Option<toml::Table> {
     let is_configuration = file.ends_with(".cargo/config.toml") || file.ends_with(".cargo/config");
     if !is_configuration && !file.ends_with("Cargo.toml") {

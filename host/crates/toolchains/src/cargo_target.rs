@@ -1,8 +1,9 @@
-//! Removes the builds from Cargo's target directory that Cargo would wrongly take for up to date.
+//! Removes stale build output that Cargo would wrongly consider up to date from Cargo's target directory.
 //!
-//! Cargo identifies a member by its name and its path within the workspace, and compares only the times of
-//! files. It therefore misses a backdated source, and confuses the crates of workspaces that share the
-//! directory.
+//! Cargo identifies a workspace member by its name and its path within the workspace, and detects changes
+//! only by modification times. It therefore misses a backdated source, which is a file that has changed
+//! without getting a newer modification time. It also confuses the crates of different workspaces that share
+//! one target directory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -20,15 +21,15 @@ use super::profile::CargoProfile;
 use super::subprocess::run;
 use super::wasm32::TARGET;
 
-/// The manifest from which each crate was last built, by the crate's name.
+/// Maps each crate name to the path of the `Cargo.toml` from which a crate of that name was last built.
 type Owners = BTreeMap<String, PathBuf>;
 
 /// The contents of `CACHEDIR.TAG`, which tells backup tools to skip a directory. Cargo writes that file only
 /// if it creates the target directory itself.
 const CACHE_TAG: &str = "Signature: 8a477f597d28d172789f06886806bc55\n";
 
-/// A lock on a Cargo target directory from which stale builds have been removed. Hold it until the new
-/// components have been read.
+/// A lock on a Cargo target directory from which stale build output has been removed. The caller must hold
+/// the lock until it has read the WebAssembly components that Cargo builds there.
 pub(super) struct Claim {
     pub backdating: Backdating,
     _lock: FileLock,
@@ -78,7 +79,8 @@ impl Claim {
     }
 }
 
-/// Returns the local packages that may depend on a backdated file. The SDK compiles slowly, so it is listed
+/// Returns the names of the local packages that may depend on a backdated file, which is a file that has
+/// changed without getting a newer modification time. The `guest-sdk` crate compiles slowly, so it is listed
 /// only if one of its own files is backdated.
 fn suspects(members: &[Package], backdating: &Backdating) -> BTreeSet<String> {
     let members = members.iter().filter(|_| backdating.is_suspected());

@@ -1,5 +1,5 @@
-//! Build functions that are kept for API compatibility. They take no process model, and always use
-//! `ProcessModel::V1`.
+//! Build functions that are kept for API compatibility. They have no parameter for the process model, which
+//! is the version of the simulated environment that a program runs in. They always use `ProcessModel::V1`.
 
 use std::path::Path;
 
@@ -9,12 +9,12 @@ use glomers_runtime::program::ProcessModel;
 use crate::coverage::{Instrumented, program_for};
 use crate::program::{Program, build_for};
 
-/// Like [`build_for`], for the first process model.
+/// Builds the program at `path` by calling [`build_for`] with `ProcessModel::V1`.
 pub fn build(path: &Path) -> Result<Program> {
     build_for(path, ProcessModel::V1)
 }
 
-/// Like [`program_for`], for the first process model.
+/// Builds the program at `path` with coverage probes, by calling [`program_for`] with `ProcessModel::V1`.
 pub fn program(path: &Path) -> Result<Instrumented> {
     program_for(path, ProcessModel::V1)
 }

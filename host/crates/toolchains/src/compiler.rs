@@ -1,4 +1,5 @@
-//! Runs compilers, reports their failures, and converts their core modules to components.
+//! Runs compilers, reports their failures, and converts the core WebAssembly modules that they produce to
+//! components.
 
 use std::collections::BTreeSet;
 use std::io::{Read, Seek};
@@ -20,7 +21,8 @@ use super::{Inputs, files, inputs, messages, subprocess};
 /// a Python build on a busy machine can exceed a minute.
 pub(super) const TOP_LEVEL_LIMIT: Duration = Duration::from_secs(300);
 
-/// A compile error that is certainly in the user's sources, so that no other way to build them can succeed.
+/// A compile error that is certainly caused by the user's sources. Retrying the build, or building the
+/// sources in a different way, cannot succeed.
 #[derive(Debug)]
 pub(crate) struct SourceError {
     pub text: String,
@@ -36,7 +38,8 @@ impl fmt::Display for SourceError {
 
 impl std::error::Error for SourceError {}
 
-/// The compiler has rejected a plugin, and has reported its messages as [`diagnostics`].
+/// The error for a plugin that does not compile. The compiler's messages have already been shown to the user
+/// through [`diagnostics`].
 #[derive(Debug)]
 pub(crate) struct CompileError {
     pub name: String,
@@ -64,8 +67,9 @@ pub(super) fn run(command: &mut Command, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Like [`run`], with a time limit, for a tool that runs the plugin's top-level code. Its messages are shown
-/// only if it fails, and `relevant` selects them.
+/// Like [`run`], but for a build tool that executes the plugin's top-level code, which may never end. The
+/// tool is killed after `limit`. Its stderr is shown only if it fails, and `relevant` extracts the part to
+/// show.
 pub(super) fn run_top_level(
     command: &mut Command,
     name: &str,
@@ -90,7 +94,8 @@ pub(super) fn run_top_level(
     Err(show_failure(name, &relevant(&messages)))
 }
 
-/// The error for top-level code that does not end.
+/// Returns the error message for a build that was stopped because the plugin's top-level code ran longer than
+/// `limit`.
 pub(super) fn timeout_message(name: &str, limit: Duration) -> String {
     format!(
         "building {name} took longer than {} s and was stopped. Its top-level code runs during the build: look for an infinite loop there",
@@ -118,7 +123,8 @@ pub(super) fn show_failure(name: &str, messages: &str) -> anyhow::Error {
     failure(name, messages)
 }
 
-/// The error of a build whose messages have been shown.
+/// Returns the error that says that the plugin `name` does not compile. The caller must already have shown
+/// the compiler's `messages` to the user.
 pub(super) fn failure(name: &str, messages: &str) -> anyhow::Error {
     CompileError { name: name.to_owned(), headline: messages::headline(messages) }.into()
 }
@@ -126,7 +132,8 @@ pub(super) fn failure(name: &str, messages: &str) -> anyhow::Error {
 /// Runs a compiler that writes a core module to a file, and converts that module to a component.
 pub(super) fn run_for_module(compiler: &mut Command, source: &Source, module: &Path) -> Result<Vec<u8>> {
     run(compiler.current_dir(&source.dir), &source.name)?;
-    // Cache the conversion, because it would double the time of an unchanged Go build.
+    // Cache the component that is made from the module. Converting the module again would double the time of
+    // a Go rebuild without source changes.
     let host = format!("{:?}", std::env::current_exe().map(|own| Stamp::of(&own)));
     unless_unchanged(&module.with_extension("component.bin"), &host, &Inputs::from_iter([module]), || {
         componentize(
@@ -136,8 +143,9 @@ pub(super) fn run_for_module(compiler: &mut Command, source: &Source, module: &P
     })
 }
 
-/// Calls `build`, unless the file `output` has its result for the same settings and contents. This serves the
-/// compilers that have no cache. `inputs` must list all that the compiler would read now, or be empty.
+/// Caches the result of `build` in the file `output`, for build tools that have no cache of their own.
+/// `build` is skipped if `settings` and the contents of the files in `inputs` are unchanged. `inputs` must
+/// list every file that the tool would read now, or be empty to disable caching.
 pub(super) fn unless_unchanged(
     output: &Path,
     settings: &str,
@@ -154,7 +162,7 @@ pub(super) fn unless_unchanged(
         return Ok(wasm);
     }
     let wasm = build()?;
-    // A file may have been saved while the compiler ran.
+    // Do not cache the result if an input file was saved while the compiler ran.
     if !contents.is_empty() && inputs.saved().is_none() {
         let _ = files::update(output, &wasm).and_then(|()| files::write(&record, checksum(&wasm).as_bytes()));
     }

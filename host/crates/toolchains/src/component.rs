@@ -14,14 +14,15 @@ pub(super) const WORKLOAD_CONTRACT: &str = include_str!("../../../../wit/workloa
 /// The prefix of all interface names in the plugin's WIT package.
 const PACKAGE: &str = "glomers:node/";
 
-/// The name of the optional `jobs` interface. A plugin imports it only if it uses it, so that other plugins
-/// still run on older hosts.
+/// The name of the optional WIT interface `jobs`, with which a plugin makes a hot swap wait for running work.
+/// A plugin imports the interface only if it uses it, so that other plugins still run on older hosts.
 pub(super) const JOBS: &str = "jobs";
 
 /// The name of the JavaScript and Python SDK function that requires the `jobs` interface.
 pub(super) const UNINTERRUPTED: &str = "uninterrupted";
 
-/// The optional interfaces, each with the world that adds it.
+/// The optional WIT interfaces of a plugin. Each pair is the name of an interface and the name of the WIT
+/// world that contains it.
 const OPTIONAL: [(&str, &str); 9] = [
     (JOBS, "job-protection"),
     ("batch", "batching"),
@@ -37,8 +38,9 @@ const OPTIONAL: [(&str, &str); 9] = [
 /// The name of the combined WIT world that [`with_whole_world`] generates.
 pub(super) const WHOLE_WORLD: &str = "whole";
 
-/// Appends a WIT world that combines `plugin` with the optional interfaces in use, for toolchains that accept
-/// only one world. A project's copy of the SDK may predate some of these interfaces.
+/// Returns the WIT text `contract` with one more world, for toolchains that accept only a single world. The
+/// new world combines the world `plugin` with the optional interfaces that `is_used` accepts. The caller
+/// selects them because a project's copy of the SDK may predate some of these interfaces.
 pub(super) fn with_whole_world(contract: &str, is_used: impl Fn(&str) -> bool) -> String {
     let added = OPTIONAL.iter().filter(|(interface, _)| is_used(interface)).map(|(_, world)| *world);
     let worlds: String =

@@ -15,7 +15,7 @@ pub use crate::compat::program;
 
 /// A plugin or program that was built with coverage probes.
 pub struct Instrumented {
-    /// The component or the WASI command.
+    /// The compiled WebAssembly: a component for a plugin, or a WASI command for a program.
     pub wasm: Vec<u8>,
     /// The source locations of the coverage probes.
     pub probes: Probes,
@@ -43,7 +43,8 @@ pub fn plugin(component: &Path) -> Result<Instrumented> {
     finish(wasm, probes)
 }
 
-/// Builds a stdio program with coverage probes for the given process model.
+/// Builds a program that communicates over stdin and stdout, with coverage probes. `model` selects the
+/// version of the simulated environment that the program is built for.
 pub fn program_for(path: &Path, model: ProcessModel) -> Result<Instrumented> {
     let mut probes = Probes::default();
     let wasm = super::program::instrumented::build(path, model, &mut probes)?;

@@ -57,12 +57,14 @@ fn compile(source: &Source) -> Result<Compiled> {
     let objects = Compiler::new(&zig, &json_headers(&json)?, &json.version, &sdk, &cache_flag)?
         .objects(source, &sdk)?;
     let mut linker = zig.command();
-    // The flags of the compiler also select the build of the standard libraries.
+    // Pass the compile flags to the linker too, because zig uses them to choose which build of the standard
+    // libraries to link.
     linker.args(["c++", "--target=wasm32-wasi"]).args(COMPILE_FLAGS).args(c::TRAP_FLAGS).args(c::LINK_FLAGS);
     Ok((run_for_module(linker.args(objects).arg("-o").arg(&module), source, &module)?, inputs))
 }
 
-/// The SDK's folders: the C bindings of the WIT interface, and the library that uses them.
+/// The directories of `guest-sdk` that make up the C++ SDK: `abi` has the C bindings of the WIT interface,
+/// and `cpp` has the library that uses them.
 const FOLDERS: &[&str] = &["abi", "cpp"];
 
 /// The include directory of the nlohmann-json package.

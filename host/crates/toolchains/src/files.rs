@@ -13,7 +13,7 @@ use anyhow::{Context, Result};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// A file that is to be written.
+/// The path and contents of a generated project file that has not been written to disk yet.
 #[derive(Clone)]
 pub(super) struct File {
     /// The path relative to the project's directory.
@@ -38,8 +38,9 @@ pub(super) fn update(path: &Path, bytes: &[u8]) -> Result<()> {
     if fs::read(path).is_ok_and(|old| old == bytes) { Ok(()) } else { write(path, bytes) }
 }
 
-/// Replaces a file in one step, so that a crash or a full disk leaves the old contents. Links and permissions
-/// are kept. A pipe or a device is written to instead.
+/// Replaces a file atomically, so that a crash or a full disk leaves the old contents. A symbolic link is
+/// followed, and the file keeps its permissions. If `path` is a pipe or a device, the bytes are written
+/// directly to it.
 pub fn replace_file(path: &Path, bytes: &[u8]) -> Result<()> {
     let replace = || -> io::Result<()> {
         if path.exists() && !path.is_file() {
@@ -65,8 +66,8 @@ pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> Option<T> {
     serde_json::from_slice(&fs::read(path).ok()?).ok()
 }
 
-/// Writes an optional record as JSON. If the write fails, removes the old file so that it is not read as
-/// current.
+/// Writes `record` to `path` as JSON, and reports no errors. If the write fails, removes the old file so that
+/// a later build does not read outdated data.
 pub(super) fn write_json(path: &Path, record: &impl Serialize) {
     let _ = path.parent().map(fs::create_dir_all);
     if !serde_json::to_vec(record).is_ok_and(|json| replace_file(path, &json).is_ok()) {
@@ -93,7 +94,8 @@ pub fn show_absolute_paths() {
     SHOWS_ABSOLUTE_PATHS.store(true, Relaxed);
 }
 
-/// A path as the user would type it: relative to the working directory, if it is inside it.
+/// Formats a path for a message to the user. A path inside the working directory is shown relative to that
+/// directory, unless `show_absolute_paths` has been called.
 pub fn from_here(path: &Path) -> String {
     if SHOWS_ABSOLUTE_PATHS.load(Relaxed) {
         return std::path::absolute(path).as_deref().unwrap_or(path).display().to_string();
@@ -122,12 +124,13 @@ pub fn is_editor_file(path: &Path) -> bool {
         || name.starts_with('.') && (is_swap || name.ends_with("-swp"))
 }
 
-/// Like [`entries`], without [editors' files](is_editor_file).
+/// Lists a directory like [`entries`], but skips [editors' lock, backup and swap files](is_editor_file).
 pub(super) fn source_entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     entries(directory).filter(|path| !is_editor_file(path))
 }
 
-/// The files of a directory with this extension, in order, without [editors' files](is_editor_file).
+/// Returns the sorted paths of the files in `dir` that have the given extension. Skips
+/// [editors' lock, backup and swap files](is_editor_file).
 pub(super) fn with_extension(dir: &Path, extension: &str) -> Result<Vec<PathBuf>> {
     let entries = fs::read_dir(dir).with_context(|| format!("cannot read {}", dir.display()))?;
     let files = entries.filter_map(|entry| Some(entry.ok()?.path())).filter(|path| !is_editor_file(path));

@@ -38,8 +38,8 @@ pub(super) const GO: Language = Language {
     template,
 };
 
-/// The Go compiler. The SDK needs the scheduler metrics of Go 1.26. From 1.27, `encoding/json` takes half the
-/// time.
+/// The Go compiler. Go 1.26 is the minimum, because the Go SDK needs its scheduler metrics. With Go 1.27 or
+/// later, `encoding/json` is twice as fast.
 pub(super) const COMPILER: Tool = Tool {
     name: "go",
     registry: Registry::Own("see https://go.dev/dl"),
@@ -51,11 +51,11 @@ pub(super) const COMPILER: Tool = Tool {
     version_arguments: &["version"],
 };
 
-/// The SDK's folder, which is a separate Go module.
+/// The directory of `guest-sdk` that holds the Go SDK, which is a separate Go module.
 const FOLDERS: &[&str] = &["go"];
 
-/// The arguments of a build whose output does not depend on the plugin's location. It keeps function names
-/// for backtraces.
+/// The arguments of the `go` command that builds a plugin. They make the output independent of the plugin's
+/// directory, and keep function names for backtraces.
 pub(super) const BUILD: [&str; 5] =
     ["build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-ldflags=-w -checklinkname=0"];
 
@@ -63,16 +63,19 @@ pub(super) const BUILD: [&str; 5] =
 pub(super) struct Compiler {
     go: Found,
     directory: PathBuf,
-    /// The `go.work` that the build follows.
+    /// The path of the `go.work` file that the build uses, or `None` to build with `GOWORK=off`.
     workspace: Option<PathBuf>,
-    /// The environment that the patched runtime needs.
+    /// Extra environment variables for `go`. They point `GOROOT` to a symbolic link if the toolchain is in
+    /// Go's module cache, because Go refuses to apply the host's runtime patch (an overlay) there.
     variables: Vec<(&'static str, OsString)>,
-    /// The build tags, which tell the SDK what it may use of the runtime.
+    /// The Go build tags. They tell the SDK which internals and patches of the Go runtime it may use.
     tags: Vec<&'static str>,
 }
 
 impl Compiler {
-    /// Follows the `go.work` that Go would use, unless the plugin resolves its imports only without it.
+    /// Sets up the Go compiler for the plugin in `directory`. The build uses the `go.work` file that Go
+    /// itself would choose. That file is ignored if the plugin's imports fail to resolve with it but resolve
+    /// without it.
     pub fn for_plugin(directory: &Path) -> Result<Compiler> {
         let go = GO.require(&COMPILER)?;
         let mut compiler = Compiler {
@@ -101,13 +104,14 @@ impl Compiler {
         Ok(compiler)
     }
 
-    /// Writes the patched and the generated files into `scratch`, and returns the file that every build must
-    /// then pass as `-overlay`.
+    /// Writes two kinds of Go sources into `scratch`: the patch to the Go runtime's timers, and generated
+    /// code that shows the plugin's top-level variables to the SDK. Returns the path of a JSON index of these
+    /// files, which every build must pass to `go` as `-overlay`.
     pub fn write_overlay(&mut self, scratch: &Path) -> Result<PathBuf> {
         let files = self.patch_timers(scratch)?.into_iter().chain(variables::files(&self.directory));
         let mut overlay = serde_json::json!({"Replace": {}});
         for (number, (path, text)) in files.enumerate() {
-            // Without the usual extension, `go vet ./...` ignores it.
+            // The file name does not end in `.go`, so that the user's `go vet ./...` ignores the file.
             let copy = scratch.join(format!("{number}.go.generated"));
             update(&copy, text.as_bytes())?;
             overlay["Replace"][&*path.to_string_lossy()] = serde_json::to_value(copy)?;
@@ -117,7 +121,8 @@ impl Compiler {
         Ok(index)
     }
 
-    /// Warns of everything that the plugin loses with this Go. The overlay must have been written.
+    /// Warns about the plugin features and optimizations that are unavailable with the installed Go version.
+    /// Call `write_overlay` first, because it determines whether the Go runtime's timers can be patched.
     fn warn_of_losses(&self) {
         let minor = minor_version(&self.go.version);
         let parts = [
@@ -139,7 +144,8 @@ impl Compiler {
         let mut command = self.go.command();
         command.current_dir(&self.directory).env("PWD", &self.directory);
         command.envs(settings::stored());
-        // The user's other settings are for native programs, and no newer toolchain is fetched.
+        // Ignore the rest of the user's Go configuration, which is meant for native programs.
+        // `GOTOOLCHAIN=local` below stops Go from downloading a newer toolchain.
         command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off")]);
         command.env("GOFLAGS", format!("-tags={}", self.tags.join(",")));
         command.envs([("GOTOOLCHAIN", "local"), ("GOEXPERIMENT", "")]);
@@ -179,7 +185,8 @@ fn compile(source: &Source) -> Result<Compiled> {
     Ok((component, inputs))
 }
 
-/// Warns of code that works in a program, and silently behaves differently in a plugin.
+/// Warns about code in a Go source file that works in a native program but silently behaves differently in a
+/// plugin, such as a call to `os.Getpid`.
 fn warn_of_differences(file: &Path) {
     if file.extension().is_none_or(|extension| extension != "go") {
         return;
@@ -202,8 +209,9 @@ fn warn_of_differences(file: &Path) {
     }
 }
 
-/// Whether a line compares an error with `context.DeadlineExceeded`. That works with Maelstrom's library, but
-/// the SDK returns an `*RPCError`, on which plugins may rely.
+/// Whether a line of Go compares an error directly with `context.DeadlineExceeded`. Such a comparison detects
+/// an RPC timeout with Maelstrom's Go library, but not with this project's SDK. The SDK returns an
+/// `*RPCError` instead, and existing plugins may rely on that type.
 fn compares_timeout(code: &str) -> bool {
     code.split_once("context.DeadlineExceeded").is_some_and(|(before, _)| {
         let operand =

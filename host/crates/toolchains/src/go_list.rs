@@ -1,4 +1,5 @@
-//! Parses the output of `go list -json`. A field that the command was not asked for has its default value.
+//! Parses the output of `go list -json`. Fields that were not requested with `-json=FIELDS` get their default
+//! values.
 
 use std::path::PathBuf;
 
@@ -25,19 +26,20 @@ pub(crate) struct Package {
 #[serde(rename_all = "PascalCase", default)]
 pub(crate) struct Module {
     pub path: String,
-    /// A vendored module has no directory of its own.
+    /// The directory with the module's files. It is `None` for a vendored module.
     pub dir: Option<PathBuf>,
     version: Option<String>,
     replace: Option<Box<Module>>,
 }
 
 impl Module {
-    /// Whether this is the main module, a module of the workspace, or one that a directory replaces.
+    /// Whether the module's sources are local. That is true of the main module, of a `go.work` member, and of
+    /// a module that a `replace` directive points to a directory.
     pub fn is_local(&self) -> bool {
         self.replace.as_deref().unwrap_or(self).version.is_none()
     }
 
-    /// Whether the module is in the module cache, which never changes.
+    /// Whether the module is in Go's module cache, where its files never change.
     pub fn is_downloaded(&self) -> bool {
         self.dir.is_some() && !self.is_local()
     }

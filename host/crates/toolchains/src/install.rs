@@ -27,7 +27,8 @@ pub struct Built {
     pub is_new: bool,
 }
 
-/// Checks that a component loads as a plugin or, if it is meant to be one, as a workload.
+/// Checks that the host can load the component `wasm`. It is loaded as a workload if it mentions the workload
+/// interface, and as a plugin otherwise.
 pub(super) fn check(name: &str, wasm: &[u8]) -> Result<()> {
     let sandbox =
         &Sandbox::new().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))?;
@@ -56,8 +57,8 @@ pub(super) fn install(file: &Path, wasm: &[u8]) -> Result<Built> {
     Ok(Built { name, wasm: file.to_owned(), bytes: wasm.len() as u64, is_new })
 }
 
-/// Writes a built plugin to each path in `components`, and records the build's inputs. Returns the result for
-/// the first path.
+/// Writes a built plugin to each path in `components`, and records which source files the build read. Returns
+/// the `Built` that describes the first path.
 pub(super) fn publish(
     source: &Source,
     components: &[PathBuf],
@@ -67,8 +68,9 @@ pub(super) fn publish(
     let (mut first, newest) = (None, inputs.files().filter_map(modified).max());
     for file in components {
         first.get_or_insert(install(file, wasm)?);
-        // Touch an unchanged component. If the build record is lost, only the modification time shows that
-        // the file is up to date.
+        // A component with unchanged contents is not rewritten, so touch it if it is older than a source
+        // file. If the recorded list of build inputs is lost, only the modification time shows that the
+        // component is up to date.
         if modified(file) < newest {
             files::touch(file);
         }

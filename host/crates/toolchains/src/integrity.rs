@@ -10,11 +10,13 @@ use crate::compiler::is_final;
 use crate::files::entries;
 use crate::subprocess::Interrupted;
 
-/// The suffix of a stored checksum whose files may already have been damaged when it was computed.
+/// This suffix is appended to a stored checksum of build output if the output may already have been damaged
+/// when the checksum was computed.
 const UNVERIFIED: &str = " unverified";
 
-/// Runs `build`, which updates the files and directories `products`. They are removed first if they have
-/// changed since the last call, whose checksum is in `record`. The caller holds a lock on all of them.
+/// Runs `build`, which updates the files and directories in `products`, and then stores their checksum in the
+/// file `record`. If `products` no longer match the checksum from the previous call, they are deleted before
+/// the build. The caller must hold a lock on all of these paths.
 pub(crate) fn guard<T>(
     record: &Path,
     products: &[PathBuf],
@@ -29,8 +31,8 @@ pub(crate) fn guard<T>(
                 true
             }
         },
-        // There is no checksum, so the last build was interrupted or made by an earlier release. Remove its
-        // modules, but keep the intermediate files, which are probably intact.
+        // There is no checksum, so the last build was interrupted or was made by an older release of the
+        // host. Remove its `.wasm` files, but keep the intermediate files, which are probably intact.
         Err(_) => {
             files.iter().filter(|(file, _)| is_module(file)).for_each(|(file, _)| _ = fs::remove_file(file));
             files.iter().all(|(file, _)| is_module(file))
@@ -60,7 +62,8 @@ fn is_module(file: &Path) -> bool {
     file.extension() == Some("wasm".as_ref())
 }
 
-/// The regular files among and below these paths, in order. Links are not followed.
+/// Returns the regular files that are in `products` or below its directories, sorted by path. Symbolic links
+/// are not followed.
 fn files_of(products: &[PathBuf]) -> Vec<(PathBuf, Metadata)> {
     let (mut pending, mut files) = (products.to_vec(), Vec::new());
     while let Some(path) = pending.pop() {

@@ -1,6 +1,7 @@
-//! JavaScript: esbuild bundles the plugin, the SDK and packages from npm into one module. The component is a
-//! snapshot of QuickJS after it has run that module's top level. [`interpreter`] takes the snapshot quickly,
-//! and componentize-qjs takes it for the bundles that need more.
+//! Builds JavaScript plugins. esbuild bundles the plugin, the SDK and npm packages into one module. The
+//! WebAssembly component is a snapshot of the QuickJS engine after it has run that module's top-level code.
+//! [`interpreter`] takes the snapshot quickly. For a bundle that it does not support, the slower tool
+//! componentize-qjs takes the snapshot.
 
 mod bindings;
 pub(super) mod engine;
@@ -69,11 +70,11 @@ pub(super) const COMPONENTIZE: Tool = Tool {
     version_arguments: &[],
 };
 
-/// The SDK's folder.
+/// The directory of `guest-sdk` that holds the JavaScript SDK.
 const FOLDERS: &[&str] = &["js"];
 
-/// esbuild's flags for a plugin. They turn async code into generators that use the SDK's promises, because
-/// nothing runs the jobs of QuickJS's own promises in a component.
+/// esbuild's flags for a plugin. They turn async code into generators that use the SDK's implementation of
+/// promises. QuickJS's built-in promises do not work in a component, because nothing runs their callbacks.
 const BUNDLE_FLAGS: &[&str] = &[
     "--bundle",
     "--format=esm",
@@ -100,13 +101,14 @@ const BUNDLE_FLAGS: &[&str] = &[
     "--sources-content=false",
 ];
 
-/// What may go wrong with an untested esbuild, even if no guard notices a change.
+/// Part of the warning about an esbuild version that the host was not tested with. It says what may go wrong
+/// even if the host's checks find nothing unexpected in esbuild's output.
 pub(super) const ESBUILD_RISK: &str =
     "the host edits its output, and may miss top-level variables, modules or the helpers of async code";
 
 const LAYOUT_LOSS: &str = "a hot swap cannot check the plugin's top-level variables and classes";
 
-/// The version of the contract that the SDK in a bundle was made for.
+/// Returns the version of the plugin's WIT interface that the SDK in `bundle` imports, such as `0.1.1`.
 fn version(bundle: &str) -> Option<&str> {
     let (_, import) = bundle.split_once("glomers:node/host@")?;
     import.split(['"', '\'']).next()
@@ -120,7 +122,8 @@ fn split_exports(bundle: &str) -> Option<(&str, &str, &str)> {
     Some((before, list, after))
 }
 
-/// Whether a bundle, and so the SDK in it, exports an interface of the contract.
+/// Whether the bundled JavaScript exports the WIT interface named `interface`. The exports come from the SDK
+/// in the bundle.
 fn exports(bundle: &str, interface: &str) -> bool {
     // An entry has the form `name` or `other as name`.
     split_exports(bundle).is_some_and(|(_, list, _)| {
@@ -128,19 +131,23 @@ fn exports(bundle: &str, interface: &str) -> bool {
     })
 }
 
-/// Whether a bundle has the form that [`variables`] and [`own_code`] read: a comment before each module,
-/// `var` for top-level variables, and one export statement. Every SDK has such variables.
+/// Whether esbuild's output has the layout that the modules [`variables`] and [`own_code`] parse: a comment
+/// before each module, `var` for top-level variables, and one export statement. A `var` is always expected,
+/// because every version of the SDK has top-level variables.
 fn has_known_layout(bundle: &str) -> bool {
     let modules = split_exports(bundle).and_then(|(body, ..)| body.split_once("\n\n// "));
     modules.is_some_and(|(_, code)| code.contains("\nvar "))
 }
 
-/// Whether a bundle may call `node.uninterrupted`. The SDK has that word once, where it defines the method.
+/// Whether the plugin in `bundle` may call `node.uninterrupted`. The word `uninterrupted` occurs exactly once
+/// in the SDK, in the method's definition, so a second occurrence counts as a call.
 fn uses_jobs(bundle: &str) -> bool {
     bundle.matches(UNINTERRUPTED).count() > 1
 }
 
-/// Gives the SDK's `jobs.js` its import, if the plugin needs that. The plugin's lines keep their numbers.
+/// Adds an import of the WIT interface `jobs` to `bundle`, for use by the SDK's `jobs.js`. Returns `None` if
+/// the plugin does not call `node.uninterrupted`, which needs that interface. The import goes after the
+/// plugin's code, so that line numbers do not change.
 fn with_jobs(bundle: &str) -> Option<String> {
     let ((body, exports, rest), version) =
         split_exports(bundle).zip(version(bundle)).filter(|_| uses_jobs(bundle))?;
@@ -157,11 +164,13 @@ fn compile(source: &Source) -> Result<Compiled> {
     Ok((component(source, &componentize, &bundle, &places)?, inputs))
 }
 
-/// Bundles the plugin, and returns the bundle's path, source map and inputs. The SDK's globals come before
-/// the plugin, because they replace the engine's, and its exports come last.
+/// Bundles the plugin with esbuild, and returns the bundle's path, source map and input files. The bundle
+/// loads the SDK's `globals.js` before the plugin, because that module replaces global objects of QuickJS.
+/// The SDK's `exports.js` comes last.
 fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)> {
     let scratch = source.scratch()?;
-    // esbuild resolves the link to a shared SDK in the paths that it reports.
+    // The SDK directory may be a symbolic link to a shared copy. Canonicalize its path, because esbuild
+    // reports paths with links resolved.
     let sdk = dunce::canonicalize(vendored_sdk::locate(source, FOLDERS)?)?;
     let plugins = JS.markers_in(&source.dir);
     let plugin = plugins.first().context("the plugin's source file was deleted during the build")?;
@@ -191,7 +200,8 @@ fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)>
     Ok((bundle, places, inputs))
 }
 
-/// Applies the host's patches to the bundle's file, and appends the source location of each line.
+/// Edits esbuild's output in the file `bundle`: adds the code that the SDK needs, and patches esbuild's async
+/// helpers. Also appends and returns a table that maps each line of the bundle to its source location.
 fn patch_bundle(source: &Source, esbuild: &Found, sdk: &Path, bundle: &Path) -> Result<Places> {
     let read =
         |path: &Path| fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()));
@@ -212,8 +222,9 @@ fn patch_bundle(source: &Source, esbuild: &Found, sdk: &Path, bundle: &Path) -> 
     Ok(places)
 }
 
-/// Builds the component of a bundle, or takes it from the cache. A snapshot contains the time of its build,
-/// so only the cache keeps an unchanged plugin identical.
+/// Builds the WebAssembly component for a JavaScript bundle, or takes it from the cache. The component is a
+/// snapshot of QuickJS that contains the time of the build. Without the cache, rebuilding an unchanged plugin
+/// would therefore produce different bytes.
 fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Places) -> Result<Vec<u8>> {
     let text = fs::read_to_string(bundle).with_context(|| format!("cannot read {}", bundle.display()))?;
     let version = version(&text).context("the SDK in glomers/ does not import the plugin interface; delete that directory to use the host's SDK")?;
@@ -233,16 +244,16 @@ fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Plac
         Some(Outcome::Snapshot(wasm)) => Ok(wasm),
         Some(Outcome::Timeout) => bail!(timeout_message(&source.name, TOP_LEVEL_LIMIT)),
         Some(Outcome::Error(thrown)) => Err(show_failure(&source.name, &places.authored(&thrown))),
-        // esbuild has parsed the bundle, so a syntax error means that it needs to be a module, as for
-        // `import.meta`.
+        // The fast build evaluates the bundle as a script. esbuild has already parsed the bundle, so a syntax
+        // error means that it uses syntax that only ES modules allow, such as `import.meta`.
         Some(Outcome::SyntaxError(_)) => fall_back("it has syntax that only a module may have"),
         Some(Outcome::Unsupported(reason)) => fall_back(&reason),
         None => full_build(source, componentize, &contract, bundle, places),
     })
 }
 
-/// Runs the plugin's top level with componentize-qjs, which takes seconds, because it compiles QuickJS on
-/// every call.
+/// Builds the component with componentize-qjs, which runs the plugin's top-level code and takes a snapshot.
+/// This takes seconds, because the tool compiles QuickJS on every call.
 fn full_build(
     source: &Source,
     componentize: &Found,
@@ -275,7 +286,8 @@ fn template(place: &Place) -> Result<Vec<File>> {
     let mut files = vendored_sdk::project(place, FOLDERS)?;
     vendored_sdk::ignore(&mut files, "/node_modules");
     if place.workspace.is_none() {
-        // Node.js finds the SDK even before `npm install`, which replaces this package with a link.
+        // Generate a stub package in `node_modules` that re-exports the SDK, so that Node.js finds the SDK
+        // even before `npm install`. That command replaces the stub with a symbolic link.
         let manifest = "{ \"name\": \"glomers\", \"type\": \"module\", \"main\": \"index.js\" }\n";
         let package = Path::new("node_modules/glomers");
         files.push(File { path: package.join("package.json"), text: manifest.to_owned() });
@@ -290,7 +302,8 @@ fn template(place: &Place) -> Result<Vec<File>> {
     Ok(files)
 }
 
-/// The JavaScript template is valid TypeScript, so only the names and the strictness change.
+/// Generates the files of a new TypeScript plugin from the JavaScript template, which is valid TypeScript.
+/// Only the file names change, and the compiler option `strict` is turned on.
 fn typescript_template(place: &Place) -> Result<Vec<File>> {
     let edits =
         [("plugin.js", "plugin.ts"), ("jsconfig", "tsconfig"), ("\"strict\": false", "\"strict\": true")];

@@ -15,7 +15,8 @@ use super::project::LostSdk;
 use super::tool::{Found, Missing, Tool};
 use super::{cargo, files, js, language_of};
 
-/// A component, and the files that the compiler has read.
+/// The result of compiling a plugin: the bytes of the WebAssembly component, and the files that the compiler
+/// read.
 pub(super) type Compiled = (Vec<u8>, Inputs);
 
 /// The tools, templates and build function of a plugin language.
@@ -24,12 +25,13 @@ pub struct Language {
     pub name: &'static str,
     /// The display name of the language.
     pub title: &'static str,
-    /// The file names that identify a directory as a plugin in this language. Any one suffices, and a new
-    /// project has the first.
+    /// The file names that identify a directory as a plugin in this language. One of these files is enough. A
+    /// newly created project uses the first name.
     pub markers: &'static [&'static str],
     /// The tools that are required to build a plugin.
     pub tools: &'static [&'static Tool],
-    /// The command that runs a new plugin's own test, in its directory.
+    /// The shell command that runs the test included in a newly created plugin. The user runs it in the
+    /// plugin's directory.
     pub own_test: &'static str,
     /// Whether a plugin is a Cargo crate or a plain directory.
     pub(super) packaging: Packaging,
@@ -47,13 +49,14 @@ pub struct Language {
 /// How a plugin is packaged. This determines its name, its output path and how concurrent builds are locked.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Packaging {
-    /// The plugin is a crate, which Cargo names and locks.
+    /// The plugin is a Rust crate. Its name comes from `Cargo.toml`, and Cargo locks out concurrent builds.
     Crate,
-    /// The plugin is a plain directory of sources, which the host names and locks.
+    /// The plugin is a plain directory of sources. It is named after the directory, and the host locks out
+    /// concurrent builds.
     Directory,
 }
 
-/// A plugin's sources.
+/// A plugin that is to be compiled: its source directory, its name and the build profile.
 pub struct Source {
     /// The absolute path of the plugin's directory.
     pub dir: PathBuf,
@@ -71,7 +74,8 @@ pub(super) struct Place {
     pub dir: PathBuf,
     /// The enclosing workspace that contains the SDK, if there is one.
     pub workspace: Option<PathBuf>,
-    /// The enclosing standalone plugin crate, if the new plugin will share its SDK and its build.
+    /// The directory of an existing standalone plugin crate in which the new plugin is created, if any. The
+    /// new plugin joins that crate's Cargo workspace and shares its copy of the SDK.
     pub sibling: Option<PathBuf>,
 }
 
@@ -82,12 +86,14 @@ impl Language {
         tool.find().ok_or_else(|| Missing::new(tool, toolchain, format!("{} plugins need", self.title)))
     }
 
-    /// Returns this language's marker files that exist in `dir`.
+    /// Returns the names of the files in `dir` that identify it as a plugin in this language, such as
+    /// `go.mod`.
     pub(super) fn markers_in(&self, dir: &Path) -> Vec<&'static str> {
         self.markers.iter().copied().filter(|marker| dir.join(marker).is_file()).collect()
     }
 
-    /// Whether a directory with this language's marker file is a plugin rather than another kind of project.
+    /// Whether `dir` is a plugin rather than another kind of project. The caller has already found one of
+    /// this language's marker files, such as `Cargo.toml`, in `dir`.
     pub(super) fn is_plugin(&self, dir: &Path) -> bool {
         match self.packaging {
             Packaging::Crate => cargo::is_plugin(dir),
@@ -95,7 +101,8 @@ impl Language {
         }
     }
 
-    /// The name of the plugin in a directory: its package's, or else the directory's.
+    /// Returns the name of the plugin in `dir`: the package name for a crate, and the directory's name
+    /// otherwise.
     pub(super) fn name_of(&self, dir: &Path) -> Result<String> {
         match self.packaging {
             Packaging::Crate => cargo::plugin_name(dir),
@@ -137,7 +144,8 @@ pub(super) fn scratch_of(dir: &Path) -> PathBuf {
 }
 
 impl Source {
-    /// The plugin in `dir`, which is a canonical path.
+    /// Describes the plugin in `dir`, which must be a canonical path. Detects the language to determine the
+    /// plugin's name.
     pub(super) fn at(dir: &Path, profile: Profile) -> Result<Source> {
         Ok(Source { dir: dir.to_owned(), name: language_of(dir)?.name_of(dir)?, profile })
     }

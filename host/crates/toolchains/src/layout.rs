@@ -50,21 +50,22 @@ pub fn existing_component(source: &Path) -> Option<PathBuf> {
     components_of(source).ok()?.into_iter().find(|file| file.is_file())
 }
 
-/// Whether `file` is the leftover of an earlier build, because the plugin in `source` now has its component
-/// at another path.
+/// Whether the component `file` is left over from an earlier build. That is the case if the plugin in the
+/// directory `source` has since been built to a different path and no longer writes `file`.
 pub fn is_superseded(file: &Path, source: &Path) -> bool {
     let is_elsewhere =
         |all: Vec<PathBuf>| dunce::canonicalize(file).is_ok_and(|it| all[0].is_file() && !all.contains(&it));
     source_of(file).is_some() && components_of(source).is_ok_and(is_elsewhere)
 }
 
-/// Returns the output path for a test build of `source` that must not overwrite `component`.
+/// Returns the path to which a test build of the plugin in `source` is written when it must not overwrite
+/// `component`, the plugin's regular output file.
 pub fn test_component(source: &Path, component: &Path) -> PathBuf {
     source.join("plugins/.test").join(component.file_name().unwrap_or_default())
 }
 
-/// Whether a directory has a plugin of this name, even if an edit has made its sources unrecognizable. The
-/// directory of a Go program counts too.
+/// Whether `dir` holds a plugin called `name`. A plugin still counts if an edit has made it unrecognizable,
+/// for example by breaking its `Cargo.toml`. A directory with an ordinary Go program counts too.
 fn has_name(dir: &Path, name: &str) -> bool {
     if dir.join("Cargo.toml").is_file() && cargo::is_plugin(dir) {
         return cargo::plugin_name(dir).is_ok_and(|own| own == name);
@@ -86,7 +87,8 @@ pub fn plugins_at(plugins: &Path, name: &str) -> Vec<PathBuf> {
     if has_name(root, name) && (found.is_empty() || is_project(root)) { vec![root.to_owned()] } else { found }
 }
 
-/// The plugins and workloads below `root` whose name or directory is `name`.
+/// Returns the directories of the plugins and workloads below `root` whose package name or directory name is
+/// `name`. The search enters only the directories that `is_searched` accepts.
 pub fn plugins_named(root: &Path, name: &str, is_searched: &dyn Fn(&Path) -> bool) -> Vec<PathBuf> {
     let may_hold_plugins = |dir: &Path| {
         (!dir.is_symlink() || dir.ends_with(name)) && !is_excluded_from_search(dir) && is_searched(dir)
@@ -107,8 +109,8 @@ fn is_excluded_from_search(dir: &Path) -> bool {
         || std::fs::read_to_string(dir.join(".git")).is_ok_and(|link| link.contains("/worktrees/"))
 }
 
-/// Whether a directory is a plugin or workload project. A marker file is not enough, because ordinary Go
-/// programs have a `go.mod` too.
+/// Whether a directory is a plugin or workload project. A file that identifies the language, such as
+/// `go.mod`, is not enough to decide, because ordinary Go programs have one too.
 pub fn is_project(dir: &Path) -> bool {
     // Skip the slow `is_program` check for crates, because a plugin crate is never a program.
     super::is_plugin(dir) && (dir.join("Cargo.toml").is_file() || !program::is_program(dir))

@@ -84,7 +84,8 @@ impl Language {
         LANGUAGES.iter().copied().chain([&js::TYPESCRIPT]).find(|language| language.name == name)
     }
 
-    /// Like [`Language::named`], for a workload. Fails if the language has no workload SDK.
+    /// Looks up the workload SDK for the language `name`, as [`Language::named`] does for plugins. Fails if
+    /// the language has no workload SDK.
     pub fn for_workloads(name: &str) -> Result<&'static Language> {
         let found = WORKLOAD_LANGUAGES.iter().find(|language| language.name == name).copied();
         found.with_context(|| {
@@ -96,7 +97,8 @@ impl Language {
         })
     }
 
-    /// The first language whose marker file is in `dir`. A Go plugin's `go.mod` may be in a parent directory.
+    /// Detects the language of the plugin in `dir` from a marker file, such as `Cargo.toml` or `plugin.js`.
+    /// The first language that matches wins. A Go plugin's `go.mod` may be in a parent directory.
     pub fn marked(dir: &Path) -> Option<&'static Language> {
         let all = LANGUAGES.iter().chain(WORKLOAD_LANGUAGES);
         let marked = all.copied().find(|language| !language.markers_in(dir).is_empty());
@@ -110,7 +112,7 @@ pub fn workspace(dir: &Path) -> Result<Vec<Built>> {
     workspace_with(dir, Profile::Release)
 }
 
-/// Like [`workspace`], with a choice of profile.
+/// Builds all plugin crates of a workspace like [`workspace`], but with the given build profile.
 pub fn workspace_with(dir: &Path, profile: Profile) -> Result<Vec<Built>> {
     part_of_workspace(dir, profile, &|_| true)
 }
@@ -123,24 +125,26 @@ pub fn part_of_workspace(
 ) -> Result<Vec<Built>> {
     let around = std::path::absolute(dir).context("cannot read the working directory")?;
     if !around.ancestors().any(|dir| dir.join("Cargo.toml").is_file()) {
-        // This error lists every language's marker files, while Cargo's would name only `Cargo.toml`.
+        // Let `language_of` report a directory that is not a plugin. Its error lists the file that identifies
+        // each language, while Cargo's error would name only `Cargo.toml`.
         language_of(dir)?;
     }
     rust::workspace(dir, profile, is_wanted)
 }
 
-/// Builds the plugin in `dir` with [`Profile::Release`]. The component goes to `place`, or else to the
-/// default directory of its language.
+/// Builds the plugin in `dir` with [`Profile::Release`]. Writes the component into the directory `place`, or
+/// to the plugin's default output path if `place` is `None`.
 pub fn one(dir: &Path, place: Option<&Path>) -> Result<Built> {
     one_with(dir, place, Profile::Release)
 }
 
-/// Like [`one`], with [`Profile::Draft`]: the build is faster, and the component runs slower.
+/// Builds the plugin in `dir` like [`one`], but with [`Profile::Draft`]: the build is faster, and the
+/// component runs slower.
 pub fn draft(dir: &Path) -> Result<Built> {
     one_with(dir, None, Profile::Draft)
 }
 
-/// Like [`one`], with a choice of profile.
+/// Builds the plugin in `dir` like [`one`], but with the given build profile.
 pub fn one_with(dir: &Path, place: Option<&Path>, profile: Profile) -> Result<Built> {
     let dir = canonical(dir)?;
     let source = Source::at(&dir, profile)?;
@@ -152,13 +156,13 @@ pub fn one_with(dir: &Path, place: Option<&Path>, profile: Profile) -> Result<Bu
     }
 }
 
-/// Whether a path names a file that [`from_module`] takes.
+/// Whether `path` names a `.wasm` or `.wat` file, which [`from_module`] can turn into a plugin.
 pub fn is_module(path: &Path) -> bool {
     !path.is_dir() && path.extension().is_some_and(|ending| ending == "wasm" || ending == "wat")
 }
 
-/// Builds a plugin from a core module or a component, in the binary or the text format. The component goes to
-/// `place`.
+/// Builds a plugin from `file`, which is a WebAssembly core module or component in the binary or the text
+/// format. Writes the result into the directory `place`.
 pub fn from_module(file: &Path, place: &Path) -> Result<Built> {
     let cannot_use = || format!("cannot use {}", file.display());
     let mut wasm = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
@@ -168,7 +172,8 @@ pub fn from_module(file: &Path, place: &Path) -> Result<Built> {
     let component = to_component(&wasm).with_context(cannot_use)?;
     let name = file.file_stem().unwrap_or_default().to_string_lossy();
     install::check(&name, &component)?;
-    // Never overwrite the input with its component. The host can load the module directly.
+    // If the output path is the input file, keep the file's contents instead of replacing them with the
+    // component. The host can load a core module directly.
     let output = place.join(format!("{name}.wasm"));
     let is_in_place = dunce::canonicalize(&output).ok() == dunce::canonicalize(file).ok();
     install::install(&output, if is_in_place { &wasm } else { &component })
@@ -179,8 +184,9 @@ pub fn component_of(dir: &Path) -> Result<PathBuf> {
     Ok(layout::components_of(dir)?.swap_remove(0))
 }
 
-/// Lists the workspace's plugins that are not crates. It searches two levels below `plugins` for marker
-/// files, and skips ordinary programs.
+/// Lists the plugins that are not Rust crates in the Cargo workspace that contains `dir`. Searches two
+/// directory levels below `plugins` for files that identify a language, such as `go.mod`, and skips ordinary
+/// programs.
 pub fn other_languages(dir: &Path) -> Result<Vec<(PathBuf, &'static Language)>> {
     let plugins = cargo::workspace_root(dir)?.join("plugins");
     let mut found = Vec::new();

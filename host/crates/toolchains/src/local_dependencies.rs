@@ -8,7 +8,7 @@ use toml::{Table, Value};
 
 use crate::project::go_manifest::Manifest;
 
-/// `dir` and its local dependencies, direct and indirect.
+/// Returns `dir`, followed by the directories of its direct and indirect local dependencies.
 pub(super) fn with_local_dependencies(dir: &Path) -> Vec<PathBuf> {
     let mut found = vec![dir.to_owned()];
     // Read patches and `replace` directives only from the root project, because Cargo and Go ignore those of
@@ -27,8 +27,8 @@ pub(super) fn with_local_dependencies(dir: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// The files that may hold patches for the crate in `dir`, each with the directory that its paths are
-/// relative to.
+/// Returns the Cargo manifest and configuration files that may have a `[patch]` section for the crate in
+/// `dir`. Each file is paired with the base directory of the relative paths in it.
 pub(super) fn patch_files(dir: &Path) -> Vec<(PathBuf, &Path)> {
     if !dir.join("Cargo.toml").is_file() {
         return Vec::new();
@@ -68,7 +68,8 @@ fn path_dependencies(dir: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// The nearest directory, from `dir` upwards, whose manifest defines a workspace. Otherwise `dir`.
+/// Returns the nearest directory, from `dir` upwards, whose `Cargo.toml` defines a workspace. Returns `dir`
+/// if there is none.
 pub(super) fn workspace_of(dir: &Path) -> &Path {
     dir.ancestors().find(|above| read(&above.join("Cargo.toml")).contains_key("workspace")).unwrap_or(dir)
 }

@@ -9,12 +9,12 @@ const MAX_LINES: usize = 20;
 /// The maximum number of characters of each line in a [`headline`].
 const MAX_HEADLINE: usize = 240;
 
-/// Cargo aligns the verb of a status line to the right of this many columns.
+/// Cargo right-aligns the first word of a status line, such as `Compiling`, in a field of this many columns.
 const CARGO_VERB_WIDTH: usize = 12;
 
 const CARGO_PROGRESS: &str = "Adding Building Checking Compiling Dirty Downgrading Downloaded Downloading Finished Fresh Locking Removing Running Updating";
 
-/// What a line of a tool's standard error means to the user.
+/// Classifies a line of a build tool's stderr as progress, a wait for a lock, or a message for the user.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum LineKind {
     Progress,
@@ -44,8 +44,9 @@ pub(crate) fn plain(output: &[u8]) -> String {
     String::from_utf8_lossy(output).split('\n').map(visible).collect::<Vec<_>>().join("\n")
 }
 
-/// The signal with which a compiler was stopped, as Go or Cargo reports it. A crash does not count, because a
-/// damaged cache can cause one, and another attempt repairs that.
+/// Finds the signal that interrupted or killed a compiler process in the `messages` that Go or Cargo printed.
+/// Crash signals are ignored, because a damaged cache can cause a crash, and retrying the build repairs the
+/// cache.
 pub(crate) fn reported_signal(messages: &str) -> Option<&str> {
     let is_quoted_source = |line: &&str| line.contains(" | ");
     messages.lines().filter(|line| !is_quoted_source(line)).find_map(|line| {
@@ -57,10 +58,11 @@ pub(crate) fn reported_signal(messages: &str) -> Option<&str> {
     })
 }
 
-/// The first error and its location on one line, if the output is so long that they may have scrolled away.
+/// Summarizes the first error in a compiler's `output`, with its location, on one line. Returns `None` unless
+/// the output is so long that the error may have scrolled off the screen.
 pub(crate) fn headline(output: &str) -> Option<String> {
     let rows: usize = output.lines().map(|line| line.len() / 80 + 1).sum();
-    // A traceback ends with its message.
+    // Short output needs no summary. Nor does a Python traceback, because its error message comes last.
     if rows <= MAX_LINES || output.lines().any(is_python) {
         return None;
     }
@@ -92,7 +94,8 @@ pub fn first_error(output: &str) -> String {
 pub(crate) fn warnings(output: &str) -> Vec<String> {
     let lines: Vec<&str> = output.lines().collect();
     let describe = |(index, line): (usize, &&str)| {
-        // Rust and esbuild print the location on a later line, and Cargo's count of the warnings has none.
+        // rustc and esbuild print a warning's location on one of the following lines. Cargo's summary line,
+        // which counts the warnings, has no location and is skipped.
         let following = lines[index + 1..].iter().take(2).take_while(|line| !is_warning(line));
         let place = following.map(|line| line.trim()).find(|line| names_place(line));
         let is_count = line.contains(") generated ");
@@ -113,7 +116,8 @@ fn is_python(line: &str) -> bool {
 }
 
 fn is_error(line: &str) -> bool {
-    // A warning can quote source such as `let error: Error`.
+    // Ignore the source code that a diagnostic quotes after ` | `. Otherwise a warning about
+    // `let error: Error` would count as an error.
     let line = line.split(" | ").next().unwrap_or(line);
     line.starts_with("error") || [" error: ", "[ERROR]", "Error: "].iter().any(|mark| line.contains(mark))
 }

@@ -1,5 +1,5 @@
-//! Locates the NATS server, which connects the nodes of a real cluster. It is found in the same way as a
-//! language's tools.
+//! Locates the executable of the NATS message broker, which connects the nodes of a real (not simulated)
+//! cluster. The host searches for it in the same way as for compilers.
 
 use super::tool::{Found, Missing, Registry, Tool};
 
@@ -21,7 +21,8 @@ pub const SERVER: Tool = Tool {
     version_arguments: &["--version"],
 };
 
-/// Finds the NATS server. `who` starts the error message if it is missing, as in `this test needs`.
+/// Finds the NATS server's executable. If it is missing, the error message starts with `who`, a phrase such
+/// as `this test needs`.
 pub fn require(who: &'static str) -> Result<Found, Missing> {
     SERVER.find().ok_or_else(|| Missing::new(&SERVER, NAME, who.to_owned()))
 }

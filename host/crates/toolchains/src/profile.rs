@@ -22,8 +22,8 @@ pub enum Profile {
     /// For `host build` and `host dev`: like `Release`, but incremental, and with debug assertions and
     /// overflow checks.
     Test,
-    /// For the bundled plugins: has the checks of `Test`, but optimizes less, so that the first build is
-    /// faster.
+    /// For the plugins that ship with the host: has debug assertions and overflow checks like `Test`, but
+    /// optimizes less, so that the first build is faster.
     Draft,
 }
 
@@ -60,13 +60,16 @@ pub(super) struct CargoProfile {
 }
 
 impl CargoProfile {
-    /// Arguments for `cargo build` in the workspace at `root`.
+    /// Returns the arguments for `cargo build` in the workspace at `root`.
     ///
-    /// [`Profile::Draft`] lowers the optimization level of each member. Raising the level of `package."*"`
-    /// instead would also optimize the crates of macros, which takes longer than the rest of a first build.
+    /// For [`Profile::Draft`], dependencies are optimized more than workspace members, so the arguments lower
+    /// the optimization level of each member. Raising the level of all dependencies with `package."*"`
+    /// instead would also optimize procedural macro crates, which takes longer than the rest of a first
+    /// build.
     pub(super) fn arguments(&self, root: &Path) -> Result<Vec<String>> {
         let mut arguments = self.arguments.clone();
-        // If Cargo cannot list the members, the build fails too and says why.
+        // Ignore a failure to list the workspace members: `cargo build` then fails too, and reports the
+        // cause.
         if self.profile == Profile::Draft
             && let Ok(workspace) = Metadata::of_workspace(root)?
         {
@@ -81,14 +84,15 @@ impl CargoProfile {
 }
 
 impl Profile {
-    /// Marks a Rust or Go component as a draft, unless it is for production.
+    /// Marks a Rust or Go component as a development build, unless the profile is `Release`. The host may
+    /// compile a marked component with its fast baseline compiler, so that it starts sooner.
     pub(super) fn mark(self, wasm: &mut Vec<u8>) {
         if self != Profile::Release {
             draft::mark(wasm);
         }
     }
 
-    /// The settings for the crate in `dir`, a member of the workspace at `root`.
+    /// Returns the Cargo profile and settings for the crate in `dir`, a member of the workspace at `root`.
     pub(super) fn for_crate(self, root: &Path, dir: &Path) -> CargoProfile {
         let base = if cargo::profile(root, "plugin").is_some() { "plugin" } else { "release" };
         let (name, mut settings): (_, Vec<_>) = match self {

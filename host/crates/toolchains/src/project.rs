@@ -48,8 +48,9 @@ tests = [
 /// Creates a plugin project and returns its directory. Fails if the directory exists, and leaves no partial
 /// project behind.
 ///
-/// A bare name creates a subdirectory of the working directory. Inside a workspace that contains the SDK, or
-/// inside another plugin crate, the project goes into that project's `plugins` directory instead.
+/// If `path` is only a name, the project becomes a subdirectory of the working directory. If the working
+/// directory is inside a workspace that contains the SDK, or inside another plugin crate, the new project
+/// goes into the `plugins` directory of that workspace or crate instead.
 pub fn create(path: &Path, language: &Language) -> Result<PathBuf> {
     create_plugin(path, language, |files| {
         if !language.makes_workloads {
@@ -59,16 +60,18 @@ pub fn create(path: &Path, language: &Language) -> Result<PathBuf> {
     })
 }
 
-/// The files of the templates that test their echo handler.
+/// The names of the test files in the project templates. They test the example handler, which echoes
+/// requests.
 const ECHO_TESTS: [&str; 4] = ["conversation.txt", "plugin.test.js", "plugin_test.go", PYTHON_TEST];
 
 /// The name of the Python template's test file. Each project renames it after its plugin, because pytest
 /// rejects two test modules with the same name.
 const PYTHON_TEST: &str = "test_plugin.py";
 
-/// Like [`create`], but `own` files, given as path and text, replace those of the template, and its echo
-/// tests are left out.
-// Shared with `host new --challenge`; not a stable API.
+/// Creates a plugin project like [`create`], but adds the files in `own`, given as path and text. They
+/// replace the template's files with the same paths. The template's tests of its example echo handler are
+/// left out.
+// This function is public only for `host new --challenge`. It is not a stable API.
 #[doc(hidden)]
 pub fn create_with(path: &Path, language: &Language, own: Vec<(&str, String)>) -> Result<PathBuf> {
     create_plugin(path, language, |files| {
@@ -79,9 +82,9 @@ pub fn create_with(path: &Path, language: &Language, own: Vec<(&str, String)>) -
     })
 }
 
-/// Creates a directory with exactly these files, given as path and text. Refuses one that exists, as
-/// [`create`] does.
-// Shared with `host new --challenge`; not a stable API.
+/// Creates the directory `dir` with exactly the given `files`, each a path and a text. Like [`create`], fails
+/// if the directory already exists.
+// This function is public only for `host new --challenge`. It is not a stable API.
 #[doc(hidden)]
 pub fn create_plain(dir: &Path, files: Vec<(&str, String)>) -> Result<()> {
     ensure_absent(dir)?;
@@ -123,7 +126,8 @@ fn ensure_absent(dir: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Writes the files under a temporary name first, so that a failure leaves no partial project.
+/// Creates `dir` with the given files. Writes them into a temporary directory and then renames it, so that a
+/// failure leaves no partial project.
 fn write_directory(dir: &Path, files: Vec<File>) -> Result<()> {
     let parent = dir.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     fs::create_dir_all(parent).with_context(|| format!("cannot create {}", parent.display()))?;

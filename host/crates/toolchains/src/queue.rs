@@ -1,5 +1,6 @@
-//! Makes the builds of one source wait for each other, and lets one pass its result to those that waited.
-//! Maelstrom starts up to 25 nodes at once, and has no time for 25 calls of a compiler.
+//! Serializes concurrent builds of the same source, and lets the process that built it pass the result to the
+//! processes that waited. The Maelstrom test tool starts up to 25 nodes at once, and would time out if each
+//! node ran the compiler.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -16,7 +17,7 @@ use serde::de::DeserializeOwned;
 use super::build_directory::BuildDirectory;
 use super::files::replace_file;
 
-/// An exclusive lock on building one source, shared between processes.
+/// A lock that lets only one process at a time build a given plugin or program.
 pub(super) struct Turn {
     file: PathBuf,
     /// A hash of the settings and environment that must match for one build to reuse another's result.
@@ -45,7 +46,8 @@ impl Turn {
         Some(Turn { file: directory.join("result"), key, began: watch::now(), _lock: lock })
     }
 
-    /// Returns the time span, result and output bytes of the previous build, if it had the same settings.
+    /// Returns the previous build of this source, if it had the same settings: its start and end times, and
+    /// the result and bytes that it saved with `pass_on`.
     pub fn previous<T: DeserializeOwned>(&self) -> Option<(Range<Duration>, T, Vec<u8>)> {
         let mut header = fs::read(&self.file).ok()?;
         let bytes = header.split_off(memchr::memchr(b'\n', &header)? + 1);
