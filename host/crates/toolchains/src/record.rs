@@ -1,5 +1,5 @@
-//! Records the latest successful build of each source in the cache, and uses that record to detect stale
-//! components.
+//! Keeps a record in the host's cache of the latest successful build of each plugin or program. The record
+//! shows whether a compiled component is older than its source files.
 
 use std::path::{Path, PathBuf};
 
@@ -16,7 +16,8 @@ const FILE: &str = "build.json";
 #[derive(Serialize, Deserialize)]
 pub(super) struct Record {
     pub inputs: Inputs,
-    /// The hash of the built component, or `None` if the source is a stdio program.
+    /// The hash of the built component. It is `None` for a stdio program, which is an ordinary executable
+    /// that talks over stdin and stdout.
     pub component: Option<String>,
 }
 
@@ -31,12 +32,13 @@ impl Record {
 }
 
 impl Inputs {
-    /// Records the inputs of the program at `source`.
+    /// Saves these input files in the cache, as those of the latest build of the program at `source`.
     pub(super) fn record(&self, source: &Path) {
         Record { inputs: self.clone(), component: None }.write(source);
     }
 
-    /// The inputs of the latest successful build of `source`, which is a canonical path.
+    /// Returns the files that the latest successful build of `source` read. `source` must be a canonical
+    /// path.
     pub fn recorded(source: &Path) -> Option<Inputs> {
         Record::read(source).map(|record| record.inputs)
     }
@@ -47,14 +49,16 @@ impl Inputs {
 pub enum Freshness {
     /// No recorded input has changed. A rebuild could still differ, for example because of other settings.
     Unchanged,
-    /// Something other than the latest build has written the file, and no input has changed since.
+    /// The component file differs from the output of the latest recorded build, for example because it was
+    /// copied here. No input has changed since the file was written.
     CopiedIn,
     /// These inputs have changed. The list is not empty.
     Stale(Vec<PathBuf>),
 }
 
 impl Freshness {
-    /// Compares a component with the plugin in `source`, which is a canonical path.
+    /// Checks whether the file `component` is up to date with the plugin's source files. `source` is the
+    /// canonical path of the plugin's directory.
     pub fn of(source: &Path, component: &Path) -> Freshness {
         let (time, stamp) = (modified(component), Stamp::of(component).unwrap_or_default());
         let is_newer = |file: &PathBuf| modified(file) > time;

@@ -54,7 +54,8 @@ pub(super) const RUSTC: Tool = Tool {
     version_arguments: &["--version"],
 };
 
-/// Builds the plugin crates that `is_wanted` accepts, in the workspace that contains `dir`.
+/// Builds the plugin crates of the workspace that contains `dir`. Skips each crate whose directory
+/// `is_wanted` rejects.
 pub(super) fn workspace(
     dir: &Path,
     profile: Profile,
@@ -73,9 +74,9 @@ pub(super) fn workspace(
     build_crates(&root, crates, profile, &|_| None)
 }
 
-/// Builds plugin crates of the workspace at `root`, with one call of Cargo for all that have the same
-/// settings. Cargo unifies the features of their dependencies. `place` maps a crate's directory to another
-/// directory for its component.
+/// Builds `crates`, which are plugins in the workspace at `root`. Crates with the same profile settings share
+/// one Cargo invocation, so Cargo unifies the features of their dependencies. `place` receives a crate's
+/// directory, and returns the output directory for its component, or `None` for the default.
 pub fn build_crates(
     root: &Path,
     mut crates: Vec<PathBuf>,
@@ -119,7 +120,8 @@ fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Resul
     };
     let mut command = build_command(root, crates, profile)?;
     let claim = Claim::new(root, profile)?;
-    // A dependency can be a `cdylib` too.
+    // Keep only the artefacts of the requested crates. A dependency that is a `cdylib` also produces a
+    // `.wasm` file.
     let wanted: Vec<_> = crates.iter().flat_map(dunce::canonicalize).collect();
     let built = subprocess::capture(&mut command, |line| diagnostics::output(line)).and_then(|finished| {
         ensure!(finished.status.success(), compiler::failure(&what, &finished.messages));
@@ -150,18 +152,19 @@ pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProf
         let place = Url::from_file_path(dir)
             .ok()
             .with_context(|| format!("{} is not an absolute path", dir.display()))?;
-        // After a path, Cargo takes a name that starts with `_` for a version.
+        // In `URL#name`, Cargo parses a name that starts with `_` as a version, so pass such a name without
+        // the URL.
         let name = package_name(dir)?;
         cargo.arg("--package").arg(if name.starts_with('_') { name } else { format!("{place}#{name}") });
     }
     Ok(cargo)
 }
 
-/// Adds a target through rustup, if the toolchain of a directory lacks it.
+/// Installs `target` through rustup, if the Rust toolchain that is active in `directory` lacks it.
 pub(super) fn add_target(directory: &Path, target: &str) -> Result<()> {
     let installer = wasm32::installer(directory, target).map_err(anyhow::Error::msg)?;
     let Some(mut rustup) = installer else { return Ok(()) };
-    // Two rustup processes must not install it at once.
+    // Take a lock, because two rustup processes must not install the same target at once.
     let _turn = Turn::wait(Path::new(target), "");
     diagnostics::wait(format_args!("adding the target {target} through rustup"));
     let finished = subprocess::show(&mut rustup).with_context(|| wasm32::missing_target(target))?;
@@ -169,7 +172,8 @@ pub(super) fn add_target(directory: &Path, target: &str) -> Result<()> {
     Ok(())
 }
 
-/// Reads the last component that the output of a [`build_command`] names. Cargo builds dependencies first.
+/// Reads the last `.wasm` file listed in `output`, the JSON output of a [`build_command`]. That file belongs
+/// to the requested crate, because Cargo builds dependencies first.
 pub(super) fn last_component(output: &str) -> Result<Vec<u8>> {
     artefacts(output).last().context("cargo built no component")?.contents()
 }
@@ -211,11 +215,13 @@ fn artefacts(output: &str) -> impl Iterator<Item = Artefact> {
     })
 }
 
-/// This repository's manifest. A copy of the SDK takes its inherited settings from it.
+/// This repository's root `Cargo.toml`. When the SDK is copied into a project, the settings that it inherits
+/// from the workspace are filled in from this text.
 const WORKSPACE: &str = include_str!("../../../../Cargo.toml");
 
-/// The files of a new plugin crate. It joins a surrounding workspace that has the SDK. Otherwise it gets its
-/// own workspace and a copy of the SDK, so that it depends only on crates.io.
+/// Returns the files of a new plugin crate. If an enclosing workspace contains the SDK, the crate joins that
+/// workspace. Otherwise the crate gets its own workspace and a copy of the SDK, so that it depends only on
+/// crates.io.
 fn template(place: &Place) -> Result<Vec<File>> {
     template_of(place, "template", &[])
 }
@@ -249,7 +255,7 @@ fn template_of(place: &Place, folder: &str, features: &[&str]) -> Result<Vec<Fil
     Ok(files)
 }
 
-/// The SDK as a crate that needs no workspace.
+/// Returns the files of the Rust SDK, with a manifest that inherits nothing from a workspace.
 pub(super) fn sdk_files() -> Result<Vec<File>> {
     let mut files = Vec::new();
     for file in sdk::folder("src")? {
@@ -263,7 +269,7 @@ pub(super) fn sdk_files() -> Result<Vec<File>> {
 fn manifest(name: &str, features: &[&str]) -> Result<String> {
     let repository: toml::Table = toml::from_str(WORKSPACE)?;
     let mut profile = repository["profile"]["plugin"].as_table().context("a profile is a table")?.clone();
-    // The overrides for single packages apply only to this repository.
+    // Drop the per-package profile overrides, which apply only to this repository.
     profile.remove("package");
     Ok(format!(
         r#"{}
@@ -277,7 +283,8 @@ fn manifest(name: &str, features: &[&str]) -> Result<String> {
     ))
 }
 
-/// The part of a new plugin's manifest that a member of a workspace may have.
+/// Removes the `[profile.plugin]` and `[workspace]` sections from a generated plugin manifest, so that the
+/// crate can be a member of another workspace.
 pub(super) fn as_member(manifest: &str) -> &str {
     manifest.split("\n# The profile of").next().unwrap_or(manifest)
 }

@@ -1,6 +1,6 @@
-//! The flags that a project's configuration and the environment give rustc, carried over to a build for
-//! WebAssembly. Cargo would drop `build.rustflags` as soon as the host sets flags for the target, and with
-//! them the project's `--cfg` options.
+//! Carries the user's rustc flags, from Cargo's configuration and the environment, over to a WebAssembly
+//! build. Without this, Cargo would ignore `build.rustflags` as soon as the host sets its own flags for the
+//! target, and the project would lose its `--cfg` options.
 
 use std::env;
 use std::path::Path;
@@ -17,7 +17,8 @@ const NATIVE: &str = "-L -l -Ctarget- -Clink -Cdefault-linker-libraries -Creloca
     -Cprefer-dynamic -Crpath -Csplit-debuginfo -Cforce- -Ccontrol-flow-guard -Cno-redzone -Cinstrument-coverage -Cprofile- \
     -Cllvm-args -Cpanic -Zsanitizer -Ztune-cpu -Zcodegen-backend -Zlinker-features";
 
-/// Options whose value may be the next word, each with its short form.
+/// The rustc options whose value may be a separate argument. Each is paired with the prefix that joins it to
+/// its value in a single argument.
 const WITH_VALUE: [(&str, &str); 13] = [
     ("-C", "-C"),
     ("--codegen", "-C"),
@@ -39,8 +40,8 @@ const WITH_VALUE: [(&str, &str); 13] = [
 pub(super) struct Rustflags(Vec<String>);
 
 impl Rustflags {
-    /// The portable flags of a native build in `directory`, followed by those that the project configures
-    /// only for `target`.
+    /// Returns the rustc flags for building the project in `directory` for `target`. They are the flags of a
+    /// native build without the machine-specific ones, followed by the flags configured only for `target`.
     pub fn of_project(directory: &Path, target: &str) -> Result<Rustflags> {
         let read = || -> Result<Rustflags> {
             let config = Config::load_with_cwd(directory)?;
@@ -78,7 +79,8 @@ impl Rustflags {
     }
 }
 
-/// Adds options to a call of Cargo for `target`, whether or not [`Rustflags::apply`] has set its flags.
+/// Adds rustc `options` to a Cargo command that builds for `target`. This works whether or not
+/// [`Rustflags::apply`] was called on the command.
 pub(super) fn append(cargo: &mut Command, target: &str, options: &[String]) {
     let applied = cargo.get_envs().find(|(name, _)| *name == VARIABLES[0]).and_then(|(_, value)| value);
     match applied.map(|value| value.to_string_lossy().into_owned()) {
@@ -90,7 +92,7 @@ pub(super) fn append(cargo: &mut Command, target: &str, options: &[String]) {
     }
 }
 
-/// Joins each option with its value.
+/// Joins each rustc option and its value into one argument: `-C opt-level=3` becomes `-Copt-level=3`.
 fn options(flags: Option<Flags>) -> Vec<String> {
     let mut words = flags.unwrap_or_default().flags.into_iter();
     let mut options = Vec::new();

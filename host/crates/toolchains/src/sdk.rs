@@ -10,7 +10,7 @@ use super::files::File;
 
 static SDK: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../../guest-sdk");
 
-/// The files below a folder of `guest-sdk`, by their paths in it.
+/// Returns all embedded files below `guest-sdk/<path>`, with paths relative to that directory.
 pub(super) fn folder(path: &str) -> Result<Vec<File>> {
     let dir =
         SDK.get_dir(path).with_context(|| format!("guest-sdk/{path} is not embedded in this executable"))?;
@@ -26,7 +26,7 @@ pub(super) fn text(path: &str) -> Result<String> {
     Ok(file.contents_utf8().context("the SDK is text")?.to_owned())
 }
 
-/// The template of a new plugin. `{{name}}` in it stands for the plugin's name.
+/// Returns the files of the project template in `guest-sdk/<path>`, with each `{{name}}` replaced by `name`.
 pub(super) fn template(path: &str, name: &str) -> Result<Vec<File>> {
     let mut files = folder(path)?;
     for file in &mut files {

@@ -8,14 +8,14 @@ use serde::Serialize;
 use sourcemap::SourceMap;
 use url::Url;
 
-/// The original location of each line of a bundle. This table is embedded in the bundle for the SDK's
-/// `places.js`.
+/// The source file and line from which each line of a JavaScript bundle came. The bundle embeds this table,
+/// and the SDK's `places.js` reads it.
 #[derive(Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Places {
     /// The paths of the user's source files, relative to the plugin's directory.
     pub sources: Vec<String>,
-    /// Two numbers for each line of the bundle: an index into `sources`, or -1 if there is none, and the line
-    /// number in that source.
+    /// Two numbers for each line of the bundle. The first is an index into `sources`, or -1 if the line is
+    /// not from the user's code. The second is the line number in that source file.
     pub lines: Vec<i64>,
 }
 
@@ -84,8 +84,8 @@ impl Places {
     }
 }
 
-/// The file that a source map names. Its sources are URLs relative to its directory, so they are
-/// percent-encoded.
+/// Converts `source`, an entry of a source map's `sources`, to a file path. Each entry is a percent-encoded
+/// URL relative to `directory`, which contains the source map.
 fn source_path(directory: &Path, source: &str) -> Option<PathBuf> {
     Url::from_directory_path(path::absolute(directory).ok()?).ok()?.join(source).ok()?.to_file_path().ok()
 }
@@ -94,7 +94,8 @@ fn source_path(directory: &Path, source: &str) -> Option<PathBuf> {
 mod tests {
     use super::*;
 
-    /// Reads these mappings for a bundle of five lines, the last of which is indented.
+    /// Parses a source map with the given `mappings` field, for a five-line bundle whose last line is
+    /// indented.
     fn read(mappings: &str) -> Result<Places> {
         let bundle = "sdk()\n\ntwo(one)\none()\n  table()";
         let map = format!(

@@ -1,4 +1,4 @@
-//! Recognizes a project's sources by their names, for the cases in which no compiler has listed them.
+//! Guesses a project's source files from their names. This is the fallback when no compiler has listed them.
 
 use std::collections::{HashSet, VecDeque};
 use std::fs;
@@ -14,8 +14,8 @@ const MAX_DIRECTORIES: usize = 10_000;
 const NOT_SOURCES: [&str; 7] =
     ["target", "build", "store", "plugins", "scenarios", "node_modules", "__pycache__"];
 
-/// The suffixes of source files. Test settings and invariants are not listed, because they do not affect the
-/// component.
+/// The suffixes of source files. Files that hold test settings or invariants are left out, because they do
+/// not affect the compiled component.
 pub(super) const SOURCES: [&str; 17] = [
     ".rs", ".c", ".h", ".cc", ".cpp", ".hpp", ".zig", ".go", ".mod", ".js", ".mjs", ".cjs", ".ts", ".mts",
     ".cts", ".py", ".wit",
@@ -36,7 +36,8 @@ pub(super) fn likely_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
     })
 }
 
-/// Whether a file or directory in a crate or Go module may be compiled into that library's dependents.
+/// Whether `path` may be compiled when another package depends on `library`, which is the directory of a
+/// crate or a Go module.
 fn is_part_of_library(library: &Path, path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let (manifest, extension) =
@@ -108,7 +109,8 @@ mod tests {
     use super::*;
     use crate::newer_source;
 
-    /// Checks that exactly the `followed` files make `app/plugins/app.wasm` stale, and that they are watched.
+    /// Checks that touching a file in `followed` makes `app/plugins/app.wasm` stale, and that touching a file
+    /// in `ignored` does not. Also checks that `source_dirs` lists the directory of each `followed` file.
     fn check(manifests: &[(&str, &str)], plugin: &str, followed: &[&str], ignored: &[&str]) {
         let place = tempfile::tempdir().unwrap();
         let root = dunce::canonicalize(place.path()).unwrap();

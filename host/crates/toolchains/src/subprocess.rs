@@ -15,14 +15,15 @@ use glomers_runtime::sandbox::file_lock::{SILENT_WAIT, WAITING};
 
 use crate::messages::{self, LineKind};
 
-/// The statuses with which a wrapper script reports SIGINT, SIGKILL and SIGTERM.
+/// The exit codes (128 plus the signal number) with which a wrapper script reports SIGINT, SIGKILL and
+/// SIGTERM.
 const SIGNAL_STATUSES: [i32; 3] = [130, 137, 143];
 
 static IS_EXITING: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
-/// Returns the flag that a command must set if it handles Ctrl-C itself. Once it is set, no further tool
-/// starts. The flag is needed because Go and pip catch the signal, so their exit status does not show the
-/// interruption.
+/// Returns the flag that a `host` subcommand must set on Ctrl-C, if it handles that signal itself. Once the
+/// flag is set, no further build tool starts. The flag is needed because Go and pip catch the signal, so
+/// their exit status does not show the interruption.
 pub fn exit_flag() -> Arc<AtomicBool> {
     IS_EXITING.clone()
 }
@@ -50,7 +51,8 @@ pub struct Finished {
     pub messages: String,
 }
 
-/// Runs a tool. The inner result is its standard output if it succeeded, and its messages if it failed.
+/// Runs a build tool. The inner result is `Ok` with the tool's standard output if it succeeded, and `Err`
+/// with its standard error if it failed.
 pub(super) fn run(command: &mut Command) -> Result<Result<String, String>> {
     let Finished { status, output, messages } = capture(command, |_| {})?;
     Ok(if status.success() { Ok(output.trim().to_owned()) } else { Err(messages.trim().to_owned()) })
@@ -61,7 +63,8 @@ pub(super) fn show(command: &mut Command) -> Result<Finished> {
     execute(command, true, &mut |line| diagnostics::output(line))
 }
 
-/// Runs a tool, and passes each line of its messages to `on_message` as it arrives.
+/// Runs a build tool, and passes each line of its standard error to `on_message` as it arrives. Progress
+/// lines are not passed on.
 pub fn capture(command: &mut Command, mut on_message: impl FnMut(&str)) -> Result<Finished> {
     execute(command, false, &mut on_message)
 }
@@ -98,14 +101,15 @@ fn communicate(
     Ok(Finished { status: child.wait()?, output: output.join().expect("reading does not panic")?, messages })
 }
 
-/// Reports each line according to its kind, until the tool closes its output. Returns the messages.
+/// Reads a tool's output lines until the tool closes the pipe. Progress lines and waits for a lock go to
+/// `diagnostics`. All other lines go to `on_message`, and are also returned as one string.
 fn dispatch(lines: &Receiver<String>, on_message: &mut dyn FnMut(&str)) -> String {
     let (mut messages, mut next) = (String::new(), None);
     while let Some(line) = next.take().or_else(|| lines.recv().ok()) {
         match LineKind::of(&line) {
             LineKind::Progress => diagnostics::step(line.trim()),
-            // Report a wait for a lock only if it lasts, because concurrent builds often block each other
-            // briefly.
+            // Tell the user that Cargo is waiting for a lock only if the wait exceeds `SILENT_WAIT`, because
+            // concurrent builds often block each other briefly.
             LineKind::Wait => {
                 diagnostics::step(line.trim());
                 match lines.recv_timeout(SILENT_WAIT) {

@@ -15,11 +15,11 @@ use glomers_protocol::{HOST, diagnostics};
 
 pub(crate) use self::losses::SDK_RISK;
 
-/// Caches each tool's version by its command and its file's modification time, because one host command may
-/// build dozens of programs.
+/// Caches each tool's version, because one `host` command may build dozens of programs. The key is the
+/// command line that prints the version, plus the modification time of the tool's executable.
 static VERSIONS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 
-/// A tool from a package registry.
+/// An external build tool, such as a compiler, with the information needed to find and install it.
 #[derive(Debug)]
 pub struct Tool {
     /// The tool's name in messages.
@@ -37,17 +37,17 @@ pub struct Tool {
     /// The commands that may start this tool, in order of preference. Programs are looked up in
     /// [`directory`], then in `PATH`.
     pub commands: &'static [&'static [&'static str]],
-    /// The arguments that make the tool print its version. If there are none, the version comes from the
-    /// manifest of its npm package.
+    /// The arguments that make the tool print its version. If the list is empty, the version is read from the
+    /// `package.json` of the tool's npm package.
     pub version_arguments: &'static [&'static str],
 }
 
-/// Where packages come from.
+/// The package registry from which the host installs a tool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Registry {
     /// pip installs the tool from PyPI into the host's virtual environment.
     PyPi,
-    /// npm installs the tool under the host's own prefix.
+    /// npm installs the tool into the host's toolchain directory, not globally.
     Npm,
     /// The host cannot install the tool. The text tells the user how to get it.
     Own(&'static str),
@@ -70,7 +70,7 @@ impl Found {
         command
     }
 
-    /// The same tool at another path.
+    /// Returns a copy of this tool description that runs the executable `program` instead.
     #[cfg(unix)]
     pub(super) fn at(&self, program: PathBuf) -> Found {
         Found { program, ..self.clone() }
@@ -94,7 +94,8 @@ pub struct Missing {
 }
 
 impl Missing {
-    /// `kit` is the argument of `host toolchains --install` that installs the tool.
+    /// Creates the error for a missing `tool`. The message starts with `prefix`. If the host can install the
+    /// tool, the message suggests `host toolchains --install <kit>`.
     pub(super) fn new(tool: &Tool, kit: &'static str, prefix: String) -> Missing {
         let remedy = match tool.is_installed_here() {
             true => format!("run `{HOST} toolchains --install {kit}`, or: {}", tool.install_line()),
@@ -118,7 +119,8 @@ impl fmt::Display for Missing {
 impl std::error::Error for Missing {}
 
 impl Tool {
-    /// Finds the first installation with a tested version, or else the first one that is new enough.
+    /// Finds an installation of the tool. Prefers the first one whose version is known to work, and falls
+    /// back to the first one that is not older than `oldest`.
     pub fn find(&self) -> Option<Found> {
         let candidates = self.commands.iter().flat_map(|command| {
             let (program, arguments) = command.split_first().expect("a command has a program");
@@ -151,7 +153,8 @@ impl Tool {
         !matches!(self.registry, Registry::Own(_))
     }
 
-    /// The shell command that installs the tool, or else instructions for the user.
+    /// Returns the shell command that installs the tool. If the host cannot install the tool, returns
+    /// instructions for the user instead.
     pub fn install_line(&self) -> String {
         let steps: Vec<_> = self.install_steps().iter().map(|step| shell_line(step)).collect();
         match self.registry {
@@ -210,8 +213,8 @@ impl Tool {
         }
         let mut command = Command::new(program);
         command.args(arguments).args(self.version_arguments).stdin(Stdio::null());
-        // Otherwise Go first switches to the toolchain that a `go.mod` names, and fails if it cannot download
-        // that.
+        // Without this setting, `go version` first switches to the toolchain that a `go.mod` names, and fails
+        // if it cannot download that toolchain.
         command.env("GOTOOLCHAIN", "local");
         let key = format!("{command:?} {:?}", program.metadata().and_then(|file| file.modified()).ok());
         let versions = || VERSIONS.lock().unwrap_or_else(PoisonError::into_inner);
@@ -226,8 +229,9 @@ impl Tool {
 }
 
 impl Registry {
-    /// Refuses to install over other files: `venv` overwrites scripts, and npm rewrites manifests and prunes
-    /// packages.
+    /// Fails if this registry's installation directory in `toolchains` holds files that the host did not
+    /// install, and otherwise marks the directory as the host's. Installing could damage such files: `venv`
+    /// overwrites scripts, and npm rewrites manifests and prunes packages.
     fn check_folder(&self, toolchains: &Path) -> Result<()> {
         let (name, own): (&str, &[&str]) = match self {
             Registry::PyPi => ("python", &["bin/python-zig", "bin/componentize-py"]),
@@ -237,7 +241,8 @@ impl Registry {
         let folder = toolchains.join(name);
         let marker = folder.join(".glomers");
         let is_empty = std::fs::read_dir(&folder).map_or(true, |mut entries| entries.next().is_none());
-        // Folders from earlier releases have no marker, and are recognised by their tools.
+        // Earlier releases of the host wrote no `.glomers` marker file, so their directories are recognised
+        // by the tools in them.
         ensure!(
             is_empty || marker.exists() || own.iter().any(|tool| folder.join(tool).exists()),
             "{} holds files that the host did not install; move them, or set GLOMERS_TOOLCHAINS to another directory",
@@ -255,7 +260,8 @@ pub fn directory() -> PathBuf {
     })
 }
 
-/// Whether a program is in `PATH`, or at this path.
+/// Whether the program `name` exists. `name` is an absolute path, or a name to look up in the host's
+/// toolchain directory and in `PATH`.
 pub fn has_program(name: impl AsRef<Path>) -> bool {
     let name = name.as_ref();
     name.is_absolute() && name.is_file() || !programs(name).is_empty()
@@ -272,14 +278,15 @@ fn programs(name: impl AsRef<Path>) -> Vec<PathBuf> {
     found.filter(|path| path.is_file()).collect()
 }
 
-/// The directories that [`Tool::install`] fills, followed by `PATH`.
+/// Returns the search path for tools: the directories into which [`Tool::install`] puts executables, followed
+/// by `PATH`.
 fn search_path() -> OsString {
     let installed = [directory().join("python/bin"), directory().join("node/node_modules/.bin")];
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::join_paths(installed.into_iter().chain(std::env::split_paths(&path))).unwrap_or(path)
 }
 
-/// The version of the npm package that a program belongs to, by its manifest.
+/// Reads the version of the npm package `package` from its `package.json`, in a directory above `program`.
 fn version_of_package(program: &Path, package: &str) -> Option<String> {
     // The entries of npm's `.bin` are links into their packages.
     let program = dunce::canonicalize(program).ok()?;

@@ -1,11 +1,12 @@
-//! Shared code for the Go and JavaScript builds, which list a plugin's top-level variables so that a hot swap
-//! can warn when it resets one.
+//! Code shared by the Go and JavaScript builds. Both list a plugin's top-level variables, so that a hot swap
+//! (replacing the code of a running node) can warn when it resets one of them.
 
-/// The comment that marks a variable as a cache, which a hot swap may reset without a warning.
+/// The text with which a user's comment marks a variable as a cache. A hot swap of the plugin's code may
+/// reset such a variable without a warning.
 const CACHE_MARK: &str = "glomers:cache";
 
-/// Whether the declaration on this 1-based line has [`CACHE_MARK`] on the same line or in the comment above
-/// it.
+/// Whether the variable declared at `line` (1-based) of `source` is marked as a cache. [`CACHE_MARK`] may be
+/// on that line or in the comment directly above it.
 pub(crate) fn is_cache(source: &str, line: usize) -> bool {
     let lines: Vec<_> = source.lines().take(line).map(str::trim_start).collect();
     let Some((declaration, above)) = lines.split_last() else { return false };

@@ -13,11 +13,12 @@ use super::sdk;
 /// The name of the directory that holds a project's copy of the SDK.
 pub(super) const SDK_DIR: &str = "glomers";
 
-/// The command that tests a new project. It runs the built component, so it works for every language.
+/// The command that tests a new project against the requests and expected replies in `conversation.txt`. It
+/// runs the built component, so it works for every language.
 pub(super) const CONVERSATION: &str = "host converse conversation.txt --plugin .";
 
-/// The directory of the SDK to build with: the project's own copy, or else this host's, written to the
-/// scratch directory.
+/// Returns the directory of the SDK to build with. If the project has no copy of the SDK, this writes the SDK
+/// embedded in the host to the project's scratch directory, and returns that copy.
 pub(super) fn locate(source: &Source, folders: &[&str]) -> Result<PathBuf> {
     let own = source.dir.join(SDK_DIR);
     if own.is_dir() {

@@ -1,5 +1,5 @@
-//! The target and flags for compiling Rust to a component. The build script of `bundle` includes this file
-//! too, so it may use only the standard library.
+//! The target and flags for compiling Rust to a WebAssembly component. `host/bundle/build.rs` also includes
+//! this file as a module, so the file may use only the standard library.
 
 use std::path::Path;
 use std::process::Command;
@@ -7,9 +7,9 @@ use std::process::Command;
 /// The Rust target that produces WebAssembly components.
 pub const TARGET: &str = "wasm32-wasip2";
 
-/// The rustc flags for plugins. The stack is small because every instance and snapshot contains it:
-/// serde_json needs 64 KiB at its depth limit, which leaves 64 KiB for the plugin. Deterministic SIMD
-/// instructions speed up the scanning of long strings.
+/// The rustc flags for plugins. The stack is only 128 KiB, because every instance and every memory snapshot
+/// of a plugin contains it. serde_json needs 64 KiB at its recursion limit, which leaves 64 KiB for the
+/// plugin. The SIMD instructions are deterministic, and speed up the scanning of long strings.
 pub const FLAGS: [&str; 2] = ["-Clink-arg=-zstack-size=131072", "-Ctarget-feature=+simd128"];
 
 /// Returns the rustup command that installs `target`, or `None` if the toolchain used in `root` already has
@@ -28,7 +28,7 @@ pub fn installer(root: &Path, target: &str) -> Result<Option<Command>, String> {
     Ok(Some(rustup))
 }
 
-/// The error for an [`installer`] that failed.
+/// Returns the error message to show when the rustup command from [`installer`] fails to install `target`.
 pub fn missing_target(target: &str) -> String {
     format!("this Rust toolchain cannot compile for {target}; run `rustup target add {target}`")
 }

@@ -38,18 +38,19 @@ pub(super) const COMPILER: Tool = Tool {
     version_arguments: &["version"],
 };
 
-/// The SDK's folder. Zig does not use the C bindings in `abi`.
+/// The subdirectories of `guest-sdk` that a Zig plugin needs. It does not need `abi`, which has the C
+/// bindings.
 const FOLDERS: &[&str] = &["zig"];
 
-/// The flags for each module. Safety checks turn a wrong result into a trap with a message; they cost echo 3
-/// to 13% more time per event, and 50% more code. Zig's library searches text with SIMD, which every engine
-/// for components supports.
+/// The compiler flags for each Zig module. `-O safe` turns a wrong result into a trap with a message. In the
+/// example plugin `echo`, its checks cost 3 to 13% more time per event and 50% more code. SIMD is enabled
+/// because Zig's standard library searches text with it, and every engine that runs components supports it.
 const MODULE_FLAGS: &[&str] = &["-target", "wasm32-wasi", "-mcpu=lime1+simd128", "-O", "safe"];
 
 /// The linker's flags. The stack has the same size as that of a C plugin.
 const PROGRAM_FLAGS: &[&str] = &["-mexec-model=reactor", "-fno-entry", "-rdynamic", "--stack", "131072"];
 
-/// Finds the compiler for a build in `language`, and warns if its version is untested.
+/// Finds the `zig` compiler for a build in `language` (C, C++ or Zig), and warns if its version is untested.
 pub(super) fn require(language: &Language) -> Result<Found> {
     let zig = language.require(&COMPILER)?;
     COMPILER.warn_of_losses(&zig.version, &[], SDK_RISK);

@@ -1,6 +1,6 @@
-//! Compiles C++ files to objects. Zig's cache skips the files of a project that have not changed. All
-//! projects share the precompiled JSON library and the objects of an unmodified SDK, through the host's
-//! cache.
+//! Compiles C++ files to object files with `zig c++`, whose cache skips unchanged files. The host's own cache
+//! lets all projects share the precompiled header of the JSON library, and the object files of an unmodified
+//! SDK.
 
 use std::num::NonZero;
 use std::path::{Path, PathBuf};
@@ -50,7 +50,8 @@ impl<'a> Compiler<'a> {
         }
     }
 
-    /// The objects of the plugin's files, followed by those of the SDK.
+    /// Compiles the plugin and the SDK. Returns the paths of the plugin's object files, followed by the
+    /// SDK's.
     pub fn objects(&self, source: &Source, sdk: &Path) -> Result<Vec<PathBuf>> {
         let scratch = source.scratch()?;
         let mut objects =
@@ -73,8 +74,8 @@ impl<'a> Compiler<'a> {
         command
     }
 
-    /// Locks a cache directory that is keyed by the compiler and these SDK files, and copies the files into
-    /// it.
+    /// Locks a cache directory that projects share, and copies the SDK files `inputs` into it. The
+    /// directory's key covers the compiler command, the versions of zig and the JSON library, and `inputs`.
     fn shared_directory(&self, inputs: &[File]) -> Result<BuildDirectory> {
         let command = self.command();
         let words = [command.get_program()].into_iter().chain(command.get_args());
@@ -101,7 +102,7 @@ impl<'a> Compiler<'a> {
         if !finished.is_file() {
             let mut command = self.command();
             command.args(PRECOMPILE_FLAGS).arg(directory.path.join(SDK_DIR).join(JSON_HEADER));
-            // This flag makes the path part of the key in zig's cache too.
+            // Pass the directory with `-I`, so that zig's own cache also misses when the directory moves.
             command.arg("-I").arg(&directory.path);
             subprocess::run(command.arg("-o").arg(&unfinished).current_dir(&directory.path))?
                 .map_err(anyhow::Error::msg)?;

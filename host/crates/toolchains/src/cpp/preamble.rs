@@ -1,5 +1,5 @@
-//! Decides whether a source file can use a precompiled header. The compiler reads such a header before the
-//! file's first line, so it would miss a macro that the file defines for it.
+//! Decides whether a source file can use a precompiled header. The compiler reads a precompiled header before
+//! the file's first line, so a macro that the file defines before its `#include` would not affect the header.
 
 use std::fs;
 use std::path::Path;
@@ -7,8 +7,8 @@ use std::path::Path;
 /// The maximum depth of includes to follow. It ends the search if headers include each other.
 const MAX_DEPTH: usize = 8;
 
-/// Whether `file` includes `header` of the SDK, directly or not, before anything that could change its
-/// meaning.
+/// Whether `file` includes the SDK's `header`, directly or indirectly, before any code or macro definition
+/// that could change how the header compiles.
 pub(super) fn starts_with(file: &Path, sdk: &Path, header: &str) -> bool {
     let follow = |file: &Path| {
         let text = fs::read_to_string(file).ok()?;
@@ -20,7 +20,8 @@ pub(super) fn starts_with(file: &Path, sdk: &Path, header: &str) -> bool {
         .any(|file| file == sdk.join(header))
 }
 
-/// The first include of a file that is not a standard header, if only comments and include guards precede it.
+/// Returns the name in the first `#include` of a non-standard header in `text`. Returns `None` if anything
+/// other than comments, include guards and standard includes comes before it.
 fn first_include(mut text: &str) -> Option<&str> {
     loop {
         text = text.trim_start();

@@ -1,5 +1,6 @@
-//! Decides whether the SDK may link to private functions and variables of Go's runtime. Each project has its
-//! own copy of the SDK, so the host keeps the list of versions: a newer host then supports a newer Go.
+//! Decides whether the Go SDK may use `//go:linkname` to reach private functions and variables of Go's
+//! runtime. The list of supported Go versions is in the host, because each project has its own copy of the
+//! SDK. Updating the host is then enough to support a newer Go.
 
 use std::fs;
 use std::ops::RangeInclusive;
@@ -9,18 +10,20 @@ use glomers_protocol::{HOST, diagnostics};
 
 use crate::from_here;
 
-/// The build tag that enables the links. A Go release that needs other links must get another tag, because
-/// existing copies of the SDK enable theirs for this one.
+/// The build tag that enables the SDK's `//go:linkname` references to Go's runtime. A Go release that needs
+/// different references must get a new tag, because existing copies of the SDK enable their references
+/// whenever this tag is set.
 pub(super) const TAG: &str = "glomers_linkname";
 
-/// The minor versions of Go 1 that have the names and layouts in the SDK's `runtime_*.go`.
+/// The minor versions of Go 1 whose runtime has the private symbols and struct layouts that the SDK's
+/// `runtime_*.go` files expect.
 pub(super) const VERSIONS: RangeInclusive<u32> = 26..=27;
 
 pub(super) const LOSS: &str = "signal.Notify and signal.NotifyContext crash the plugin; the node polls for Go's timers, so they \
     fire up to 10 ms late; a hot swap also waits for leaked goroutines, and cannot load a state above 64 MiB";
 
-/// Warns if the project's copy of the SDK disables its links for Go 1.`minor`, although the host enables
-/// them.
+/// Warns if the project's copy of the SDK is too old to use the private symbols of the Go 1.`minor` runtime,
+/// although the host supports that Go version.
 pub(super) fn warn_of_old_sdk(sdk: &Path, minor: u32) {
     let text = fs::read_to_string(sdk.join("runtime_known.go")).unwrap_or_default();
     if excludes(&text, minor) {
@@ -31,7 +34,8 @@ pub(super) fn warn_of_old_sdk(sdk: &Path, minor: u32) {
     }
 }
 
-/// Whether a file's build constraint excludes Go 1.`minor`. Up to 0.1.1, the SDK had such a limit.
+/// Whether the build constraint on the first line of `file` excludes Go 1.`minor`. SDK versions up to 0.1.1
+/// have such a constraint, of the form `!go1.N`.
 fn excludes(file: &str, minor: u32) -> bool {
     let terms = file.lines().next().unwrap_or_default().split_whitespace();
     terms.filter_map(|term| term.strip_prefix("!go1.")?.parse().ok()).any(|first: u32| minor >= first)

@@ -1,13 +1,13 @@
-//! The user's Go settings that apply to a plugin: those that say where modules come from, and where Go caches
-//! its work.
+//! Reads the user's Go settings that apply to a plugin build. These are the settings that control where Go
+//! downloads modules from, and where it keeps its caches.
 
 use std::path::PathBuf;
 use std::{env, fs};
 
 const APPLICABLE: &str = "GOAUTH GOCACHE GOINSECURE GOMODCACHE GONOPROXY GONOSUMDB GOPATH GOPRIVATE GOPROXY GOSUMDB GOTMPDIR GOVCS";
 
-/// The applicable settings of `go env -w` that no environment variable overrides. Reading Go's file saves a
-/// call of `go env`.
+/// Returns the settings in `APPLICABLE` that the user has stored with `go env -w`, except those that an
+/// environment variable overrides. It reads Go's settings file directly, to avoid running `go env`.
 pub(super) fn stored() -> Vec<(String, String)> {
     let variable = |name: &str| env::var_os(name).filter(|value| !value.is_empty());
     let file = match variable("GOENV") {

@@ -1,5 +1,6 @@
-//! Patches Go's runtime so that the SDK can defer its timers during a swap. The SDK could edit the heap of
-//! timers itself, but a ticker that is already due never enters that heap.
+//! Patches Go's runtime so that the SDK can postpone Go's timers during a hot swap of the plugin's code.
+//! Editing the runtime's timer heap from the SDK would not be enough, because a ticker that is already due
+//! never enters that heap.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,17 +15,19 @@ pub(super) const TAG: &str = "glomers_timers";
 
 pub(super) const LOSS: &str = "a hot swap stops the plugin's monotonic clock instead of deferring its timers";
 
-/// The end of the two conditions under which a timer does not run yet: in the heap, and when its channel is
-/// read.
+/// The text that ends both "timer is not due yet" conditions in Go's `runtime/time.go`. The runtime checks
+/// one for a timer in the timer heap, and the other when a timer's channel is read.
 const NOT_DUE: &str = " t.when > now {";
 const NOT_DUE_OR_DEFERRED: &str = " t.when > now || t.when <= timersDeferredUntil {";
 const VARIABLE: &str = "\n//go:linkname timersDeferredUntil\nvar timersDeferredUntil int64\n";
 
 impl Compiler {
-    /// Returns the path and the new text of the file to replace. If the patch does not fit this version of
-    /// Go, the plugin does not export `timers`.
+    /// Returns the path of Go's `runtime/time.go` and its patched text, for the build's `-overlay`. Returns
+    /// `None` if the patch cannot be applied to this Go toolchain. The plugin then does not export the WIT
+    /// interface `timers`.
     pub(super) fn patch_timers(&mut self, directory: &Path) -> Result<Option<(PathBuf, String)>> {
-        // Without its links, the SDK could not expire the contexts whose timers are deferred.
+        // Skip the patch if the SDK may not use the runtime's private symbols. It needs them to expire each
+        // `context.Context` whose deadline timer is postponed.
         if !self.tags.contains(&links::TAG) {
             return Ok(None);
         }
@@ -34,8 +37,9 @@ impl Compiler {
         Ok(original.zip(text))
     }
 
-    /// Returns `GOROOT`. Go refuses overlays inside its module cache, where it keeps the toolchains that it
-    /// downloads, so such a toolchain is used through a link.
+    /// Returns a `GOROOT` whose files `-overlay` can replace. Go keeps downloaded toolchains in its module
+    /// cache, where it refuses overlays. For such a toolchain, this creates a symbolic link in `directory`
+    /// and sets `GOROOT` to the link.
     fn patchable_root(&mut self, directory: &Path) -> Result<Option<PathBuf>> {
         let paths =
             run(self.command().args(["env", "GOROOT", "GOMODCACHE"]))?.map_err(|error| anyhow!(error))?;
@@ -52,7 +56,8 @@ impl Compiler {
     }
 }
 
-/// Edits the text of `runtime/time.go`, and keeps its line numbers.
+/// Patches the text of `runtime/time.go` without changing its line numbers. Returns `None` unless `NOT_DUE`
+/// occurs exactly twice.
 fn patched(text: &str) -> Option<String> {
     (text.matches(NOT_DUE).count() == 2).then(|| text.replace(NOT_DUE, NOT_DUE_OR_DEFERRED) + VARIABLE)
 }

@@ -1,5 +1,5 @@
-//! Generates the files that pass a plugin's top-level variables to the SDK's `WatchVariable`. They exist only
-//! in the build's overlay.
+//! Generates Go files that register a plugin's top-level variables with the SDK's `WatchVariable`. The build
+//! adds these files through `go build -overlay`, so they never appear among the user's sources.
 
 use std::path::{Path, PathBuf};
 
@@ -9,18 +9,20 @@ use crate::program::enclosing;
 use crate::program::go::node_source::{NodeSource, SDK, SourceFile};
 use crate::variables::is_cache;
 
-/// The path and the text of each generated file. There are none if the project's SDK is too old to use them.
+/// Returns the path and text of each generated Go file for the plugin in `directory`. Returns no files if the
+/// project's copy of the SDK is too old to have `WatchVariable`.
 pub(super) fn files(directory: &Path) -> Vec<(PathBuf, String)> {
     let Some(module) = enclosing(directory, "go.mod") else { return Vec::new() };
     if !super::sdk_in_use(directory).is_some_and(|sdk| sdk.join("variables.go").is_file()) {
         return Vec::new();
     }
-    // Another module may be unable to import the SDK.
+    // Skip the files of other Go modules, because those modules may be unable to import the SDK.
     let is_own =
         |file: &&SourceFile| file.path.parent().and_then(|dir| enclosing(dir, "go.mod")) == Some(module);
     let generate = |file: &SourceFile| {
         let shown = file.path.strip_prefix(directory).or(file.path.strip_prefix(module)).ok()?;
-        // The name keeps a suffix such as `_linux`, so that a build has both files or neither.
+        // The generated file's name keeps any suffix of the source file, such as `_linux`, so that Go
+        // compiles both files or neither.
         let name = format!("zz-glomers-{}", file.path.file_name()?.to_str()?);
         Some((file.path.with_file_name(name), registration(file, shown.to_str()?)?))
     };

@@ -26,11 +26,11 @@ pub(crate) fn prerequisites(rules: &str) -> Vec<PathBuf> {
     words.map(|word| word.replace('\0', " ").into()).collect()
 }
 
-/// Lists the inputs of a C or C++ plugin whose source files have this extension. `compiler` must already have
-/// the build's flags.
+/// Lists the inputs of a C or C++ plugin whose source files end in `extension`. The `compiler` command must
+/// already have the build's flags.
 ///
-/// Also returns a `-D` flag that invalidates zig's cache when a file is backdated or the set of headers
-/// changes.
+/// Also returns a `-D` flag that invalidates zig's cache. The flag's value changes when the set of headers
+/// changes, or when a file changes without getting a newer modification time.
 pub(crate) fn of_clang(
     compiler: &mut Command,
     source: &Source,

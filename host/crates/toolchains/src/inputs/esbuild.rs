@@ -25,7 +25,8 @@ struct Import {
     original: Option<String>,
 }
 
-/// Reads the metafile of a call of esbuild in `directory`.
+/// Lists the inputs of a bundle from `metafile`, the JSON report that esbuild wrote when it ran in
+/// `directory`.
 pub(crate) fn of(metafile: &Path, directory: &Path) -> Result<Inputs> {
     let metafile: Metafile = serde_json::from_slice(&fs::read(metafile)?)?;
     let mut files = BTreeSet::new();
@@ -36,7 +37,7 @@ pub(crate) fn of(metafile: &Path, directory: &Path) -> Result<Inputs> {
         files.extend(module.imports.iter().flat_map(|import| import.candidates(&file)));
         files.insert(file);
     }
-    // The metafile omits the settings that decide how imports resolve.
+    // Add the configuration files that control how imports resolve, because esbuild's metafile omits them.
     let above: BTreeSet<_> = files.iter().flat_map(|file| file.ancestors().skip(1)).collect();
     let names = ["package.json", "tsconfig.json", "jsconfig.json"];
     let settings = above.iter().flat_map(|directory| names.map(|name| directory.join(name)));

@@ -8,8 +8,8 @@ use super::Inputs;
 use crate::go_list::{self, Module, Package};
 use crate::subprocess::run;
 
-/// Lists the inputs of the packages in `selection`. `go` is a call of `go list` with the settings of the
-/// build.
+/// Lists the input files of the Go packages in `selection`. `go` must be a `go list` command with the same
+/// settings as the build.
 pub(crate) fn of(go: &mut Command, selection: &[String]) -> Result<Inputs> {
     let mut inputs = Inputs::default();
     go.args(["-e", "-deps", "-json=Dir,Standard,GoFiles,SFiles,EmbedFiles,EmbedPatterns,Module"]);

@@ -30,8 +30,9 @@ impl Inputs {
         paths.map(|part| directory.join(part)).filter(|path| !path.is_dir()).collect()
     }
 
-    /// Returns the files that the user may edit to fix a failed build: the inputs of an earlier build, the
-    /// files in the compiler's messages, and the sources near them.
+    /// Returns the files that the user may edit to fix a failed build of `source`. These are the inputs of
+    /// the last successful build, the files that the compiler's `messages` mention, and the source files in
+    /// nearby directories.
     pub fn after_failure(source: &Path, messages: &str) -> Inputs {
         let scratch = scratch_of(source);
         let mut inputs = Inputs::mentioned(messages, source).without(&scratch);

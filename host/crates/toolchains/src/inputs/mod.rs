@@ -1,6 +1,7 @@
-//! Tracks the files that a build read, and their versions. File watchers and the warning about a stale
-//! component use this list; only the compiler decides whether to skip a build. Most submodules get the list
-//! from one toolchain.
+//! Tracks the files that a build read, and their state at build time. The host uses this list to watch for
+//! edits, and to warn that a component is out of date. Normally the compiler's own cache decides whether to
+//! skip a build; only `compiler::unless_unchanged` uses the list for that. Most submodules get the list from
+//! one toolchain.
 
 pub(super) mod cargo;
 pub(super) mod dep_info;
@@ -23,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use super::files::{is_editor_file, source_entries};
 use super::sources::concerns_sources;
 
-/// How many files a watcher checks in every poll.
+/// How many of the most recently modified input files a file watcher checks in every poll.
 const RECENT_FILES: usize = 8;
 
 /// A special suffix that makes a directory scan match new subdirectories.
@@ -47,13 +48,14 @@ struct Version {
     hash: Option<String>,
 }
 
-/// A directory in which the build would pick up a new file.
+/// A directory that is watched for new files, because the next build would read a new file with one of
+/// `suffixes`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Scan {
     suffixes: BTreeSet<String>,
     known: BTreeSet<PathBuf>,
-    /// The directory's modification time. It is `None` if it is so recent that adding an entry might not
-    /// change it.
+    /// The directory's modification time, or `None` if that time is very recent. File system timestamps are
+    /// coarse, so adding an entry might leave a very recent time unchanged.
     modified: Option<SystemTime>,
 }
 
@@ -75,8 +77,8 @@ impl Scan {
 }
 
 impl Inputs {
-    /// Records the current version of a file, which need not exist. A directory counts as changed only if it
-    /// is replaced.
+    /// Adds `file` as an input and records its current metadata. The file need not exist. If it is a
+    /// directory, it counts as changed only when the directory itself is replaced.
     pub fn add(&mut self, file: &Path) {
         let target = dunce::canonicalize(file).ok();
         let is_exact = target.as_deref() == Some(file) || file.ancestors().any(Path::is_symlink);
@@ -95,7 +97,8 @@ impl Inputs {
         }
     }
 
-    /// Notes that the build would read a new file with one of these suffixes in `directory`.
+    /// Watches `directory` for new files whose names end in one of `suffixes`, because the next build would
+    /// read them.
     pub fn add_scan(&mut self, directory: &Path, suffixes: &[&str]) {
         let scan = self.scans.entry(directory.to_owned()).or_insert_with(|| Scan {
             suffixes: BTreeSet::new(),
@@ -117,7 +120,7 @@ impl Inputs {
         }
     }
 
-    /// Removes the files below a directory that the build itself writes.
+    /// Drops the inputs below `generated`, a directory that the build itself writes to.
     pub(super) fn without(mut self, generated: &Path) -> Inputs {
         let real = dunce::canonicalize(generated).unwrap_or_else(|_| generated.to_owned());
         let is_kept = |path: &Path| !path.starts_with(generated) && !path.starts_with(&real);
@@ -140,7 +143,9 @@ impl Inputs {
                 (version.stamp, version.hash) = (None, None);
             }
         }
-        // Skip scans that match every file name. They would mistake a growing log file for a new source.
+        // Also treat a file that was saved in a watched directory during the build as new. Skip the
+        // directories in which every file name is watched, because a growing log file there would look like a
+        // new source.
         for (directory, scan) in self.scans.iter_mut().filter(|(_, scan)| !scan.suffixes.contains("")) {
             let count = scan.known.len();
             scan.known.retain(|name| !is_late(&directory.join(name)));
@@ -158,7 +163,7 @@ impl Inputs {
         inputs
     }
 
-    /// The files that were modified last, which the user is most likely to save again.
+    /// Returns the `RECENT_FILES` most recently modified inputs, which the user is most likely to save again.
     pub fn recent(&self) -> Inputs {
         let mut versions = Vec::from_iter(self.versions.clone());
         versions.sort_by_key(|(_, version)| Reverse(version.stamp.map(|stamp| stamp.modified)));
@@ -188,7 +193,7 @@ impl Inputs {
         self.changes(|_, _| true).next()
     }
 
-    /// The inputs that now have other contents, or have been deleted or added.
+    /// Returns the inputs whose contents have changed since the build, and those that were deleted or added.
     pub fn edited(&self) -> impl Iterator<Item = PathBuf> {
         self.changes(|file, version| match file.is_dir() {
             true => dunce::canonicalize(file).ok() != version.target,

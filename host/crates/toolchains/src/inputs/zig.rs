@@ -1,12 +1,13 @@
-//! The inputs of a Zig build. The compiler writes no dependency file, but `@import` takes only string
-//! literals, so they can be followed.
+//! Finds the input files of a Zig build. The compiler writes no dependency file, but `@import` takes only
+//! string literals, so this module can follow the imports by scanning the source text.
 
 use std::fs;
 use std::path::PathBuf;
 
 use super::Inputs;
 
-/// The root files of the modules, and all files that they import or embed.
+/// Returns the files in `pending`, which are the root files of the Zig modules, and all files that they
+/// import or embed, recursively.
 pub(crate) fn of(mut pending: Vec<PathBuf>) -> Inputs {
     let mut inputs = Inputs::default();
     while let Some(file) = pending.pop() {
@@ -23,8 +24,8 @@ pub(crate) fn of(mut pending: Vec<PathBuf>) -> Inputs {
     inputs
 }
 
-/// Whether the list of inputs is complete, which requires every `@import` and `@embedFile` to have a string
-/// literal without escapes.
+/// Whether `inputs` is certain to list every file that the Zig compiler reads. That holds if the argument of
+/// every `@import` and `@embedFile` is a string literal without escapes.
 pub(crate) fn are_complete(inputs: &Inputs) -> bool {
     inputs.files().flat_map(fs::read).all(|contents| {
         let text = String::from_utf8_lossy(&contents);

@@ -64,9 +64,9 @@ pub(crate) fn plugin(directory: &Path, probes: &mut Probes) -> Result<Vec<u8>> {
     componentize(&module, "plugin")
 }
 
-/// Writes a Go build overlay that extends `base` with instrumented sources, and returns the path of its JSON
-/// file. `go` creates a `go` command that targets WebAssembly, and `selection` lists the build flags and
-/// packages.
+/// Writes the JSON file for `go build -overlay`, and returns its path. The overlay has the entries of the
+/// overlay file `base`, and replaces the user's sources with copies that have coverage probes. `go` creates a
+/// `go` command that targets WebAssembly, and `selection` lists the build flags and packages.
 pub(crate) fn overlay(
     go: &dyn Fn() -> Command,
     selection: &[String],
@@ -91,8 +91,9 @@ pub(crate) fn overlay(
     let directory = cache.join("probes");
     for package in go_list::parse(&list)?.into_iter().filter(is_user_code) {
         for path in package.go_files.iter().map(|file| package.dir.join(file)) {
-            // A file that was ported to WASI keeps the line numbers of its original, but its text and
-            // possibly its name differ.
+            // The `base` overlay may replace a file with a version that the host adapted to WASI. That
+            // version keeps the original's line numbers, but its text differs, and its name may end in
+            // `_ported.go`.
             let compiled = overlay.replace.get(&path).unwrap_or(&path).clone();
             let unported = path.with_file_name(
                 path.file_name().unwrap_or_default().to_string_lossy().replace("_ported.", "."),
@@ -125,7 +126,8 @@ pub(crate) fn overlay(
     Ok(index)
 }
 
-/// Replaces each `COUNTERS.Count[n] = 1` by a call, and appends the function that it calls.
+/// Replaces each `COUNTERS.Count[n] = 1` in `code` with a call that reports probe `first + n` to the host,
+/// and appends the definition of the called function. `count` is the number of counters.
 fn with_probes(code: &str, first: u32, count: usize) -> Option<String> {
     let counter = format!("{COUNTERS}.Count[");
     let mut parts = code.split(&counter);
@@ -152,8 +154,8 @@ func _glomersHit{first}(block uint32) {{
     ))
 }
 
-/// Maps a file's lines and functions to probes. Its blocks have consecutive probe numbers that start at
-/// `first`. `functions` is the output of `go tool cover -func`.
+/// Maps the lines and functions of a Go file to coverage probes. The file's `blocks` have consecutive probe
+/// numbers that start at `first`. `functions` is the output of `go tool cover -func`.
 fn locate(path: &Path, blocks: &[Block], functions: &str, first: u32) -> Result<SourceFile> {
     let text = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
     let lines: Vec<_> = text.split(|byte| *byte == b'\n').collect();
@@ -176,7 +178,8 @@ fn locate(path: &Path, blocks: &[Block], functions: &str, first: u32) -> Result<
 }
 
 impl Block {
-    /// Reads a row of the table of positions: `first line, last line, columns, // [index]`.
+    /// Parses one row of the table of block positions that `go tool cover` appends to a file. A row has the
+    /// form `first line, last line, columns, // [index]`.
     fn parse(row: &str) -> Option<Block> {
         let [start, end, columns, _] = row.trim().split(", ").collect::<Vec<_>>()[..] else { return None };
         let columns = u32::from_str_radix(columns.strip_prefix("0x")?, 16).ok()?;
@@ -186,7 +189,8 @@ impl Block {
         })
     }
 
-    /// Whether the block's part of a line has more than brackets, `else` and a comment.
+    /// Whether this block has code on line `number`. Brackets, commas, `else` and comments do not count as
+    /// code.
     fn has_code(&self, lines: &[&[u8]], number: u32) -> bool {
         let Some(line) = lines.get((number as usize).wrapping_sub(1)) else { return false };
         let offset = |column: u32| line.len().min(column.saturating_sub(1) as usize);

@@ -1,8 +1,9 @@
 //! Inserts coverage probes into a copy of Rust or Go source. [`glomers_runtime::coverage`] records which
 //! probes run.
 //!
-//! Because the probes are in the source, inlining and dead code removal cannot affect the result. No count is
-//! derived from another, because that would be wrong for a node that is killed in the middle of a function.
+//! A probe is a call that tells the host that a piece of code ran. Because the probes are in the source,
+//! inlining and dead code removal cannot affect the result. The coverage of one block is never inferred from
+//! that of other blocks, because a node can be killed in the middle of a function.
 
 pub(super) mod go;
 pub(super) mod rust;
@@ -10,7 +11,7 @@ mod rust_source;
 
 use std::path::PathBuf;
 
-/// The probes of a build, numbered from 0.
+/// The coverage probes that a build inserted, numbered from 0.
 #[derive(Default)]
 pub struct Probes {
     /// The user's files that have probes.
@@ -20,7 +21,7 @@ pub struct Probes {
     pub(super) count: u32,
 }
 
-/// The probes of one file.
+/// The coverage probes of one source file.
 #[derive(Default)]
 pub struct SourceFile {
     /// The absolute path of the original source file.
@@ -35,16 +36,17 @@ pub struct SourceFile {
 pub struct Function {
     /// The function's name. In Rust, it includes the enclosing type or trait.
     pub name: String,
-    /// The line of the function's name, and the probe at the start of its body.
+    /// The line on which the function's name appears, paired with the coverage probe at the start of its
+    /// body.
     pub entry: Line,
 }
 
-/// A line of code, and a probe that shows that it ran.
+/// A source line, paired with a coverage probe. A hit of the probe means that the line ran.
 #[derive(Clone, Copy)]
 pub struct Line {
     /// The line's number, from 1.
     pub number: u32,
-    /// The probe's number.
+    /// The number of the coverage probe, which is unique within the build.
     pub probe: u32,
 }
 

@@ -1,8 +1,8 @@
 //! Adds coverage probes to Rust code. It rewrites a copy of the user's packages, and links a small crate that
 //! reports probe hits.
 //!
-//! Each probe reads its own environment variable at compile time, so rustc's dependency file shows which
-//! probes `cfg` did not remove.
+//! Each probe reads its own environment variable at compile time. rustc lists these variables in its
+//! dependency file, which therefore shows which probes were compiled and which were removed by `cfg`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -21,14 +21,15 @@ use crate::inputs::{Inputs, dep_info};
 use crate::subprocess::run;
 use crate::{Profile, rust, rustflags, wasm32};
 
-/// The prefix of each probe's environment variable. The probe's number follows it.
+/// The prefix of the environment variable that each coverage probe reads at compile time. The probe's number
+/// completes the name.
 const VARIABLE: &str = "GLOMERS_PROBE_";
 
 /// The package name of the Rust SDK. Projects contain a copy of the SDK, which gets no probes.
 const SDK: &str = "guest-sdk";
 
-/// The source of the crate that probes call. It avoids atomic operations, because the simulator may switch
-/// threads at each one.
+/// The source of the `glomers_coverage` crate, which reports probe hits to the host. It avoids atomic
+/// operations, because the simulator may switch threads at each one.
 const PROBE_CRATE: &str = r#"#![no_std]
 #[link(wasm_import_module = "INTERFACE")]
 extern "C" {
@@ -65,7 +66,8 @@ macro_rules! hit {
 
 /// The state of a Rust build with coverage probes.
 pub(crate) struct Build<'a> {
-    /// A directory that is used only for builds with probes. Output goes to `target` in it.
+    /// A cache directory that only builds with coverage probes use. Compiler output goes to its `target`
+    /// subdirectory.
     cache: &'a Path,
     target: &'a str,
     probes: &'a mut Probes,
@@ -98,8 +100,9 @@ impl<'a> Build<'a> {
         Build { cache, target, probes }
     }
 
-    /// Inserts probes into the mirrored package in `directory` and its path dependencies. `features` are
-    /// arguments for Cargo.
+    /// Inserts coverage probes into the package in `directory` and its path dependencies. `directory` is
+    /// inside `mirror`, the host's copy of the user's project. `features` are Cargo's feature selection
+    /// arguments.
     pub fn instrument_packages(
         &mut self,
         mirror: &Mirror,
@@ -143,8 +146,9 @@ impl<'a> Build<'a> {
         Ok(())
     }
 
-    /// Copies and instruments a program that has no Cargo project, including all files that it uses. Returns
-    /// the path of the copy of `main`.
+    /// Copies a Rust program that has no Cargo project into the cache, with all files that it uses, and
+    /// inserts coverage probes into the copies. Returns the path of the copy of `main`, the program's root
+    /// file.
     pub fn instrument_program(&mut self, main: &Path) -> Result<PathBuf> {
         let mut command = Command::new("rustc");
         command.current_dir(main.parent().unwrap_or(main)).arg(main);
@@ -181,8 +185,8 @@ impl<'a> Build<'a> {
         Ok(())
     }
 
-    /// Compiles the probe crate with the toolchain of `root`, and returns the flags with which rustc finds
-    /// it.
+    /// Compiles `glomers_coverage`, the crate that probes call, with the Rust toolchain that is active in
+    /// `root`. Returns the rustc flags that make this crate available to the user's code.
     fn flags(&self, root: &Path) -> Result<Vec<String>> {
         // Remove old dependency files that list probes, so that crates outside this build are not counted.
         // The instrumented crates are recompiled, and write new ones.
@@ -214,7 +218,8 @@ impl<'a> Build<'a> {
         ])
     }
 
-    /// Adds [`Build::flags`] and `more_flags` to a call of `cargo build`.
+    /// Sets up a `cargo build` command for coverage: adds the rustc flags from [`Build::flags`] and
+    /// `more_flags`, and redirects Cargo's output to the coverage cache.
     pub fn configure(&self, command: &mut Command, root: &Path, more_flags: &[String]) -> Result<()> {
         rustflags::append(command, self.target, &[&self.flags(root)?, more_flags].concat());
         command.envs(
@@ -223,7 +228,8 @@ impl<'a> Build<'a> {
         Ok(())
     }
 
-    /// Adds [`Build::flags`] to a call of `rustc`, and has it write a dependency file.
+    /// Sets up a `rustc` command for coverage: adds the flags from [`Build::flags`], and makes rustc write a
+    /// dependency file, which lists the compiled probes.
     pub fn configure_rustc(&self, command: &mut Command, root: &Path) -> Result<()> {
         let directory = self.cache.join("target").join(self.target);
         fs::create_dir_all(&directory)?;
@@ -250,7 +256,7 @@ impl<'a> Build<'a> {
         Ok(())
     }
 
-    /// The dependency files of the builds for the target, with their contents.
+    /// Returns the path and contents of each `.d` file that rustc wrote in the cache for `self.target`.
     fn dependency_files(&self) -> Vec<(PathBuf, String)> {
         let (mut pending, mut files) = (vec![self.cache.join("target").join(self.target)], Vec::new());
         while let Some(path) = pending.pop() {

@@ -40,12 +40,13 @@ struct Visitor<'a> {
 }
 
 impl Visitor<'_> {
-    /// Inserts `prefix` and a probe before `place`. The probe stands for the line on which `code` starts.
+    /// Inserts `prefix` and a coverage probe before `place`. A hit of the probe marks the first line of
+    /// `code` as covered.
     fn probe(&mut self, place: Span, prefix: &str, code: Span) -> Line {
         let line = Line { number: code.start().line as u32, probe: *self.next_probe };
         *self.next_probe += 1;
         // Enable the probe only on WebAssembly, because build scripts and their dependencies are compiled
-        // natively, without the probe crate.
+        // natively, without the `glomers_coverage` crate.
         let text =
             format!(r#"{prefix}#[cfg(target_family = "wasm")] glomers_coverage::hit!({}); "#, line.probe);
         self.insertions.push((place.byte_range().start, text));
@@ -57,7 +58,8 @@ impl Visitor<'_> {
         if signature.constness.is_some() {
             return;
         }
-        // Inner attributes must stay first in the body.
+        // Put the probe before the first statement, not directly after the opening brace, because inner
+        // attributes must stay first in the body.
         let place = body.stmts.first().map_or(body.brace_token.span.close(), Spanned::span);
         let entry = self.probe(place, "", signature.ident.span());
         let owner = self.owner.take();
@@ -67,7 +69,8 @@ impl Visitor<'_> {
         self.owner = owner;
     }
 
-    /// Visits the body of a match arm or closure, and makes it a block if it is not one.
+    /// Adds probes to the body of a match arm or closure. A body that is not a block is wrapped in one, so
+    /// that a probe can precede it.
     fn body(&mut self, body: &syn::Expr) {
         if matches!(body, syn::Expr::Block(_)) {
             return self.visit_expr(body);
@@ -144,8 +147,8 @@ impl Visit<'_> for Visitor<'_> {
     fn visit_type(&mut self, _: &syn::Type) {}
 }
 
-/// Splits a statement into its `cfg` attributes, which its probe must repeat, and the tokens that follow all
-/// attributes.
+/// Returns a statement's `cfg` attributes as text, and its tokens after all attributes. The statement's
+/// coverage probe must carry the same `cfg` attributes, so that both are compiled or neither is.
 fn split_attributes(mut tokens: &[TokenTree]) -> (String, &[TokenTree]) {
     let mut conditions = String::new();
     while let [TokenTree::Punct(hash), TokenTree::Group(attribute), rest @ ..] = tokens

@@ -4,9 +4,10 @@
 /// The keywords after which a slash begins a regular expression.
 const OPERATORS: [&str; 9] = ["case", "delete", "else", "in", "of", "return", "typeof", "void", "yield"];
 
-/// The name or pattern at the start of some code.
+/// The target of a JavaScript variable declaration: a single name or a destructuring pattern.
 pub(super) struct Pattern<'a> {
-    /// Each name, with the number of line breaks before it.
+    /// Each variable name that the pattern binds, with the number of line breaks between the start of the
+    /// pattern and that name.
     pub names: Vec<(&'a str, usize)>,
     /// The number of line breaks in the pattern.
     pub line_breaks: usize,
@@ -48,7 +49,7 @@ impl<'a> Parser<'a> {
             if !self.eat(",") {
                 self.eat("...");
                 member(self)?;
-                // The default value, if there is one.
+                // Skip the member's default value (`= expression`), if it has one.
                 self.skip_until(&[',', ']', '}'])?;
             }
         }
@@ -61,7 +62,7 @@ impl<'a> Parser<'a> {
         if self.rest.starts_with(':') && self.eat(":") { self.target() } else { self.bind(key) }
     }
 
-    /// Skips code up to one of `ends` that is not nested.
+    /// Skips code up to the next character in `ends` that is outside nested brackets and literals.
     fn skip_until(&mut self, ends: &[char]) -> Option<()> {
         let mut is_after_value = false;
         while !self.skip_space().starts_with(ends) {
@@ -75,7 +76,8 @@ impl<'a> Parser<'a> {
         Some(())
     }
 
-    /// Skips the rest of the brackets or the literal that `token` opens. Returns whether it opens any.
+    /// If `token` opens a bracket, a string, a template or a regular expression, skips past its end and
+    /// returns `Some(true)`. Returns `Some(false)` for any other token.
     fn skip_contents(&mut self, token: &str) -> Option<bool> {
         match token {
             "(" | "[" | "{" => {
@@ -103,7 +105,8 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// A word, `++`, `--` or another character. esbuild escapes the letters of a name that are not ASCII.
+    /// Consumes the next token: a word, `++`, `--` or any other single character. A word may contain
+    /// backslashes, because esbuild writes the non-ASCII letters of a name as escapes.
     fn token(&mut self) -> Option<&'a str> {
         let rest = self.skip_space();
         match rest.find(|letter| !is_name_char(letter) && letter != '\\')? {
