@@ -1,12 +1,13 @@
-//! Fixes the hash function of `Map` and `Set` in the QuickJS of the pinned componentize-qjs.
+//! Fixes the hash function of `Map` and `Set` in QuickJS, the JavaScript engine inside the pinned version of
+//! the build tool componentize-qjs.
 //!
-//! QuickJS multiplies a key's bits by 3163, and takes the bucket from the low bits. Those are zero in the
-//! double of a small integer and in an aligned address, so such keys share a few buckets. Iteration follows
-//! the order of insertion, so no script can see the fix.
+//! QuickJS multiplies a key's bits by 3163, and takes the bucket from the low bits. The low bits are zero in
+//! a small integer stored as a double and in an aligned address, so such keys share a few buckets. Iteration
+//! follows the order of insertion, so no script can see the fix.
 //!
-//! A finished component cannot be patched, because its snapshot may contain hash tables. This module
-//! therefore extracts the engine from the tool's native library, and the tool gets the patched copy as its
-//! runtime.
+//! A finished WebAssembly component cannot be patched, because its memory snapshot may contain hash tables.
+//! This module therefore extracts the engine from the native library of componentize-qjs, patches it, and
+//! passes the patched copy to that tool with `--runtime`.
 
 use std::fs;
 use std::ops::Range;
@@ -22,27 +23,32 @@ use super::COMPONENTIZE;
 use crate::files::{self, entries};
 use crate::tool::Found;
 
-/// Part of the cache key of each component that contains the engine. It must change with the patch.
+/// Identifies the version of the hash function patch in the cache key of each component that contains
+/// QuickJS. Change this text whenever the patch changes.
 pub(crate) const REVISION: &str = "mixed hashes";
 
-/// `i32.wrap_i64; i32.const 3163; i32.mul`
+/// The WebAssembly encoding of QuickJS's weak hash: `i32.wrap_i64; i32.const 3163; i32.mul`.
 const WEAK_HASH: &[u8] = b"\xa7\x41\xdb\x18\x6c";
 
-/// The code before each weak hash: that of an object, and that of a number. Local 1 has the key, and is not
-/// read afterwards.
+/// The instructions that precede the two occurrences of `WEAK_HASH` in QuickJS: first where it hashes an
+/// object, then where it hashes a number. Local variable 1 holds the key, and is not read afterwards.
 const OPERANDS: [&[u8]; 2] = [b"\x20\x01", b"\xbd\x22\x01\x42\x20\x88\x20\x01\x85"];
 
-/// `i64.const 0x9e3779b97f4a7c15; i64.mul`. The factor is 2^64 divided by the golden ratio.
+/// The WebAssembly encoding of `i64.const 0x9e3779b97f4a7c15; i64.mul`. The factor is 2^64 divided by the
+/// golden ratio.
 const MULTIPLY: &[u8] = b"\x42\x95\xf8\xa9\xfa\x97\xb7\xde\x9b\x9e\x7f\x7e";
 
-/// `local.tee 1; i64.const 32; i64.shr_u; local.get 1; i64.xor`
+/// XORs the high half of a 64-bit value into its low half. The WebAssembly instructions are
+/// `local.tee 1; i64.const 32; i64.shr_u; local.get 1; i64.xor`.
 const FOLD: &[u8] = b"\x22\x01\x42\x20\x88\x20\x01\x85";
 
-/// The replacement, in which each bit of the result depends on all 64 bits. It ends with `i32.wrap_i64`.
+/// The instructions that replace `WEAK_HASH`. Each bit of their result depends on all 64 bits of the input.
+/// The last instruction is `i32.wrap_i64`.
 const MIXING_HASH: [&[u8]; 5] = [MULTIPLY, FOLD, MULTIPLY, FOLD, b"\xa7"];
 
-/// The flag with which componentize-qjs uses the patched engine, which this function writes to `directory`.
-/// For an unknown engine, it selects the tool's own. Neither uses the component model's async ABI.
+/// Writes a patched QuickJS engine to `directory`, and returns the flag that makes componentize-qjs use it.
+/// If the patch does not apply, the flag selects the tool's built-in engine instead. Neither engine uses the
+/// component model's async ABI.
 pub(crate) fn flag(tool: &Found, directory: &Path) -> Result<String> {
     let Some(engine) = patched_engine(&known_libraries(tool)) else {
         return Ok("--sync".to_owned());
@@ -52,13 +58,14 @@ pub(crate) fn flag(tool: &Found, directory: &Path) -> Result<String> {
     Ok(format!("--runtime={}", file.display()))
 }
 
-/// What a build loses if the patch does not fit the tool's engine.
+/// Returns the text of a warning if the hash function patch does not apply to the QuickJS engine in `tool`.
 pub(crate) fn loss(tool: &Found) -> Option<&'static str> {
     let loss = "a large Map or Set is slow if its keys are numbers or objects";
     (!fits(&Cache::for_user(), &known_libraries(tool))).then_some(loss)
 }
 
-/// Whether the patch fits one of the libraries. Every build asks, and they are large, so a success is cached.
+/// Whether the hash function patch applies to the QuickJS engine in one of `libraries`. Every build runs this
+/// check and the library files are large, so a positive result is cached.
 fn fits(cache: &Cache, libraries: &[PathBuf]) -> bool {
     let stamps = Vec::from_iter(libraries.iter().map(|file| (file, Stamp::of(file))));
     let key = blake3::hash(format!("{REVISION} {stamps:?}").as_bytes());
@@ -70,12 +77,13 @@ fn patched_engine(libraries: &[PathBuf]) -> Option<Vec<u8>> {
     libraries.iter().find_map(|file| patch(embedded_engine(&fs::read(file).ok()?)?))
 }
 
-/// The tool's libraries, if it has the pinned version.
+/// Returns the native libraries of componentize-qjs, or an empty list if `tool` is not the pinned version.
 fn known_libraries(tool: &Found) -> Vec<PathBuf> {
     if tool.version == COMPONENTIZE.version { native_libraries(tool.program()) } else { Vec::new() }
 }
 
-/// The tool's libraries, in the nearest `node_modules` that has any.
+/// Returns the native libraries (`.node` files) of componentize-qjs. They come from the nearest
+/// `node_modules` directory above `program` that contains any.
 fn native_libraries(program: &Path) -> Vec<PathBuf> {
     let below = |directory: &Path| -> Vec<PathBuf> {
         let packages = entries(&directory.join("node_modules/@andreiltd"));
@@ -86,8 +94,9 @@ fn native_libraries(program: &Path) -> Vec<PathBuf> {
     program.ancestors().map(below).find(|libraries| !libraries.is_empty()).unwrap_or_default()
 }
 
-/// The engine that `--sync` selects. A library also has one that is optimized for size, and async variants of
-/// both. Their bytes differ between platforms, so a checksum cannot identify them.
+/// Extracts from `library` the QuickJS module that `componentize-qjs --sync` uses, which is the largest one
+/// without async support. The library also contains a size-optimized module, and async variants of both. The
+/// modules' bytes differ between platforms, so a checksum cannot identify them.
 fn embedded_engine(library: &[u8]) -> Option<&[u8]> {
     let modules = memmem::find_iter(library, b"\0asm\x01\0\0\0").filter_map(|start| {
         let rest = &library[start..];
@@ -100,7 +109,8 @@ fn embedded_engine(library: &[u8]) -> Option<&[u8]> {
     modules.filter(|module| memmem::find(module, b"[waitable-").is_none()).max_by_key(|module| module.len())
 }
 
-/// `None` unless the module has exactly the known two hashes, in one function.
+/// Returns a copy of the QuickJS module with `WEAK_HASH` replaced by `MIXING_HASH`. Returns `None` unless the
+/// weak hash occurs exactly twice, in one function and after the expected instructions.
 fn patch(module: &[u8]) -> Option<Vec<u8>> {
     let sites: [usize; 2] = Vec::from_iter(memmem::find_iter(module, WEAK_HASH)).try_into().ok()?;
     if !sites.iter().zip(OPERANDS).all(|(site, operand)| module[..*site].ends_with(operand)) {
@@ -124,7 +134,7 @@ fn patch(module: &[u8]) -> Option<Vec<u8>> {
     Some(patched)
 }
 
-/// Adds `growth` to the size that precedes the contents in `range`.
+/// Adds `growth` to the LEB128 size prefix of the section or function body that occupies `range` in `module`.
 fn update_size(module: &mut Vec<u8>, range: Range<usize>, growth: usize) -> Option<()> {
     let start = module[..range.start].strip_suffix(&leb128(range.len())[..])?.len();
     module.splice(start..range.start, leb128(range.len() + growth));

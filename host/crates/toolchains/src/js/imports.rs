@@ -1,5 +1,5 @@
-//! Explains the imports that esbuild cannot resolve. Its own advice names flags that a user of `host build`
-//! cannot pass.
+//! Rewrites esbuild's hints about imports that it cannot resolve. The original hints recommend esbuild flags,
+//! which a user of `host build` cannot pass.
 
 use std::fs;
 use std::path::Path;
@@ -8,8 +8,8 @@ use serde_json::Value;
 
 use crate::from_here;
 
-/// The replacement for a line of esbuild's messages about the plugin in `directory`, if the line is such
-/// advice.
+/// If `line` is a hint from esbuild about an unresolved import, returns a hint that the user can act on.
+/// `directory` is the directory of the plugin being built.
 pub(super) fn advice(line: &str, directory: &Path) -> Option<String> {
     let (before, rest) = line.split_once('"')?;
     let (path, after) = rest.split_once('"')?;

@@ -1,6 +1,6 @@
-//! The fast way to build a plugin: evaluate its bundle in an interpreter that componentize-qjs has built
-//! once, and take a snapshot. QuickJS can evaluate only scripts at run time, so the bundle becomes a function
-//! with the same line numbers.
+//! Builds a JavaScript plugin quickly: evaluates its bundle in a cached QuickJS interpreter, which
+//! componentize-qjs builds only once, and takes a memory snapshot. At run time, QuickJS can evaluate scripts
+//! but not ES modules, so the bundle is rewritten as a function with the same line numbers.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -20,14 +20,16 @@ const LOADER: &str = include_str!("loader.js");
 const FLAGS: [&str; 4] =
     ["--wit=loader.wit", "--world=loader", "--js=loader.js", "--output=interpreter.wasm"];
 
-/// What a build loses if the loader does not fit. It relies on the pinned version, which looks an export up
-/// for each call.
+/// Returns the text of a warning if this version of componentize-qjs rules out fast builds with a cached
+/// interpreter. `loader.js` assigns its exports at run time. That relies on the pinned version, which looks
+/// up an export again on every call.
 pub(super) fn loss(tool: &Found) -> Option<&'static str> {
     (tool.version != COMPONENTIZE.version)
         .then_some("every edit needs a full build, which compiles QuickJS again")
 }
 
-/// Runs the top level of a bundle. `None` if only componentize-qjs can.
+/// Runs the top-level code of `bundle` in the cached QuickJS interpreter, and takes a snapshot. Returns
+/// `None` if the bundle needs a full build with componentize-qjs instead.
 pub(super) fn load(tool: &Found, contract: &str, bundle: &str) -> Result<Option<Outcome>> {
     let Some(script) = Script::of(bundle).filter(|_| loss(tool).is_none()) else {
         return Ok(None);
@@ -38,7 +40,8 @@ pub(super) fn load(tool: &Found, contract: &str, bundle: &str) -> Result<Option<
     snapshot::load_text(&cache, &interpreter, &script.text, TOP_LEVEL_LIMIT).map(Some)
 }
 
-/// QuickJS with the loader, which imports these interfaces.
+/// Returns a WebAssembly component that contains QuickJS and `loader.js`, and builds it if it is not cached.
+/// `imports` names the host interfaces that `loader.js` makes available to the plugin.
 fn interpreter(tool: &Found, cache: &Cache, contract: &str, imports: &BTreeSet<&str>) -> Result<Vec<u8>> {
     let contract =
         format!("{contract}\nworld loader {{ include {WHOLE_WORLD}; {} }}\n", snapshot::TEXT_EXPORTS);
@@ -58,7 +61,8 @@ fn interpreter(tool: &Found, cache: &Cache, contract: &str, imports: &BTreeSet<&
     })
 }
 
-/// A bundle as a function expression, which takes the imports and returns the exports.
+/// A JavaScript bundle rewritten as a function expression, which takes the bundle's imports and returns its
+/// exports.
 struct Script<'a> {
     text: String,
     /// The names of the imported interfaces, in quotes.
@@ -66,8 +70,9 @@ struct Script<'a> {
 }
 
 impl Script<'_> {
-    /// Replaces the default imports that the SDK has. Any other import stays, and is a syntax error in a
-    /// script.
+    /// Converts `bundle` to a script. The SDK's default imports of host interfaces become lookups in the
+    /// function's argument. Any other `import` statement stays, and causes a syntax error when the script is
+    /// evaluated.
     fn of(bundle: &str) -> Option<Script<'_>> {
         let (body, exports, rest) = split_exports(bundle)?;
         let (mut text, mut imports) =
@@ -96,7 +101,8 @@ impl Script<'_> {
     }
 }
 
-/// The variable and the quoted name in a line such as `import host from "glomers:node/host@0.1.1";`.
+/// Returns the variable name and the quoted interface name from a line such as
+/// `import host from "glomers:node/host@0.1.1";`.
 fn default_import(line: &str) -> Option<(&str, &str)> {
     let (variable, name) = line.strip_prefix("import ")?.strip_suffix(';')?.split_once(" from ")?;
     let is_variable = variable.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');

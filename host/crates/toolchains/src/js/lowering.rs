@@ -1,7 +1,8 @@
 //! Patches the helper functions with which esbuild turns async code into generators. No patch adds a line, so
 //! the source map stays valid.
 
-/// A replacement in one helper. A bundle has only the helpers that it uses.
+/// A text replacement in one of the helper functions that esbuild adds to a bundle. A bundle contains only
+/// the helpers that it uses.
 pub(crate) struct Patch {
     helper: &'static str,
     old: &'static str,
@@ -9,8 +10,9 @@ pub(crate) struct Patch {
     loss: &'static str,
 }
 
-/// After a loop has left an async generator, esbuild resumes each `await` in it with another `return`, which
-/// skips the rest of a `finally` block. Only `yield*` needs that `return`.
+/// Fixes esbuild's helper for async generators. When a loop exits early, it calls the generator's `return`
+/// method. The helper then resumes each later `await` in the generator with another `return`, which skips the
+/// rest of a `finally` block. Only `yield*` needs that repeated `return`.
 pub(crate) const GENERATOR_RETURN: Patch = Patch {
     helper: "__asyncGenerator",
     old: r#"k === "return" ? k : "next""#,
@@ -18,7 +20,8 @@ pub(crate) const GENERATOR_RETURN: Patch = Patch {
     loss: "an async generator that is left early may skip the code after an `await` in its `finally`",
 };
 
-/// Lets async functions use the SDK's faster helper, which older SDKs lack.
+/// Makes esbuild's `__async` helper call the SDK's faster implementation, `Promise._callAsync`, if it exists.
+/// Older SDKs lack it.
 pub(super) const FAST_ASYNC: Patch = Patch {
     helper: "__async",
     old: "var __async = (__this, __arguments, generator) => {\n  return ",
@@ -28,7 +31,8 @@ pub(super) const FAST_ASYNC: Patch = Patch {
 };
 
 impl Patch {
-    /// Returns the patched bundle. Adds to `losses` if the bundle has the helper in an unknown form.
+    /// Returns the patched bundle. If the bundle contains the helper function but not the text to replace,
+    /// adds a warning about the consequence to `losses`.
     pub fn apply(&self, bundle: &str, losses: &mut Vec<&'static str>) -> String {
         let patched = bundle.replace(self.old, self.new);
         if has_helper(bundle, self.helper) && !patched.contains(self.new) {
@@ -38,8 +42,8 @@ impl Patch {
     }
 }
 
-/// Whether esbuild has added this helper. Helpers precede the comment that begins the first module; a package
-/// may contain those of its own build.
+/// Whether esbuild has added the helper function `name` to `bundle`. Only the lines before the first module's
+/// path comment are searched, because a bundled package may contain helpers from its own build.
 pub(crate) fn has_helper(bundle: &str, name: &str) -> bool {
     let mut preamble = bundle.lines().take_while(|line| !line.starts_with("// "));
     preamble.any(|line| line.split([' ', '(']).nth(1) == Some(name))

@@ -1,18 +1,22 @@
-//! Shows the author's code to the SDK's `state/code.js`. A swap needs its top-level classes and constants,
-//! and the fields of its object literals.
+//! Passes a plugin's source code to the SDK's `state/code.js`. To carry a node's state over to a new version
+//! of the plugin, the SDK needs to know the code's top-level classes and constants, and the fields of its
+//! object literals.
 
 use serde_json::json;
 
 use super::bindings::is_name_char;
 use super::split_exports;
 
-/// The SDK's module that asks for the code. Older SDKs lack it.
+/// The SDK module that defines `glomersReadCode`, the global function that receives the plugin's source
+/// code. Older SDKs lack that function.
 const READER: &str = "state/declared.js";
 
-/// A larger module is generated code or data, and reading it would slow down every build.
+/// The size limit for a module whose source is passed to the SDK. A larger module is generated code or data,
+/// and parsing it would slow down every build.
 const MAX_MODULE_BYTES: usize = 200_000;
 
-/// Adds the call that passes the code, behind the top level. The plugin's lines keep their numbers.
+/// Adds a call of `glomersReadCode` after the bundle's top-level code. The call passes the plugin's source
+/// text and top-level values to the SDK. The plugin's lines keep their numbers.
 pub(super) fn with_description(bundle: &str) -> Option<String> {
     let (body, exported, rest) = split_exports(bundle)?;
     // esbuild begins each module with a comment that holds its path.
@@ -25,7 +29,8 @@ pub(super) fn with_description(bundle: &str) -> Option<String> {
         .filter(|(path, _)| !path.starts_with(sdk))
         .partition(|(path, code)| !path.contains("node_modules/") && code.len() <= MAX_MODULE_BYTES);
     let source = own.iter().map(|(_, code)| *code).collect::<Vec<_>>().join("\n");
-    // A line of a template string can look like a declaration.
+    // Guard each name with `typeof`, because it may be undeclared: a line inside a template string can look
+    // like a declaration.
     let value = |name| format!("{name}: typeof {name} === \"undefined\" ? void 0 : {name},");
     let values: String = source.lines().filter_map(declared_name).map(value).collect();
     let arguments = format!("{}, {}, {{{values}}}", json!(source), unread.is_empty());

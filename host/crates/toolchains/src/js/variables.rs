@@ -1,4 +1,4 @@
-//! Gives the SDK's `variables.js` access to the top-level variables of the author's modules.
+//! Gives the SDK's `variables.js` access to the top-level variables in a plugin's own JavaScript modules.
 
 use std::fs;
 use std::path::Path;
@@ -10,13 +10,15 @@ use super::{exports, split_exports};
 use crate::source_map::Places;
 use crate::variables::is_cache;
 
-/// Adds the list of variables behind the code of the plugin in `dir`, if its SDK uses that list.
+/// Adds a list of the plugin's top-level variables to the end of the bundle's code, as `glomersVariables`.
+/// `dir` is the plugin's directory. Returns `None` if the bundle's SDK does not use the list.
 pub(super) fn with_list(bundle: &str, places: &Places, dir: &Path) -> Option<String> {
     let (body, exported, rest) = split_exports(bundle).filter(|_| exports(bundle, "variables"))?;
     let read =
         |file: &String| (!file.contains("node_modules")).then(|| fs::read_to_string(dir.join(file)).ok())?;
     let texts: Vec<_> = places.sources.iter().map(read).collect();
-    // The author's file, its text and the line there, for a line of the bundle that is not marked as a cache.
+    // Maps a line index of the bundle to the user's source file, that file's text and the line number in it.
+    // Returns `None` for a declaration that the user has marked with a `glomers:cache` comment.
     let origin = |index: usize| {
         let place = places.lines.chunks_exact(2).nth(index)?;
         let (source, line) = (usize::try_from(place[0]).ok()?, usize::try_from(place[1]).ok()?);
@@ -46,7 +48,8 @@ fn words(code: &str) -> impl Iterator<Item = &str> {
     code.split(|letter: char| !is_name_char(letter))
 }
 
-/// esbuild appends a number to a name that another module has too.
+/// Returns the name that the bundle's variable `binding` has in the source line `declaration`. The two can
+/// differ, because esbuild appends a number to a name that several modules declare.
 fn authored_name<'a>(binding: &'a str, declaration: &'a str) -> &'a str {
     let is_stem =
         |word: &&str| binding.strip_prefix(word).is_some_and(|rest| rest.chars().all(char::is_numeric));

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use super::{Native, Unsupported, choices, detect, has_files, quoted, start_of};
 
-/// An unsupported language: the reason, the extensions and project files that identify it, and its
-/// interpreter command, if any.
+/// A language that the host cannot build: the reason, the file extensions and project files that identify the
+/// language, and the command that runs its files natively, if any.
 struct Language {
     cause: &'static str,
     extensions: &'static [&'static str],
@@ -106,7 +106,8 @@ pub(super) fn explain(source: &Path, typed: &Path) -> anyhow::Error {
     Unsupported { cause: cause.to_owned(), native: Native { build: None, command } }.into()
 }
 
-/// The outermost source directories below a directory, down to this depth.
+/// Finds the subdirectories of `directory` that hold source code in a supported language, at most `depth`
+/// levels down. The search does not descend into a directory that matches.
 fn programs_below(directory: &Path, depth: usize) -> Vec<PathBuf> {
     let inner = crate::subdirectories(directory).unwrap_or_default().into_iter();
     let inner = inner.filter(|path| depth > 0 && crate::concerns_sources(path));

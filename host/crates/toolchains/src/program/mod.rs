@@ -1,5 +1,6 @@
-//! Builds an ordinary stdio program into an [`Executable`]: detects the language and calls its toolchain. A
-//! build writes only to the cache, never to the user's project.
+//! Builds a user's program that communicates over stdin and stdout into an [`Executable`] for the simulator.
+//! It detects the language and calls its toolchain. A build writes only to the cache, never to the user's
+//! project.
 
 mod foreign;
 pub(crate) mod go;
@@ -56,7 +57,8 @@ impl Native {
         Native { build: None, command: vec!["EXECUTABLE".to_owned()] }
     }
 
-    /// Whether the user has to fill in the executable.
+    /// Whether the command is only the placeholder `EXECUTABLE`, which the user must replace with a real
+    /// path.
     pub fn is_placeholder(&self) -> bool {
         *self == Native::placeholder()
     }
@@ -86,8 +88,9 @@ struct Module {
     notes: Vec<String>,
 }
 
-/// Builds and compiles the program at `path`: a source directory, a source file, or a WASI command. The path
-/// may name a [`Variant`].
+/// Builds the program at `path` and compiles it for the simulator. `path` is a source directory, a source
+/// file, or a WASI command module. It may end in `@a,b` to select Cargo features or Go build tags (see
+/// [`Variant`]).
 ///
 /// The error is an [`Unsupported`] if a limitation of the simulator prevents the build.
 pub fn build_for(path: &Path, model: ProcessModel) -> Result<Program> {
@@ -95,8 +98,8 @@ pub fn build_for(path: &Path, model: ProcessModel) -> Result<Program> {
     Ok(Program { executable: program.executable.with_model(model), ..program })
 }
 
-/// Builds the Go `main` package with this import path, such as `go.etcd.io/etcd/server/v3`, as seen from
-/// `directory`.
+/// Builds the Go `main` package with the import path `package`, such as `go.etcd.io/etcd/server/v3`. Go
+/// resolves the import path from `directory`.
 pub fn build_go_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Program> {
     let program = load(go::build_package(&crate::canonical(directory)?, package, model)?)
         .with_context(|| format!("cannot use {package}"))?;
@@ -126,7 +129,8 @@ fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
     load(module).with_context(|| format!("cannot use {}", path.display()))
 }
 
-/// Calls `build`, unless another process starts and finishes the same build while this one waits.
+/// Waits for the build lock of this source, then calls `build`. If another process starts and finishes the
+/// same build during the wait, returns that build's result instead.
 fn build_or_reuse(
     variant: &Variant,
     model: ProcessModel,
@@ -150,14 +154,16 @@ fn load(Module { wasm, native, notes }: Module) -> Result<Program> {
     Ok(Program { executable, hash: blake3::hash(&wasm).to_string(), native, notes })
 }
 
-/// The first tool that programs in this language need and that is not installed.
+/// Checks the tools that are needed to build programs in `language`, and returns the first that is not
+/// installed.
 pub fn missing_tool(language: &Language) -> Option<Missing> {
     let tools = if language.name == "go" { &[&go::COMPILER] } else { language.tools };
     let missing = tools.iter().find(|tool| tool.find().is_none())?;
     Some(Missing::new(missing, language.name, format!("{} programs need", language.title)))
 }
 
-/// Whether `path` looks like a stdio program rather than a plugin.
+/// Whether `path` looks like a standalone program that communicates over stdin and stdout, rather than a
+/// plugin that is written against the SDK.
 pub fn is_program(path: &Path) -> bool {
     let Ok(Variant { source: path, .. }) = Variant::find(path) else { return false };
     match detect(&path) {
@@ -175,7 +181,7 @@ pub fn is_go(path: &Path) -> bool {
     matches!(detect(path), Some(Kind::Go))
 }
 
-/// Whether these bytes are a core module that exports `_start`, and not the functions of a plugin.
+/// Whether `wasm` is a WASI command: a core module that exports `_start` and none of a plugin's functions.
 fn is_command(wasm: &[u8]) -> bool {
     let mut payloads = wasmparser::Parser::new(0).parse_all(wasm).map_while(Result::ok);
     wasmparser::Parser::is_core_wasm(wasm)
@@ -189,13 +195,14 @@ fn is_command(wasm: &[u8]) -> bool {
         })
 }
 
-/// Returns the recorded inputs of the last build of the program at `path`. For a Go package, `path` is the
-/// directory from which it was built, joined with its import path.
+/// Returns the input files that were recorded by the last build of the program at `path`. For a Go package
+/// that was built by import path, `path` is the directory in which `go` ran, joined with the import path.
 pub fn inputs_of(path: &Path) -> Option<Inputs> {
     Inputs::recorded(&Variant::find(path).map_or_else(|_| path.to_owned(), |variant| variant.source))
 }
 
-/// The directory that holds the program and the local packages that it may import.
+/// Returns the root of the project that contains the program at `path`, such as its Go module or Cargo
+/// workspace. The root also contains the local packages that the program may import.
 pub fn project_of(path: &Path) -> PathBuf {
     let directory = directory_of(path);
     let project = match detect(path) {
@@ -272,7 +279,7 @@ pub(crate) fn enclosing<'p>(directory: &'p Path, name: &str) -> Option<&'p Path>
     directory.ancestors().find(|directory| directory.join(name).is_file())
 }
 
-/// The error for source that does not compile natively either.
+/// Creates the error for an ordinary compile failure, which a native build of `source` would have too.
 fn compile_error(source: &Path, messages: &str) -> anyhow::Error {
     anyhow::anyhow!("{} does not compile:\n{messages}", shown(source))
 }
@@ -289,7 +296,7 @@ fn only<T>(source: &Path, mut candidates: Vec<(PathBuf, T)>) -> Result<T> {
     Ok(candidate)
 }
 
-/// One indented line for each program, with the flag that selects it.
+/// Formats one indented `--program PATH` line for each path, for an error that asks the user to choose.
 fn choices<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> String {
     paths.into_iter().map(|path| format!("\n  --program {}", quoted(path))).collect()
 }
@@ -302,7 +309,7 @@ fn shown(path: &Path) -> String {
     }
 }
 
-/// A path as one word of a shell command.
+/// Formats a path as one word of a shell command, with quotes if necessary.
 pub(crate) fn quoted(path: &Path) -> String {
     let path = shown(path);
     shlex::try_quote(&path).map_or_else(|_| path.clone(), Into::into)

@@ -18,14 +18,14 @@ use crate::tool::{Found, Missing, Tool};
 
 /// An interpreted language.
 pub(super) struct Language {
-    /// The language's name in `host toolchains`.
+    /// The language's name as the `host toolchains` command shows it.
     pub name: &'static str,
     pub title: &'static str,
     pub extensions: &'static [&'static str],
     /// The name of the interpreter in a `#!` line.
     pub interpreter: &'static str,
-    /// File names, without an extension, that mark the entry point of a directory. The first that exists is
-    /// used.
+    /// The conventional names, without an extension, of the file to run when the program is a directory. The
+    /// first name that exists is used.
     pub entry_points: &'static [&'static str],
 }
 
@@ -69,9 +69,10 @@ impl Language {
         tool.find().ok_or_else(|| Missing::new(tool, self.name, format!("{} programs need", self.title)))
     }
 
-    /// Returns the interpreter component, and builds it if it is not cached. The build runs `commands` in a
-    /// temporary directory with `script.wit` and `inputs`, and they must write `interpreter.wasm`. `prepare`
-    /// receives that directory, and returns extra arguments for the last command.
+    /// Returns the language's interpreter as a WebAssembly component, and builds it if it is not cached. The
+    /// build writes `script.wit` and the files in `inputs` to a temporary directory, and runs `commands`
+    /// there. The commands must produce `interpreter.wasm`. `prepare` receives that directory, and returns
+    /// extra arguments for the last command.
     pub fn interpreter<Contents: AsRef<[u8]> + Serialize>(
         &self,
         inputs: &[(PathBuf, Contents)],
@@ -106,8 +107,8 @@ impl Language {
     }
 }
 
-/// Whether `source` belongs to a plugin, or to a project that may have plugins. Scripts there are helpers,
-/// whatever the plugin's language.
+/// Whether `source` is part of a plugin, or of a project that may contain plugins. Python and JavaScript
+/// files in such a place count as helper scripts rather than programs, whatever the plugin's language.
 pub(super) fn is_among_plugins(source: &Path) -> bool {
     let directory = super::directory_of(source);
     let has = |stem: &str| {
@@ -150,8 +151,8 @@ pub(super) fn program(interpreter: &[u8], source: &str, native: Native) -> Resul
     Ok(Program { executable, hash: blake3::hash(source.as_bytes()).to_string(), native, notes: Vec::new() })
 }
 
-/// Returns the embedded files in `shim` that have this extension, as pairs of a path below `directory` and
-/// the contents.
+/// Returns the files with this extension from `shim`, a directory that is embedded in the host's binary. Each
+/// result pairs the file's path, prefixed with `directory`, with its contents.
 pub(super) fn inputs(shim: &Dir<'_>, directory: &str, extension: &str) -> Vec<(PathBuf, String)> {
     let files = shim.files().filter(|file| file.path().extension().is_some_and(|found| found == extension));
     files

@@ -14,15 +14,15 @@ const EXTENSIONS: [&str; 10] = ["py", "js", "mjs", "cjs", "jsx", "ts", "mts", "c
 /// The path at which a simulated Python program sees its project directory.
 const PYTHON_PROJECT: &str = "/program/";
 
-/// The cache subdirectory with the copies of local Cargo packages. The rest of a copy's path is the
-/// original's absolute path.
+/// The cache subdirectory into which the host copies the user's Cargo packages to build them. The part of a
+/// copy's path after this directory is the absolute path of the original.
 const CARGO_MIRROR: &str = "/mirror/";
 
-/// Caches the project directory of each program. A lookup may run Cargo, and shrinking repeats a crash
-/// hundreds of times.
+/// Caches the project directory of each program. Finding the directory may run Cargo, and minimizing a
+/// failing test can produce the same stack trace hundreds of times.
 static PROJECTS: Mutex<BTreeMap<PathBuf, PathBuf>> = Mutex::new(BTreeMap::new());
 
-/// Translates the paths in the stack traces of one program.
+/// Translates the paths in one program's stack traces to the paths of the user's source files.
 pub struct StackPaths {
     go: go::StackPaths,
     /// The canonical path of the program, if it exists.
@@ -47,7 +47,7 @@ impl StackPaths {
             let (_, extension) = before.rsplit_once('.')?;
             (EXTENSIONS.contains(&extension) && number.starts_with(|digit: char| digit.is_ascii_digit()))
                 .then_some(())?;
-            // A path may contain spaces, so the longest one that exists counts.
+            // A path may contain spaces, so try each possible start and use the longest path that exists.
             let mut starts =
                 [0].into_iter().chain(before.match_indices([' ', '(', '"']).map(|(at, _)| at + 1));
             starts.find_map(|start| {

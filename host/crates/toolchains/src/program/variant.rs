@@ -28,7 +28,7 @@ impl Variant {
         }
     }
 
-    /// Like [`Variant::of`], with a canonical source.
+    /// Like [`Variant::of`], but canonicalizes the source path. Fails if that path does not exist.
     pub fn find(path: &Path) -> Result<Variant> {
         let Variant { source, features } = Variant::of(path);
         let source =

@@ -6,11 +6,11 @@ const SYSTEMS: &str = "aix android darwin dragonfly freebsd hurd illumos ios js 
 const ARCHITECTURES: &str = "386 amd64 amd64p32 arm armbe arm64 arm64be loong64 mips mipsle mips64 mips64le mips64p32 \
     mips64p32le ppc ppc64 ppc64le riscv riscv64 s390 s390x sparc sparc64 wasm";
 
-/// The build tags of a native build. They are those of Linux on every machine, so that all machines build the
-/// same module.
+/// The build tags that are assumed for a native build. The host uses Linux's tags on every machine, so that
+/// all machines build the same WebAssembly module.
 pub(super) const NATIVE: &[&str] = &["linux", "unix", "amd64", "gc", "cgo"];
 
-/// The tags of a build for the simulator.
+/// The build tags that Go sets when it compiles to WebAssembly for the simulator.
 pub(super) const WASM: &[&str] = &["wasip1", "wasm", "gc"];
 
 /// The condition under which a file belongs to its package, as the tokens of a `//go:build` expression.
@@ -86,7 +86,8 @@ fn is_in(list: &str, word: &str) -> bool {
     list.split_whitespace().any(|known| known == word)
 }
 
-/// The system and the architecture that a file's name ends with.
+/// Returns the operating system and architecture in a file name's suffix, as in `lock_linux_amd64.go`. Either
+/// or both may be absent.
 fn platform_of(name: &str) -> Vec<&str> {
     let parts: Vec<_> = name.split('.').next().unwrap_or(name).split('_').skip(1).collect();
     match parts[..] {

@@ -41,7 +41,7 @@ impl File {
             || !self.outline.declarations.is_disjoint(&other.outline.declarations)
     }
 
-    /// Whether `other` declares a name that this file uses, or a method of one of its types.
+    /// Whether `other` declares a name that this file uses, or a method of a type that this file declares.
     fn needs(&self, other: &File) -> bool {
         other.outline.declarations.iter().any(|name| match name.split_once('.') {
             Some((owner, _)) => self.outline.declarations.contains(owner),
@@ -92,7 +92,8 @@ impl Directory {
         self.included(NATIVE, tags).filter(|file| file.has_main()).map(|file| file.name.as_str()).collect()
     }
 
-    /// The names of the files that the build of a plugin includes.
+    /// The names of the files that Go includes when it builds the directory as a plugin, that is, for
+    /// WebAssembly without custom tags.
     pub(super) fn plugin_names(&self) -> impl Iterator<Item = &str> {
         self.included(WASM, &[]).map(|file| file.name.as_str())
     }
@@ -102,7 +103,8 @@ impl Directory {
         self.files.iter().filter(|file| file.has_main()).map(|file| file.name.as_str()).collect()
     }
 
-    /// Whether the constraint of a file names only platforms.
+    /// Whether the build constraint of the file `name` depends only on the platform, and not on a
+    /// user-defined tag or `ignore`.
     pub fn is_for_other_platform(&self, name: &str) -> bool {
         self.files.iter().any(|file| file.name == name && file.constraint.names_only_platforms())
     }
@@ -117,14 +119,15 @@ impl Directory {
         self.files.iter().flat_map(|file| &file.outline.imports).map(String::as_str)
     }
 
-    /// Whether the package cannot compile, because two files declare the same name or different packages.
+    /// Whether two files of a native build with `tags` declare the same name or different package names. Such
+    /// a directory cannot compile as one package.
     pub fn has_conflict(&self, tags: &[String]) -> bool {
         has_conflict(&self.included(NATIVE, tags).collect::<Vec<_>>())
     }
 
-    /// Returns the candidate sets of files for the program whose `main` function is in the file `main`, in
-    /// the order in which to try them. If the user named that file (`is_named`), the candidates include sets
-    /// without the files that it does not need.
+    /// Returns the sets of files to try passing to `go build`, in order. `main` is the file with the
+    /// program's `main` function. If the user gave the path of that file rather than its directory
+    /// (`is_named`), there are also smaller sets, which omit the files that `main` does not need.
     pub(super) fn selections(
         &self,
         main: &str,
@@ -158,8 +161,9 @@ impl Directory {
         selections
     }
 
-    /// Whether build constraints would make the package a different program on WebAssembly, by selecting
-    /// another `main` or by dropping an `init` function without a replacement.
+    /// Whether build constraints would make the package a different program on WebAssembly. That happens if
+    /// they select another `main` function, or if they exclude a file with an `init` function and include no
+    /// WebAssembly-only file instead.
     fn differs_on_wasm(&self, main: &File, tags: &[String]) -> bool {
         let only_on =
             |one, other| self.included(one, tags).filter(move |file| !file.constraint.holds(other, tags));
@@ -171,8 +175,8 @@ impl Directory {
         }
     }
 
-    /// Returns `main` and the files that it needs, transitively. Files excluded by build constraints are
-    /// considered last, and only if `main` is excluded too.
+    /// Returns the file `main` and the files whose declarations it uses, directly or indirectly. Files
+    /// excluded by build constraints are considered last, and only if `main` is excluded too.
     fn needed_by<'d>(&'d self, main: &'d File, tags: &'d [String]) -> Vec<&'d File> {
         let is_excluded = !main.constraint.holds(NATIVE, tags);
         let others = || self.included(NATIVE, tags).chain(self.files.iter().filter(|_| is_excluded));
@@ -199,7 +203,8 @@ mod tests {
     const MAIN: (&str, &str) = ("main.go", "package main\ntype body int\nfunc main() { serve() }");
     const NODE: (&str, &str) = ("node.go", "package main\nfunc serve() {}");
 
-    /// The file lists to try for `main.go`.
+    /// Returns the candidate file lists for building `main.go`, each joined with spaces. An empty string
+    /// stands for the whole package.
     fn lists(files: &[(&str, &str)], is_named: bool) -> Vec<String> {
         let selections = Directory::of(files.iter().copied()).selections("main.go", &[], true, is_named);
         selections.iter().map(|selection| selection.files.join(" ")).collect()

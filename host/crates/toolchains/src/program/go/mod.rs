@@ -1,5 +1,5 @@
-//! Go programs: built by the user's Go toolchain for `wasip1`, with an [overlay] that puts goroutines under
-//! the simulator's control.
+//! Builds Go programs for `wasip1` with the user's Go toolchain. An [overlay] replaces files of Go's standard
+//! library to put goroutines under the simulator's control.
 
 mod constraint;
 mod directory;
@@ -69,8 +69,8 @@ struct Attempt {
 }
 
 impl Attempt {
-    /// Returns the attempts in the order in which to try them. The `appengine` tag is tried before porting,
-    /// so that a program that needs only the tag keeps compiling to the same bytes.
+    /// Returns the sets of build options to try, in order. The `appengine` build tag is tried before packages
+    /// are ported to WASI, so that a program that needs only the tag keeps compiling to the same bytes.
     fn all(model: ProcessModel, has_port: bool) -> Vec<Attempt> {
         let stock = Attempt { has_overlay: false, has_appengine_tag: false, may_port: false };
         let patched = Attempt { has_overlay: true, ..stock };
@@ -95,10 +95,11 @@ struct Build {
     toolchain_error: Option<String>,
 }
 
-/// The files that a compilation reads instead of the user's.
+/// The overlay and the private module cache through which `go build` reads patched copies of source files
+/// instead of the originals.
 #[derive(Default)]
 struct Substitutes {
-    /// The index file of the overlay.
+    /// The JSON file for `go build -overlay`, which maps source files to their replacements.
     overlay: Option<PathBuf>,
     module_cache: Option<PathBuf>,
 }
@@ -123,7 +124,7 @@ pub(super) fn build(
     Ok(build.with_toolchain_note(module, &environment))
 }
 
-/// Builds the `main` package with this import path, as seen from `directory`.
+/// Builds the `main` package with the import path `package`, which Go resolves from `directory`.
 pub(super) fn build_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Module> {
     let mut build = Build::new(directory)?;
     // No real path contains a NUL, so this key cannot collide with the build directory of another program.
@@ -142,7 +143,8 @@ fn with_verified_output(
     model: ProcessModel,
     mut build: impl FnMut(&Path) -> Result<Module>,
 ) -> Result<Module> {
-    // Each process model has its own output directory, so that switching models does not force a rebuild.
+    // Each process model (a version of the rules for simulating a process) has its own output directory, so
+    // that switching between models does not force a rebuild.
     let products = cache.join(format!("model-{}", model.number()));
     integrity::guard(&products.with_extension("sum"), std::slice::from_ref(&products), || {
         fs::create_dir_all(&products).with_context(|| format!("cannot create {}", products.display()))?;
@@ -150,7 +152,7 @@ fn with_verified_output(
     })
 }
 
-/// The error for a program that Go does not build natively either.
+/// Creates the error for an ordinary compile failure, which a native Go build would have too.
 fn compile_error(source: &Path, messages: &str) -> anyhow::Error {
     match messages.contains(" requires go >= ") {
         true => anyhow!(
@@ -239,14 +241,15 @@ impl Build {
                     return Ok(module);
                 }
                 Err(error) if error.is::<Interrupted>() => return Err(error),
-                // These files form a valid native program. Do not try a subset, which would be a different
-                // program.
+                // These files compile natively, but not for the simulator. Do not try a subset of them, which
+                // would be a different program.
                 Err(error) if error.is::<Unsupported>() => return Err(error),
                 Err(error) => errors.push((omitted, error)),
             }
         }
-        // Report the error of the smallest set of files, which has the least noise, unless that error is
-        // about an undefined name.
+        // Report the error from the smallest set of files, because it has the fewest irrelevant messages.
+        // Omitting files can itself cause undefined names, so such errors rank last, and among them the
+        // largest set wins.
         let rank =
             |(omitted, error): &(Vec<String>, anyhow::Error)| match error.to_string().contains("undefined") {
                 true => (true, omitted.len()),
@@ -273,9 +276,9 @@ impl Build {
         }
     }
 
-    /// Compiles the selected program. If the user saves a file between two attempts, the difference between
-    /// their results may be wrongly attributed to Go's version or to WebAssembly. In that case the build is
-    /// repeated.
+    /// Compiles the selected program, trying several sets of build options. If the user saves a file between
+    /// two tries, their different results may be wrongly blamed on Go's version or on WebAssembly. In that
+    /// case the build is repeated.
     fn finish(
         &self,
         source: &Path,
@@ -371,8 +374,8 @@ impl Build {
                     };
                     return Ok(Module { wasm, native: self.native(), notes: Vec::from_iter(notes) });
                 }
-                // Give up here: the remaining attempts do not port packages to WASI, and this program needs
-                // that.
+                // Give up here. This program needs packages ported to WASI, and the remaining build attempts
+                // do not port any.
                 Err(messages) if !port.is_empty() && !messages.is_empty() => {
                     return Err(self.diagnose(source, &port.with_original_paths(&messages), products)?);
                 }
@@ -396,8 +399,8 @@ impl Build {
         command
     }
 
-    /// Reads Go's settings, and changes those that would make it write into the project or refuse the
-    /// overlay.
+    /// Reads Go's settings with `go env`. Overrides those that would make Go write into the user's project or
+    /// reject the `-overlay` files that patch its standard library.
     fn isolate(&mut self, source: &Path, cache: &Path) -> Result<Environment> {
         let settings = |build: &Build| run(build.command().args(["env", "-json"]).args(SETTINGS.split(' ')));
         let text = match settings(self)? {
@@ -432,8 +435,8 @@ impl Build {
         Ok(environment)
     }
 
-    /// Copies `go.work` into the cache with absolute paths, because any Go command may update `go.work.sum`
-    /// beside it.
+    /// Copies `go.work` into the cache, and makes the paths in it absolute. Any Go command may update the
+    /// `go.work.sum` next to that file, and a build must not write into the user's project.
     fn copy_workspace(&self, file: &Path, cache: &Path) -> Result<PathBuf> {
         let root = directory_of(file);
         if root.join("vendor").is_dir() {
@@ -490,14 +493,15 @@ impl Build {
         Ok(())
     }
 
-    /// Returns the `-tags` flag if the attempt needs the `appengine` tag. The flag overrides the tags in
-    /// `GOFLAGS`, so it repeats them.
+    /// Returns the `-tags` flag if `attempt` needs the `appengine` build tag. The flag overrides the tags in
+    /// `GOFLAGS`, so it lists those tags too.
     fn tag_flag(&self, attempt: Attempt) -> Option<String> {
         let own: String = self.tags.iter().map(|tag| format!(",{tag}")).collect();
         attempt.has_appengine_tag.then(|| format!("-tags=appengine{own}"))
     }
 
-    /// If the build's directory has no Go files, changes it to the only `main` package below it.
+    /// If `self.directory` has no Go files, sets it to the directory of the `main` package below it. Fails
+    /// unless there is exactly one such package.
     fn enter_package(&mut self, source: &Path) -> Result<()> {
         if !has_files(&self.directory, "go") {
             let format = r#"{{if eq .Name "main"}}{{.Dir}}{{end}}"#;
@@ -541,7 +545,8 @@ impl Build {
             run(go.args(&self.flags).arg(path))
         };
         let mut found = name_of(package)?.map(|name| (package.to_owned(), name));
-        // In GOPATH mode, a directory need not have the major version that the import path has.
+        // In GOPATH mode, a package's directory may lack the major version component of its import path, such
+        // as `/v3`. Retry without that component.
         if found.is_err() && environment.gomod.is_empty() {
             let is_version =
                 |part: &&str| part.strip_prefix('v').is_some_and(|number| number.parse::<u32>().is_ok());
@@ -572,11 +577,11 @@ impl Build {
         run(self.invocation("build", attempt, substitutes).arg("-o").arg(output).args(&self.targets))
     }
 
-    /// A call of `go build` or `go list` with the flags of an attempt.
+    /// Creates a `go build` or `go list` command that targets WebAssembly, with the flags for `attempt`.
     fn invocation(&self, subcommand: &str, attempt: Attempt, substitutes: &Substitutes) -> Command {
         let mut command = self.wasm_command();
-        // These flags make the output independent of the source's location, so a stored run replays on
-        // another machine.
+        // These flags make the compiled module independent of the source's location, so that a saved test run
+        // can be replayed on another machine.
         command.args([subcommand, "-trimpath", "-buildvcs=false"]).args(&self.flags);
         if let Some(overlay) = &substitutes.overlay {
             command.arg("-overlay").arg(overlay);
@@ -589,7 +594,8 @@ impl Build {
         command
     }
 
-    /// Repeats a successful attempt with coverage probes, and returns the module's path.
+    /// Compiles the program again with coverage probes, using the options in `attempt`, which have already
+    /// succeeded. Returns the path of the instrumented module.
     fn compile_with_probes(
         &self,
         attempt: Attempt,

@@ -1,7 +1,7 @@
-//! The user's own Go modules, and the files that the paths in a stack trace stand for.
+//! Finds the user's local Go modules, and maps the paths in Go stack traces to the files in those modules.
 //!
-//! A build with `-trimpath` is the same on every machine, but its stack traces name a file by its module's
-//! path. That path need not resemble any directory.
+//! A build with `-trimpath` is the same on every machine, but the paths in its stack traces start with a
+//! module path from `go.mod`. A module path need not resemble any directory on disk.
 
 use std::path::{Path, PathBuf};
 
@@ -23,8 +23,8 @@ impl Module {
     }
 }
 
-/// The module around `directory`, the members of its workspace, and the directories that replace their
-/// dependencies.
+/// Returns the Go module that contains `directory`, the modules listed in the `go.work` file `workspace`, and
+/// the local modules that their `replace` directives point to.
 pub(super) fn local_modules(directory: &Path, workspace: Option<&Path>) -> Vec<Module> {
     let mut modules = workspace.map(modules_named_in).unwrap_or_default();
     modules.splice(..0, enclosing(directory, "go.mod").map(|root| module_in(root.to_owned())));
@@ -39,7 +39,8 @@ fn module_in(root: PathBuf) -> Module {
     Module { path: path.unwrap_or_default(), root }
 }
 
-/// The directories in the `use` and `replace` directives of a file.
+/// Returns the local modules that the `use` and `replace` directives of a `go.work` or `go.mod` file point
+/// to.
 fn modules_named_in(file: &Path) -> Vec<Module> {
     let module = |words: Vec<String>| {
         let root = file.parent()?.join(words.last()?);
@@ -51,7 +52,7 @@ fn modules_named_in(file: &Path) -> Vec<Module> {
     ["use", "replace"].iter().flat_map(|keyword| manifest.directives(keyword)).filter_map(module).collect()
 }
 
-/// Translates the paths in the stack traces of one program.
+/// Translates the paths in one Go program's stack traces to the paths of the user's source files.
 #[derive(Default)]
 pub struct StackPaths {
     modules: Vec<Module>,

@@ -1,5 +1,6 @@
-//! The source of a Go node: its `main` package and the local packages that it imports. One module can hold
-//! both plugins and programs, and only their imports tell them apart. This reads source text only.
+//! Reads the source of a cluster node written in Go: its `main` package and the local packages that it
+//! imports. One Go module can hold both plugins, which use the SDK, and programs, which use stdin and stdout.
+//! Only their imports tell them apart. This code reads the source text and does not run Go.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,20 +14,21 @@ use crate::files::entries;
 /// The import path of the plugin SDK.
 pub(crate) const SDK: &str = "glomers";
 
-/// The end of the import path of Maelstrom's library and of its forks.
+/// The import path suffix of the Go client library of Maelstrom, the distributed systems test harness. Forks
+/// of the library have the same suffix.
 const LIBRARY: &str = "maelstrom/demo/go";
 
 /// The declarations that identify a local copy of Maelstrom's Go library.
 const LIBRARY_NAMES: [&str; 4] = ["NewNode", "Node.Handle", "Node.SyncRPC", "Node.Run"];
 
-/// A file that a build includes.
+/// A Go source file that is part of a node's build.
 pub(crate) struct SourceFile {
     pub path: PathBuf,
     pub text: String,
     pub outline: Outline,
 }
 
-/// The user's code of one node.
+/// The user's Go source for one node: its `main` package and the local packages that it imports.
 #[derive(Default)]
 pub(crate) struct NodeSource {
     /// The source files, starting with those of the `main` package.
@@ -39,7 +41,8 @@ pub(crate) struct NodeSource {
 }
 
 impl NodeSource {
-    /// Reads the package in `directory`, which is absolute.
+    /// Reads the Go package in `directory` and the local packages that it imports. `directory` must be
+    /// absolute.
     pub fn read(directory: &Path) -> NodeSource {
         let workspace = enclosing(directory, "go.work").map(|root| root.join("go.work"));
         let modules = local_modules(directory, workspace.as_deref());
@@ -74,7 +77,7 @@ impl NodeSource {
         !self.imports_sdk && (!self.libraries.is_empty() || self.mentions("Stdin"))
     }
 
-    /// Whether an identifier occurs outside comments and strings.
+    /// Whether the identifier `word` occurs in any source file, outside comments and strings.
     pub fn mentions(&self, word: &str) -> bool {
         self.files.iter().any(|file| file.outline.words.contains(word))
     }
@@ -94,7 +97,7 @@ fn is_library(files: &[SourceFile]) -> bool {
         && files.iter().any(|file| file.outline.words.contains("Stdin"))
 }
 
-/// The files in `directory` that would give a plugin its `main` function.
+/// Returns the names of the files in `directory` that define `main` and are included in a WebAssembly build.
 pub(crate) fn main_files(directory: &Path) -> Vec<String> {
     let directory = Directory::read(directory);
     let mains = directory.all_mains();
@@ -117,7 +120,7 @@ pub(crate) fn main_packages(directory: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// Whether the module around `directory` depends on the SDK.
+/// Whether the Go module that contains `directory` depends on the plugin SDK.
 fn has_sdk(directory: &Path) -> bool {
     let root = enclosing(directory, "go.mod");
     let manifest = root.and_then(|root| fs::read_to_string(root.join("go.mod")).ok()).unwrap_or_default();
@@ -126,7 +129,8 @@ fn has_sdk(directory: &Path) -> bool {
     dependencies.flat_map(str::split_whitespace).any(|word| word == SDK)
 }
 
-/// Whether `path` is an ordinary program, or the root of a module whose `main` packages are further down.
+/// Whether `path` is a standalone Go program rather than a plugin. A directory whose `main` packages are in
+/// subdirectories also counts as a program.
 pub(crate) fn is_program(path: &Path) -> bool {
     let directory = directory_of(path);
     if !has_sdk(directory) {
@@ -147,8 +151,8 @@ pub(crate) fn is_plugin(directory: &Path) -> bool {
     })
 }
 
-/// The plugins further down in a Go module, such as `cmd/broadcast`, if `root` has its `go.mod` but no `main`
-/// function.
+/// Returns the plugin packages in subdirectories of the Go module at `root`, such as `cmd/broadcast`. The
+/// list is empty if `root` has no `go.mod`, or if it is a `main` package itself.
 pub fn go_plugins_below(root: &Path) -> Vec<PathBuf> {
     if !root.join("go.mod").is_file() || !has_sdk(root) {
         return Vec::new();

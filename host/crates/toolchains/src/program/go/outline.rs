@@ -47,7 +47,8 @@ impl Outline {
         outline
     }
 
-    /// Adds the declaration whose tokens follow `keyword` in `text`.
+    /// Records one top-level declaration. `rest` holds the tokens after its `keyword`, which must be slices
+    /// of the file's `text`.
     fn add(&mut self, text: &str, keyword: &str, rest: &[&str]) {
         match (keyword, rest) {
             ("package", [name, ..]) => self.package = (*name).to_owned(),
@@ -115,7 +116,8 @@ pub(crate) fn tokens(mut text: &str) -> Vec<&str> {
     tokens
 }
 
-/// The length of the string or rune at the start of `text`. An unfinished one ends with its line.
+/// Returns the byte length of the string or rune literal at the start of `text`. An unterminated literal ends
+/// at the end of its line.
 fn literal_length(text: &str, quote: char) -> usize {
     let mut is_escaped = false;
     for (at, letter) in text.char_indices().skip(1) {

@@ -1,6 +1,6 @@
-//! Assembles the [parts](super::parts) of the patch to Go's standard library, and writes them for
-//! `go build -overlay`. An optional part that does not fit the user's version of Go is left out, and the
-//! others still apply.
+//! Assembles the [parts](super::parts) of the simulator's patch to Go's standard library, and writes the
+//! patched files for `go build -overlay`. An optional part that does not apply to the user's version of Go is
+//! left out, and the other parts still apply.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,11 +14,12 @@ use super::patch::Patch;
 use super::port;
 use crate::files::update;
 
-/// The patch for one Go installation and one process model.
+/// The simulator's patch to the standard library of one Go installation. Its contents depend on the process
+/// model, which is the version of the rules for simulating a process.
 pub(super) struct Overlay {
     library: PathBuf,
     model: ProcessModel,
-    /// The optional parts that are in use, each with the files that it changes.
+    /// The optional groups of edits that are in use, each with the standard library files that it changes.
     parts: Vec<(&'static Part, Vec<String>)>,
     /// For each part of the patch that could not be applied, a description of the lost behaviour.
     pub losses: Vec<&'static str>,
@@ -30,8 +31,9 @@ impl Overlay {
         Overlay { library: goroot.join("src"), model, parts, losses: Vec::new() }
     }
 
-    /// Writes the overlay, with the entries for any ported packages, and returns its index file. Returns
-    /// `None` if the required part does not fit.
+    /// Writes the patched standard library files to `cache`, and returns the JSON file for
+    /// `go build -overlay`. That file also lists `ported`, the file replacements for packages that were
+    /// ported to WASI. Returns `None` if a mandatory edit does not apply to this version of Go.
     pub fn write(&mut self, cache: &Path, ported: &BTreeMap<PathBuf, PathBuf>) -> Result<Option<PathBuf>> {
         let Some(files) = self.assemble(ported) else { return Ok(None) };
         let mut replacements = ported.clone();
@@ -45,7 +47,8 @@ impl Overlay {
         Ok(Some(index))
     }
 
-    /// Leaves out the parts in whose files the compiler reported an error. Returns whether there were any.
+    /// Removes each optional part of the patch that changes a file with an error in the compiler's
+    /// `messages`. Returns whether it removed any part.
     pub fn remove_rejected(&mut self, messages: &str) -> bool {
         let messages = messages.replace('\\', "/");
         let is_named = |file: &String| {
@@ -64,8 +67,9 @@ impl Overlay {
         if !ported.is_empty() {
             port::add_hooks(&mut patch)?;
         }
-        // Ported packages do not depend on the process model. Add their system call layer to the patch, so
-        // that model-specific parts can edit it.
+        // The packages that were ported to WASI are the same for every version of the simulator's process
+        // model. Add their file of emulated system calls to the patch, so that version-specific edits can
+        // change it.
         if let Some(copy) = ported.get(&self.library.join(port::FACADE_CALLS)) {
             patch.add(port::FACADE_CALLS, &fs::read_to_string(copy).ok()?);
         }

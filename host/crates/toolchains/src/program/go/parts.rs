@@ -2,23 +2,24 @@
 //! preempts goroutines and runs them in FIFO order. The edits insert calls to functions in the `.go.txt`
 //! files of this directory.
 //!
-//! Stored schedules depend on the bytes of a module, so the patch for a released process model must not
-//! change. That includes `runtime.go.txt`.
+//! A saved test run replays only with a byte-identical WebAssembly module. Each run records its process
+//! model, the version of the rules for simulating a process. The patch for a released process model must
+//! therefore never change, and that includes `runtime.go.txt`.
 
 use glomers_runtime::program::{ProcessModel, properties};
 
 use super::patch::Patch;
 use super::sockets;
 
-/// A group of edits that applies as a whole or not at all.
+/// A group of edits to Go's standard library that is applied completely or not at all.
 pub(super) struct Part {
-    /// A clause for the user's warning that describes the effect of omitting this part.
+    /// The text that warns the user about the consequence if these edits cannot be applied.
     pub loss: &'static str,
     pub apply: fn(&mut Patch<'_>) -> Option<()>,
 }
 
-/// Returns the optional parts of the patch for a process model. A program still runs if they cannot be
-/// applied.
+/// Returns the optional groups of edits to Go's standard library for `model`, the version of the rules for
+/// simulating a process. A program still runs if these edits cannot be applied.
 pub(super) fn optional(model: ProcessModel) -> impl Iterator<Item = &'static Part> {
     let has = properties(model);
     let groups = [
@@ -32,7 +33,7 @@ pub(super) fn optional(model: ProcessModel) -> impl Iterator<Item = &'static Par
     groups.into_iter().filter(|(is_used, _)| *is_used).flat_map(|(_, parts)| parts)
 }
 
-/// The optional parts shared by all process models that use optional patches.
+/// The optional edits to Go's standard library that apply whenever `has_optional_go_patches` is set.
 const COMMON: &[Part] = &[
     Part { loss: "goroutines do not switch at atomics, and spinning on one stops the run", apply: atomics },
     Part { loss: "goroutines do not switch at sync.Map", apply: sync_map },
@@ -48,7 +49,8 @@ const COMMON: &[Part] = &[
     Part { loss: "a connection to a socket stops the run", apply: sockets::apply },
 ];
 
-/// Applies the mandatory part of the patch. If this fails, the build uses Go's unmodified runtime.
+/// Applies the mandatory edits to Go's standard library. If one fails, the build uses Go's unmodified
+/// runtime.
 pub(super) fn required(patch: &mut Patch<'_>, model: ProcessModel) -> Option<()> {
     scheduling(patch)?;
     process(patch)?;
@@ -82,7 +84,8 @@ fn scheduling(patch: &mut Patch<'_>) -> Option<()> {
     patch.prepend("runtime/stack.go", "gcComputeStartingStackSize", "return")
 }
 
-/// Provides the process ID, and reports the features that the simulator lacks.
+/// Patches Go to get its process ID from the simulator, to wait for signals without spinning, and to report
+/// the use of subprocesses and outgoing sockets as unsupported.
 fn process(patch: &mut Patch<'_>) -> Option<()> {
     patch.declare("syscall", "simulatorPid", "() int");
     patch.declare("syscall", "simulatorUnsupported", "(string)");
@@ -96,8 +99,9 @@ fn process(patch: &mut Patch<'_>) -> Option<()> {
     patch.prepend("net/net_fake.go", "socket", r#"if raddr != nil { simulatorUnsupported("sockets") }"#)
 }
 
-/// Patches locks for the first process model, which switches goroutines only before acquiring a lock. Loads
-/// of three atomic types count towards the detection of busy loops.
+/// Patches Go's locks for the first version of the simulator's process model, which switches goroutines only
+/// before acquiring a lock. Loads of `atomic.Bool`, `atomic.Int32` and `atomic.Int64` count towards the
+/// detection of busy loops.
 fn first_model_locks(patch: &mut Patch<'_>) -> Option<()> {
     patch.declare("sync", "simulatorLock", "()");
     patch.declare("sync/atomic", "simulatorPoll", "()");
@@ -125,8 +129,9 @@ fn locks(patch: &mut Patch<'_>) -> Option<()> {
     patch.append("sync/rwmutex.go", "(rw *RWMutex) RUnlock", "simulatorSynchronize()")
 }
 
-/// Implements the plain functions of `sync/atomic`, on which its types are built, in Go instead of assembly.
-/// There is only one thread, so ordinary loads and stores are atomic.
+/// Reimplements the functions of `sync/atomic` in Go instead of assembly, so that each one first calls the
+/// simulator's hook. Types such as `atomic.Int32` call these functions. There is only one thread, so ordinary
+/// loads and stores are atomic.
 fn atomics(patch: &mut Patch<'_>) -> Option<()> {
     patch.declare("sync/atomic", "simulatorAtomic", "()");
     let implement = |line: &str, _: &str| {
@@ -164,8 +169,8 @@ fn sync_map(patch: &mut Patch<'_>) -> Option<()> {
         (is_exported && line.ends_with('{')).then(|| format!("{line} simulatorInspect();"))
     };
     let count = patch.change_lines("sync/map.go", switch) + patch.change_lines("sync/hashtriemap.go", switch);
-    // Bypass the simulator's hook for atomic loads inside `sync.Map`. They never switch goroutines, and
-    // `encoding/json` does a lookup for every value.
+    // Bypass the simulator's hook for atomic loads inside `sync.Map`, to save time. Those loads never switch
+    // goroutines, and `encoding/json` does a `sync.Map` lookup for every value.
     let unwatched = |line: &str, _: &str| {
         let loads = ["root.Load()", "].Load()", "overflow.Load()"];
         loads.iter().any(|load| line.contains(load)).then(|| line.replace(".Load()", ".SimulatorLoad()"))
@@ -191,8 +196,8 @@ fn writes(patch: &mut Patch<'_>) -> Option<()> {
     patch.prepend("os/file.go", "(f *File) Write", "simulatorWrite()")
 }
 
-/// Reports each access to a map at the place where Go checks for a concurrent writer. Go 1.24 introduced a
-/// second implementation.
+/// Patches Go's maps to report each access to the simulator, at the places where Go checks for a concurrent
+/// writer. The edit covers both the original map implementation and the one that Go 1.24 introduced.
 fn maps(patch: &mut Patch<'_>) -> Option<()> {
     let report = |line: &str, next: &str| {
         let condition = line.trim_start().strip_prefix("if ")?.strip_suffix(" != 0 {")?;
@@ -229,7 +234,7 @@ fn contexts(patch: &mut Patch<'_>) -> Option<()> {
     patch.prepend("context/context.go", "(c *cancelCtx) Err", "simulatorPoll()")
 }
 
-/// Wraps the system calls that wait for the disk.
+/// Wraps Go's file system calls so that other goroutines can run while one waits for a sync to disk.
 fn syncs(patch: &mut Patch<'_>) -> Option<()> {
     patch.add_to_runtime("simulator_syncs.go", include_str!("syncs.go.txt"));
     patch.add("syscall/simulator_files.go", include_str!("files.go.txt"));
@@ -248,7 +253,9 @@ fn processors(patch: &mut Patch<'_>) -> Option<()> {
     patch.prepend("runtime/proc.go", "procresize", "nprocs = 1")
 }
 
-/// Replaces errors that only WebAssembly has, so that they do not look like the program's own failures.
+/// Patches `os/exec`, `os.Pipe`, `os.Executable` and `user.Current`, whose WebAssembly-specific errors would
+/// look like the program's own failures. The first two report an unsupported feature, and the others return
+/// fixed values.
 fn operating_system(patch: &mut Patch<'_>) -> Option<()> {
     patch.declare("os", "simulatorUnsupported", "(string)");
     patch.declare("os/exec", "simulatorUnsupported", "(string)");
@@ -264,8 +271,8 @@ fn operating_system(patch: &mut Patch<'_>) -> Option<()> {
     )
 }
 
-/// Notifies the simulator when the program formats an error that a stub returned for a system call that WASI
-/// lacks.
+/// Notifies the simulator when the program formats an `ENOSYS` or `ENOTSUP` error. Packages return these
+/// errors from their stubs for system calls that WASI lacks.
 fn stub_errors(patch: &mut Patch<'_>) -> Option<()> {
     patch.add("syscall/simulator_stubs.go", include_str!("stubs.go.txt"));
     patch.prepend("syscall/syscall_wasip1.go", "(e Errno) Error", "simulatorNoteError(e)")

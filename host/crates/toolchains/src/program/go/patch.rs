@@ -17,12 +17,12 @@ pub(super) struct Patch<'l> {
 }
 
 impl<'l> Patch<'l> {
-    /// An empty patch for the library in this directory.
+    /// Creates an empty patch for the Go standard library whose sources are in the directory `library`.
     pub fn new(library: &'l Path) -> Patch<'l> {
         Patch { library, files: BTreeMap::new() }
     }
 
-    /// The text of a file, with the edits so far.
+    /// Returns the text of a standard library file, including the edits that this patch has made so far.
     pub fn read(&self, file: &str) -> Option<String> {
         self.files.get(file).cloned().or_else(|| fs::read_to_string(self.library.join(file)).ok())
     }
@@ -67,8 +67,8 @@ impl<'l> Patch<'l> {
         Some(())
     }
 
-    /// Replaces each line for which `change` returns a text. It receives the line and the next one. Returns
-    /// the number of changes.
+    /// Calls `change` with each line of `file` and the line after it. If `change` returns a text, that text
+    /// replaces the first of the two lines. Returns the number of replaced lines.
     pub fn change_lines(&mut self, file: &str, change: impl Fn(&str, &str) -> Option<String>) -> usize {
         let text = self.read(file).unwrap_or_default();
         let mut changed = String::new();
@@ -84,7 +84,8 @@ impl<'l> Patch<'l> {
         count
     }
 
-    /// Lets a package call a function of the runtime.
+    /// Declares the Go runtime's function `name` in `package` with `//go:linkname`, so that the package can
+    /// call it.
     pub fn declare(&mut self, package: &str, name: &str, signature: &str) {
         let header =
             || format!("package {}\n\nimport _ \"unsafe\"\n", package.rsplit('/').next().unwrap_or(package));
@@ -92,8 +93,8 @@ impl<'l> Patch<'l> {
             &format!("\n//go:linkname {name} runtime.{name}\nfunc {name}{signature}\n");
     }
 
-    /// Adds a file to the runtime. Its text may call `getcallerpc` and `getcallersp`, which Go 1.24 moved to
-    /// another package.
+    /// Adds a file to Go's `runtime` package. `text` may call `getcallerpc` and `getcallersp`. Go 1.24 moved
+    /// those functions to another package, so the calls are rewritten if necessary.
     pub fn add_to_runtime(&mut self, name: &str, text: &str) {
         let is_moved =
             !self.read("runtime/stubs.go").is_some_and(|stubs| stubs.contains("\nfunc getcallerpc("));

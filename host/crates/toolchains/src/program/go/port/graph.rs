@@ -41,7 +41,8 @@ fn is_unix(path: &str) -> bool {
 pub(super) struct Graph(BTreeMap<String, Package>);
 
 impl Graph {
-    /// Runs `go list` with these flags and packages. The graph is empty if that fails.
+    /// Runs `go list -deps` with the flags and packages in `selection`. The graph is empty if the command
+    /// fails.
     pub fn list(mut go: Command, selection: &[String]) -> Result<Graph> {
         let fields = "-json=ImportPath,Dir,GoFiles,Module,Name,Standard,IgnoredGoFiles,Imports";
         let list = run(go.args(["list", "-e", "-deps", fields]).args(selection))?.unwrap_or_default();
@@ -73,7 +74,7 @@ impl Graph {
         self.0.values().filter(|package| !package.standard)
     }
 
-    /// A package and all that it imports, directly or not, without the standard library.
+    /// Returns `package` and its direct and indirect dependencies, excluding the standard library.
     pub fn with_dependencies<'g>(&'g self, package: &'g Package) -> Vec<&'g Package> {
         let (mut found, mut pending) = (BTreeMap::new(), vec![package]);
         while let Some(package) = pending.pop() {
@@ -105,8 +106,8 @@ impl Graph {
         sections.flatten().filter_map(|(path, errors)| Some((self.get(path.trim())?, errors))).collect()
     }
 
-    /// Returns the imports of `package` that compile for WASI but, according to `errors`, lack a declaration
-    /// that it uses.
+    /// Returns the imports of `package` that seem to lack a declaration on WASI. An import qualifies if the
+    /// compiler's `errors` mention it and build constraints exclude some of its files.
     pub fn incomplete_imports<'g>(&'g self, package: &'g Package, errors: &str) -> Vec<&'g str> {
         let is_mentioned = |import: &&Package| {
             ["undefined: ", "(type ", "(type *"]

@@ -2,7 +2,8 @@
 
 use super::super::patch::Patch;
 
-/// The most common fields of Linux's `SysProcAttr`. Starting a process stops the run, so nothing reads them.
+/// The most common fields of Linux's `syscall.SysProcAttr`, which are added so that Linux code compiles for
+/// WASI. Nothing reads them, because starting a subprocess stops the simulation.
 const PROCESS_ATTRIBUTES: &str = "Chroot string; Credential *SimulatorCredential; Pdeathsig Signal; Ctty, Pgid int; \
     Ptrace, Setsid, Setpgid, Setctty, Noctty, Foreground bool; Cloneflags, Unshareflags uintptr; AmbientCaps []uintptr";
 

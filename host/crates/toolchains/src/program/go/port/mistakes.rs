@@ -1,8 +1,10 @@
-//! Recognizes ordinary compile errors in the user's code after the first failed build, so that the fallback
-//! builds can be skipped.
+//! Recognizes ordinary compile errors in the user's Go code after the first failed WebAssembly build. The
+//! host can then skip its fallback builds, such as those with other build tags or with packages ported to
+//! WASI.
 //!
-//! An error is ordinary if a native build has it too. The sources usually prove this, because nothing that
-//! the error depends on differs between platforms. Otherwise the package is compiled natively to find out.
+//! An error is ordinary if a native build has it too. Reading the sources usually proves this, by showing
+//! that the failing code depends on nothing platform-specific. Otherwise the package is compiled natively to
+//! find out.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -31,7 +33,7 @@ pub(in super::super) struct Mistake {
     pub files: BTreeSet<String>,
 }
 
-/// One error of the compiler.
+/// One error from the Go compiler's output.
 struct Error<'m> {
     /// The name of the file with the error, without its directory.
     file: &'m str,
@@ -49,8 +51,8 @@ fn errors(messages: &str) -> impl Iterator<Item = Error<'_>> {
 }
 
 impl Port<'_> {
-    /// Extracts the platform-independent errors from a failed build's messages. Returns `None` if a fallback
-    /// build may succeed.
+    /// Extracts the platform-independent errors from a failed build's `messages`. Returns `None` if it finds
+    /// none, in which case a build with other options or with packages ported to WASI may still succeed.
     pub fn find_mistake(&self, build: &Build, messages: &str) -> Result<Option<Mistake>> {
         let Some(last) = messages.lines().next_back() else { return Ok(None) };
         // If the output has no `# package` heading, Go failed while loading the packages, before compiling
@@ -75,8 +77,8 @@ impl Port<'_> {
         Ok((!sections.is_empty()).then_some(Mistake { messages, files }))
     }
 
-    /// Runs `go list` for this machine and for Linux, whose files porting would use. Returns the errors if
-    /// both runs fail with messages that satisfy `matches`.
+    /// Runs `go list` for this machine's platform and for Linux, because a package ported to WASI uses its
+    /// Linux files. Returns the error messages if both runs fail with messages that satisfy `matches`.
     fn native_errors(
         &self,
         build: &Build,
@@ -120,7 +122,8 @@ impl Analysis<'_> {
         }
     }
 
-    /// Returns the package's errors that a native build also has, under a `# package` heading.
+    /// Returns those errors in `messages` that a native build of `package` would also report. The result
+    /// starts with a `# package` heading, like Go's own output.
     fn mistakes_in(&self, package: &Package, messages: &str) -> Result<Option<String>> {
         let with_heading = |messages: &str| Ok(Some(format!("# {}\n{messages}", package.import_path)));
         let is_portable =
@@ -163,8 +166,9 @@ impl Analysis<'_> {
         self.port.changes.packages.contains(&package.import_path)
     }
 
-    /// Whether a package's own declarations are the same in a native build. Of the standard library, only
-    /// `syscall` differs, and most programs use it only to name signals.
+    /// Whether the declarations of `package`, ignoring its dependencies, are the same in WebAssembly and
+    /// native builds. In the standard library, only `syscall` differs. Using it only for signal names, as
+    /// most programs do, counts as portable.
     fn is_portable(&self, package: &Package) -> bool {
         let uses_syscall = |name: &String| {
             tokens(&read(&package.dir, name)).windows(3).any(|tokens| match tokens {
@@ -208,8 +212,8 @@ impl Analysis<'_> {
             };
             return main.go_files.iter().filter(fails).cloned().collect();
         }
-        // Blame no file if a name is declared twice or shadows a built-in function. A leftover file can then
-        // cause errors in correct files.
+        // Report no file as failing if a name is declared twice or shadows a built-in function. In those
+        // cases, an unrelated file in the directory, such as an old draft, can cause errors in correct files.
         let hides_built_in = |name: &String| {
             outline(name).declarations.iter().any(|name| ["min", "max", "clear"].contains(&&**name))
         };

@@ -39,16 +39,17 @@ const LISTED_FILES: &str = "command-line-arguments";
 const DIRECTORY: &str = "port";
 const RECORD: &str = "changes.json";
 
-/// The file replacements and settings that a build needs for its ported packages. They are saved for the next
-/// build.
+/// The file replacements and settings that a build needs for the Go packages that were ported to WASI. They
+/// are saved for the next build.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Changes {
-    /// Entries for the overlay. An empty path removes a file.
+    /// The entries for `go build -overlay`, from each source file to its replacement. An empty replacement
+    /// path removes the file from the build.
     pub replacements: BTreeMap<PathBuf, PathBuf>,
     pub module_cache: Option<PathBuf>,
     /// The import paths of the ported packages.
     packages: BTreeSet<String>,
-    /// A hash of everything that the choice of packages and their translation depend on.
+    /// A hash of the inputs that determine which packages are ported to WASI and how they are translated.
     fingerprint: String,
 }
 
@@ -60,7 +61,7 @@ struct Ported {
     files: Files,
 }
 
-/// The ported packages of one program.
+/// Tracks the Go packages of one program that are ported to WASI by translating their Linux source files.
 pub(super) struct Port<'e> {
     environment: &'e Environment,
     directory: PathBuf,
@@ -68,13 +69,14 @@ pub(super) struct Port<'e> {
     /// The translated packages by import path. The map is empty while `changes` is reused from an earlier
     /// build.
     ported: BTreeMap<String, Ported>,
-    /// The translator and the files that replace `syscall`. Both are created on first use.
+    /// The translator that adapts Linux sources to WASI, and the files of the package that replaces
+    /// `syscall`. Both are created on first use.
     tools: Option<(Translator, Files)>,
 }
 
 impl<'e> Port<'e> {
-    /// Restores the ported packages of the last build in `products`. Starts with none if a clean build would
-    /// port them differently.
+    /// Loads the record of the packages that the previous build ported to WASI, from the output directory
+    /// `products`. Discards the record if a clean build would port packages differently.
     pub fn recall(build: &Build, environment: &'e Environment, products: &Path) -> Result<Port<'e>> {
         let directory = products.join(DIRECTORY);
         let changes =
@@ -96,13 +98,14 @@ impl<'e> Port<'e> {
         self.changes.packages.is_empty()
     }
 
-    /// Returns the import paths of further packages that need porting, judging by the messages of a failed
-    /// build.
+    /// Returns the import paths of the packages that still need porting to WASI, based on the `messages` of a
+    /// failed build.
     fn candidates(&self, build: &Build, graph: &Graph, messages: &str) -> Result<BTreeSet<String>> {
         let mut paths = graph.unbuildable();
         for (package, errors) in graph.failed(messages) {
             let imports = graph.incomplete_imports(package, errors);
-            // Do not port a package because of an ordinary compile error.
+            // Check that the failure is specific to WASI: an ordinary compile error is no reason to port a
+            // package.
             let needs_linux_syscalls = || -> Result<bool> {
                 Ok(package.imports_syscall()
                     && (errors.contains("syscall.") || compiles_natively(build, package)?))
@@ -119,8 +122,8 @@ impl<'e> Port<'e> {
             .collect())
     }
 
-    /// Ports the packages that made a build fail with these messages, and those that they need. Returns
-    /// whether any is new.
+    /// Ports to WASI the packages that failed to compile according to `messages`, and any of their
+    /// dependencies that need it. Returns whether the set of ported packages changed.
     pub fn extend(&mut self, build: &Build, messages: &str) -> Result<bool> {
         let mut graph = self.graph(build)?;
         let mut paths = self.candidates(build, &graph, messages)?;
@@ -152,7 +155,7 @@ impl<'e> Port<'e> {
         Ok(self.changes.packages != known)
     }
 
-    /// Makes the compiler's messages name the user's files instead of their copies.
+    /// Rewrites the compiler's messages to name the original source files instead of their translated copies.
     pub fn with_original_paths(&self, messages: &str) -> String {
         let copies = self.changes.replacements.iter().filter(|(_, copy)| !copy.as_os_str().is_empty());
         let mut lines: Vec<String> = messages.split_inclusive('\n').map(str::to_owned).collect();
@@ -192,8 +195,8 @@ impl<'e> Port<'e> {
         Graph::list(go, &[selection, build.targets.clone()].concat())
     }
 
-    /// The path in Go's own module cache that corresponds to one in the private cache. Other paths stay as
-    /// they are.
+    /// Maps a path in the build's private module cache, which holds the ported dependencies, to the
+    /// corresponding path in Go's own module cache. Returns any other path unchanged.
     fn original(&self, path: &Path) -> PathBuf {
         let inner = self.changes.module_cache.as_ref().and_then(|cache| path.strip_prefix(cache).ok());
         inner.map_or_else(|| path.to_owned(), |inner| self.environment.gomodcache.join(inner))
@@ -209,7 +212,7 @@ impl<'e> Port<'e> {
         for package in ported.flat_map(|package| graph.imports(package).chain([package])) {
             let directory = self.original(&package.dir);
             add(directory.as_os_str().as_encoded_bytes());
-            // A downloaded module never changes.
+            // Hash the files of local packages only, because a downloaded module never changes.
             if !self.is_cached(&directory) {
                 for file in with_extension(&directory, "go").unwrap_or_default() {
                     add(file.as_os_str().as_encoded_bytes());
@@ -250,7 +253,8 @@ impl<'e> Port<'e> {
     /// Writes the files of the ported packages, and updates `changes`.
     fn write(&mut self) -> Result<()> {
         let output = self.directory.join("output");
-        // An interrupted build must not leave a record of files that are gone.
+        // Delete the list of ported files before the files themselves, so that an interrupted build cannot
+        // leave a list that names missing files.
         let _ = fs::remove_file(self.directory.join(RECORD));
         let _ = fs::remove_dir_all(&output);
         let mut replacements = BTreeMap::new();
@@ -302,7 +306,7 @@ fn sources_in(directory: &Path) -> impl Iterator<Item = PathBuf> {
     ["go", "s"].into_iter().flat_map(|extension| with_extension(directory, extension).unwrap_or_default())
 }
 
-/// The arguments that name a package for `go`.
+/// Returns the command-line arguments that select `package` in a `go` command.
 fn targets_of(build: &Build, package: &Package) -> Vec<String> {
     match package.import_path.as_str() {
         path if path == LISTED_FILES || path.starts_with("_/") => build.targets.clone(),
