@@ -15,34 +15,37 @@ pub const NAME: &str = "why.json";
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Why {
-    /// The failure, in the notation of a schedule's `expect` field.
+    /// The failure that was analysed, in the notation of the `expect` field of a schedule file.
     pub problem: String,
     /// The time at which the failure appears in the original run.
     pub shown_ns: u64,
-    /// The time at which the client load ends in each continuation.
+    /// The time at which clients stop sending requests in each continuation (a replay of the run that
+    /// branches off with new random choices).
     pub until_ns: u64,
-    /// The total number of continuations that were run.
+    /// The total number of continuations (replays that branch off with new random choices) that were run.
     pub futures: usize,
     /// Whether the analysis finished rather than being stopped early.
     pub complete: bool,
-    /// The sampled times in chronological order. The first is the start of the load.
+    /// The times at which the failure probability was measured, in chronological order. The first is the
+    /// start of the client load.
     pub points: Vec<Point>,
     /// The abrupt changes in the failure probability, in chronological order.
     pub jumps: Vec<Jump>,
 }
 
-/// The results of the continuations that branch from the run at one time.
+/// The failure probability at one time of a run. It is measured with continuations, which replay the run up
+/// to that time and then make new random choices.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Point {
-    /// The branch time. Up to this time, each continuation is identical to the original run.
+    /// The time up to which each continuation (a replay with new random choices) matches the original run.
     pub time_ns: u64,
-    /// The number of continuations that branch at this time.
+    /// The number of replays that branch off from the original run at `time_ns`.
     pub futures: usize,
-    /// The number of continuations that reproduced the failure.
+    /// The number of replays that branched off at `time_ns` and reproduced the failure.
     pub wrong: usize,
-    /// The estimated failure probability. It pools all continuations from the surrounding interval in which
-    /// no change was detected.
+    /// The estimated failure probability. The estimate pools this point's samples with those of the
+    /// neighbouring points, as long as no change in probability was detected between them.
     pub share: f64,
     /// The 95% confidence interval of the failure probability.
     pub between: [f64; 2],
@@ -52,14 +55,15 @@ pub struct Point {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Jump {
-    /// The time of the change.
+    /// The time at which the failure probability changes.
     pub time_ns: u64,
-    /// The last sampled time before the change. If the analysis stopped early, several events may lie between
-    /// this time and `time_ns`.
+    /// The last time at which the failure probability was measured before it changed. If the analysis stopped
+    /// early, several events may lie between this time and `time_ns`.
     pub after_ns: u64,
     /// The failure probability before and after the change.
     pub shares: [f64; 2],
-    /// The node events at which the change occurs, as a half-open range of indices into `turns.jsonl`.
+    /// The node events at which the failure probability changes, as a half-open range of indices into the
+    /// run's event log, `turns.jsonl`.
     pub turns: [usize; 2],
 }
 

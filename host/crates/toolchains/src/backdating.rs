@@ -1,5 +1,6 @@
-//! Finds the changes that a compiler's own cache would miss. Cargo and zig trust modification times, but
-//! `mv`, `cp -p`, an archive or a link can put an older file in the place of a source.
+//! Finds source changes that a compiler's own cache would miss. Cargo and zig detect changes by modification
+//! time. However, `mv`, `cp -p`, unpacking an archive or changing a link can replace a source file with an
+//! older one. Such a source file is called backdated.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -11,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::Inputs;
 use super::files::{read_json, write_json};
 
-/// The files that a compiler's cache may depend on, from all builds that have used it.
+/// The input files of all builds that have used one compiler cache. The cache may depend on any of them.
 #[derive(Default, Serialize, Deserialize)]
 struct KnownFiles {
     stamps: BTreeMap<PathBuf, Stamp>,
@@ -20,7 +21,8 @@ struct KnownFiles {
     trusted_since: Duration,
 }
 
-/// Detects backdated sources for one compiler cache. Call `check` before a build and `finish` after it.
+/// Detects source files that changed without getting a newer modification time, which a compiler's cache
+/// would miss. Call `check` before a build and `finish` after it.
 pub(super) struct Backdating {
     file: PathBuf,
     seen: KnownFiles,
@@ -30,7 +32,8 @@ pub(super) struct Backdating {
 }
 
 impl Backdating {
-    /// Compares the sources with the list in `file`. Call it before the build.
+    /// Compares each source file's current metadata with the metadata that earlier builds recorded in `file`.
+    /// Call this before the build.
     pub fn check(file: PathBuf) -> Backdating {
         let (mut seen, began, mut files) =
             (read_json::<KnownFiles>(&file).unwrap_or_default(), watch::now(), Vec::new());
@@ -46,14 +49,14 @@ impl Backdating {
         Backdating { file, seen, began, files }
     }
 
-    /// Whether the compiler's cache may be stale, because a source is backdated or no earlier build was
-    /// recorded.
+    /// Whether the compiler's cache may be stale. This is the case if a source file changed without getting a
+    /// newer modification time, or if no earlier build was recorded.
     pub fn is_suspected(&self) -> bool {
         self.seen.trusted_since == self.began
     }
 
-    /// Records the inputs of the build. Returns a timestamp for use as a cache key, which changes whenever
-    /// the cache may have become stale.
+    /// Records the input files of the finished build. Returns a timestamp for use as a cache key. The
+    /// timestamp changes whenever the compiler's cache may have become stale.
     pub fn finish(mut self, inputs: &Inputs) -> Duration {
         for (path, stamp) in inputs.paths().filter_map(|path| Some((path, Stamp::of(path)?))) {
             // A file that was saved during the build has a new modification time, so the compiler will detect

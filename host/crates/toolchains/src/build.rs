@@ -1,6 +1,6 @@
-//! The build that a test or a node starts automatically. It always calls the compiler, and prints nothing.
-//! The caller gets the compiler's messages, the files to watch, and a caveat if the result is not the
-//! plugin's new component.
+//! Builds a plugin automatically when a test or a running node needs it. The build always calls the compiler,
+//! and prints nothing. The caller gets the compiler's messages and the files to watch for changes. It also
+//! gets a warning if the Wasm component to run is old, or differs from the plugin's installed one.
 
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
@@ -25,27 +25,31 @@ use super::{Freshness, Profile, concerns_sources, from_here, install, messages, 
 /// The kind of command that requests a build.
 #[derive(Clone, Copy)]
 pub enum Purpose<'a> {
-    /// A test. If the user named the plugin instead of its directory, this holds the component that the name
-    /// resolved to.
+    /// A test requests the build. If the user gave the plugin's name rather than its directory, the field
+    /// holds the path of the Wasm component that the name resolved to.
     Test(Option<&'a Path>),
-    /// A node. It reuses another node's build of the same sources, if that build ended after this time.
+    /// A running node requests the build. If another node's build of the same sources ended after the time in
+    /// this field, that build's result is reused.
     Node(Duration),
 }
 
 /// The outcome of one build of a plugin.
 #[non_exhaustive]
 pub struct Build {
-    /// The component to run. A compile error has the compiler's first diagnostic in its text.
+    /// The path of the Wasm component to run. If compilation failed, the error includes the compiler's first
+    /// diagnostic.
     pub result: Result<PathBuf>,
-    /// A warning about which component runs. The verdict must show it.
+    /// A warning that the Wasm component to run may be out of date, or differs from the plugin's installed
+    /// component. A test must print this warning with its result.
     pub caveat: Option<String>,
-    /// The warnings of the compiler and the host, one line each.
+    /// The warnings from the compiler and from this crate's own build steps, one line each.
     pub warnings: Vec<String>,
-    /// The files that the build read. After a failure, these are all files in which the fix may be.
+    /// The files that the build read. After a failed build, these are all files that the user might edit to
+    /// fix it.
     pub inputs: Inputs,
 }
 
-/// The component from before the build.
+/// The plugin's Wasm component file that already existed when the build started.
 struct Existing<'a> {
     source: &'a Path,
     file: &'a Path,
@@ -53,8 +57,8 @@ struct Existing<'a> {
 }
 
 impl Build {
-    /// Builds the plugin in `source`, which is a canonical path. Only waits and progress go to
-    /// [`diagnostics`].
+    /// Builds the plugin in the directory `source`, which is a canonical path. Only notices about waiting and
+    /// progress go to [`diagnostics`]. The compiler's warnings and errors are returned instead.
     pub fn run(source: &Path, profile: Profile, purpose: Purpose<'_>) -> Build {
         let turn = Turn::wait(source, "plugin");
         let (Purpose::Node(since), Some(turn)) = (purpose, &turn) else {
@@ -89,7 +93,8 @@ impl Build {
         let profile = if existing.as_ref().is_some_and(Existing::is_release) {
             Profile::Release
         } else if is_test && Language::marked(source).is_some_and(|language| language.name == PYTHON.name) {
-            // The component is the same, but the build does not wait for CPython to be optimized.
+            // The draft profile produces the same Python component, but does not make the test wait until the
+            // CPython interpreter has been optimized.
             Profile::Draft
         } else {
             profile
@@ -130,8 +135,10 @@ impl Existing<'_> {
             && fs::read(self.file).is_ok_and(|wasm| !is_draft(&wasm))
     }
 
-    /// Why a test must not replace the file with `wasm`. The same sources give other bytes with other
-    /// settings, and in JavaScript and Python also with an empty cache.
+    /// Returns the reason why a test must not overwrite the existing component file with the newly built
+    /// `wasm`, or `None` if it may. Different bytes do not prove that the file is outdated: the same sources
+    /// compile to different bytes under other settings, and for JavaScript and Python also when the build
+    /// cache is empty.
     fn reason_to_keep(&self, wasm: &[u8], inputs: &Inputs) -> Option<&'static str> {
         let has_same_files = || match Inputs::recorded(self.source) {
             Some(recorded) => recorded.files().eq(inputs.files()),
@@ -149,8 +156,9 @@ impl Existing<'_> {
         }
     }
 
-    /// Returns the caveat for running the old component after a failed build. Returns `None` if an edit may
-    /// have caused the failure.
+    /// Decides whether the existing component may run after a failed build. If so, returns the warning to
+    /// show the user. Returns `None` if the build was interrupted or a source edit may have caused the
+    /// failure.
     fn fallback_caveat(&self, error: &anyhow::Error, messages: &str) -> Option<String> {
         let is_uninstalled = |file: &PathBuf| !file.exists() && file.iter().any(|it| it == "node_modules");
         if let Freshness::Stale(changed) = &self.freshness
@@ -181,10 +189,11 @@ impl Existing<'_> {
     }
 }
 
-/// The prefix of the caveat for an outdated component.
+/// The prefix of the warning that an outdated Wasm component was used.
 pub const OLD_BUILD: &str = "warning: this used an old build: ";
 
-/// The caveat for a component whose input `edited` has changed. `advice` precedes the command that builds it.
+/// Formats the warning that `component` is out of date because its source file `edited` has changed or was
+/// deleted. The warning ends with `advice`, followed by the command that rebuilds the component.
 pub fn staleness(source: &Path, component: &Path, edited: &Path, advice: &str) -> String {
     let relation = if edited.exists() { "is older than" } else { "was built from the deleted file" };
     let (edited, wasm, source) = (from_here(edited), from_here(component), quoted(source));
@@ -193,13 +202,15 @@ pub fn staleness(source: &Path, component: &Path, edited: &Path, advice: &str) -
     )
 }
 
-/// Locks `source` until this process ends. The lock tells tests that replacing the plugin's component would
-/// make a node swap.
+/// Takes a shared lock on the plugin directory `source` until this process ends. The lock tells tests that a
+/// running node watches the plugin's component file, and would hot-swap to the new code if a test overwrote
+/// it.
 pub fn mark_watched(source: &Path) {
     std::mem::forget(File::open(source).inspect(|directory| _ = directory.try_lock_shared()));
 }
 
-/// Calls `work`, and also returns the output of its tools and the host's notes.
+/// Calls `work` and captures the diagnostics that it emits. Returns its result, the output of the build tools
+/// that it ran, and the notes that it emitted for the user.
 fn collect<T>(work: impl FnOnce() -> T) -> (T, String, Vec<String>) {
     let ((line, lines), (note, notes)) = (channel(), channel());
     let receive = move |diagnostic: Diagnostic<'_>| match diagnostic {
@@ -211,7 +222,8 @@ fn collect<T>(work: impl FnOnce() -> T) -> (T, String, Vec<String>) {
     (result, lines.try_iter().collect(), notes.try_iter().collect())
 }
 
-/// Whether a tool that the plugin in a directory needs is not installed.
+/// Returns `true` if a build tool is missing. Only the tools needed for the plugin in the directory `source`
+/// are checked.
 fn lacks_toolchain(source: &Path) -> bool {
     Language::marked(source).is_some_and(|language| match language.packaging {
         Packaging::Crate => !matches!(wasm32::installer(source, wasm32::TARGET), Ok(None)),

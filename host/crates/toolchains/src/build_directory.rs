@@ -1,4 +1,5 @@
-//! The directory in the cache where a source is built, so that a build never writes into the user's project.
+//! Manages the build directories in the user's cache. Each source path gets its own directory, so that a
+//! build never writes into the user's project.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,8 +9,8 @@ use anyhow::{Context, Result};
 use glomers_runtime::guest::{Cache, cache};
 use glomers_runtime::sandbox::file_lock::FileLock;
 
-/// A directory in the cache for the builds of one source. It is locked for as long as this value lives, and
-/// safe from eviction for the rest of the command.
+/// A directory in the user's cache that holds the builds of one source path. The directory is locked until
+/// this value is dropped, and cache eviction skips it for the rest of the current command.
 pub(super) struct BuildDirectory {
     pub path: PathBuf,
     /// The size of the directory before this build.
@@ -34,7 +35,7 @@ impl BuildDirectory {
             #[cfg(unix)]
             fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
             let lock = FileLock::acquire(&path.join("lock"), "to build the same code")?;
-            // Eviction reads the time of the last use from this file.
+            // Cache eviction uses the lock file's modification time as the time of the directory's last use.
             let _ = lock.file().set_modified(SystemTime::now());
             Ok(lock)
         };

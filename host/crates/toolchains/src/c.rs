@@ -1,5 +1,5 @@
-//! Builds C plugins. `zig cc` compiles the `.c` files of the plugin and the SDK to a WASI reactor, which then
-//! becomes a component.
+//! Builds C plugins. `zig cc` compiles the `.c` files of the plugin and the SDK to a WASI reactor (a Wasm
+//! module without a `main` function), which is then converted to a Wasm component.
 
 use anyhow::Result;
 
@@ -27,16 +27,17 @@ pub(super) const C: Language = Language {
 /// The SDK's folders: the C bindings of the WIT interface, and the library that uses them.
 const FOLDERS: &[&str] = &["abi", "c"];
 
-/// The stack is small, because every instance and snapshot contains it. zig puts it below the data, so an
-/// overflow traps. `-g` keeps the function names that backtraces need; the conversion to a component strips
-/// the other debug information.
+/// The linker flags. The stack is small, because every Wasm instance and every memory snapshot contains it.
+/// zig places the stack below the static data, so a stack overflow traps. `-g` keeps the function names that
+/// backtraces need. The other debug information is stripped when the module is converted to a component.
 pub(super) const LINK_FLAGS: &[&str] = &["-mexec-model=reactor", "-Wl,-z,stack-size=131072", "-g"];
 
 /// Enables optimization and warnings. `-UNDEBUG` keeps `assert`, which zig would disable for `-O2`.
 const COMPILE_FLAGS: &[&str] = &["-std=c17", "-O2", "-UNDEBUG", "-Wall", "-Wextra"];
 
-/// Traps on a null pointer, a division by zero or a missing return value. Otherwise WebAssembly would read
-/// address 0, and the optimizer could turn such code into an infinite loop.
+/// Compiler flags that make the program trap on a null pointer dereference, a division by zero or a missing
+/// return value. Without them, WebAssembly would silently read address 0, and the optimizer could turn such
+/// undefined behaviour into an infinite loop.
 pub(super) const TRAP_FLAGS: &[&str] =
     &["-fsanitize=null,return,integer-divide-by-zero", "-fsanitize-trap=null,return,integer-divide-by-zero"];
 

@@ -1,4 +1,5 @@
-//! Reads and edits the manifests of plugin crates, and finds their workspaces. The module `rust` builds them.
+//! Reads and edits the `Cargo.toml` files of plugin crates, and finds their workspaces. The `rust` module
+//! builds the crates.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,7 +25,8 @@ pub(super) fn workspace_root(dir: &Path) -> Result<PathBuf> {
     Path::new(&manifest).parent().map(Path::to_owned).context("cargo named a manifest without a directory")
 }
 
-/// The workspace around a directory, if it holds the SDK as well as plugins.
+/// Finds the nearest Cargo workspace at or above `dir` that has both a `guest-sdk` crate and a `plugins`
+/// directory, and whose root is not itself a package.
 pub(super) fn workspace_with_sdk(dir: &Path) -> Option<PathBuf> {
     let is_match =
         |root: &&Path| has_sdk(root) && root.join("plugins").is_dir() && package_name(root).is_err();
@@ -32,7 +34,8 @@ pub(super) fn workspace_with_sdk(dir: &Path) -> Option<PathBuf> {
     dir.ancestors().find(is_match).map(Path::to_owned)
 }
 
-/// The standalone plugin that contains `dir`. Such a plugin has its own copy of the SDK.
+/// Finds the standalone plugin crate that contains `dir`. A standalone plugin has its own copy of the SDK in
+/// a `guest-sdk` subdirectory.
 pub(super) fn lone_plugin(dir: &Path) -> Option<PathBuf> {
     let dir = dunce::canonicalize(dir).ok()?;
     dir.ancestors().find(|root| has_sdk(root) && is_plugin(root)).map(Path::to_owned)
@@ -43,7 +46,7 @@ pub(super) fn is_workspace(dir: &Path) -> bool {
     manifest(dir).is_ok_and(|manifest| manifest.workspace.is_some())
 }
 
-/// The path by which the crate in `dir` depends on the SDK, as its manifest has it.
+/// Returns the `path` of the `guest-sdk` dependency, exactly as written in the `Cargo.toml` in `dir`.
 pub(super) fn sdk_path(dir: &Path) -> Option<String> {
     Some(manifest(dir).ok()?.dependencies.get("guest-sdk")?.get("path")?.as_str()?.to_owned())
 }
@@ -52,8 +55,9 @@ pub(super) fn has_sdk(root: &Path) -> bool {
     root.join("guest-sdk/Cargo.toml").is_file()
 }
 
-/// Adds a member to a workspace, and removes any member of the same name whose directory is missing. The rest
-/// of the manifest keeps its formatting.
+/// Adds `member` to `workspace.members` in the `Cargo.toml` in `root`. Also removes entries that have the
+/// same last path component as `member` but whose directory is missing. The rest of the file keeps its
+/// formatting.
 pub(super) fn add_member(root: &Path, member: &str) -> Result<()> {
     let path = root.join("Cargo.toml");
     let text = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
@@ -65,7 +69,8 @@ pub(super) fn add_member(root: &Path, member: &str) -> Result<()> {
     super::files::replace_file(&path, with.as_bytes())
 }
 
-/// A manifest with one more member. Returns `None` if it has no workspace.
+/// Returns the text of `manifest` with `member` added to `workspace.members`, and without the entries that
+/// match `is_former`. Returns `None` if the manifest has no valid `[workspace]` table.
 fn with_member(manifest: &str, member: &str, is_former: impl Fn(&str) -> bool) -> Option<String> {
     let mut document: toml_edit::DocumentMut = manifest.parse().ok()?;
     let members = document.as_table_mut().get_mut("workspace")?.as_table_like_mut()?.entry("members");
@@ -78,13 +83,13 @@ fn with_member(manifest: &str, member: &str, is_former: impl Fn(&str) -> bool) -
     Some(document.to_string().replace("\r\n", "\n").replace('\n', line_end))
 }
 
-/// Whether an entry of `members`, such as `crates/*`, includes this member.
+/// Whether `entry`, a path or pattern from `workspace.members` such as `crates/*`, matches the path `member`.
 fn covers(entry: &str, member: &str) -> bool {
     let rest = entry.strip_suffix('*').and_then(|prefix| member.strip_prefix(prefix));
     entry == member || rest.is_some_and(|rest| !rest.contains('/'))
 }
 
-/// Whether a directory holds a `cdylib` crate, as a plugin's does.
+/// Whether `dir` holds a plugin crate. Any package with the crate type `cdylib` counts as a plugin.
 pub(super) fn is_plugin(dir: &Path) -> bool {
     manifest(dir).is_ok_and(|manifest| {
         manifest.package.is_some() && manifest.lib.crate_type.iter().any(|kind| kind == "cdylib")
@@ -101,8 +106,8 @@ pub(super) fn package_name(dir: &Path) -> Result<String> {
     Ok(package.with_context(|| format!("the Cargo.toml in {} has no [package] section", dir.display()))?.name)
 }
 
-/// The name of the plugin in a crate. The name of a package cannot start with a digit, so `_3c` stands for
-/// `3c`.
+/// Returns the name of the plugin whose crate is in `dir`. This is normally the package name. A package name
+/// cannot start with a digit, so the package `_3c` holds the plugin `3c`.
 pub(super) fn plugin_name(dir: &Path) -> Result<String> {
     let package = package_name(dir)?;
     Ok(package
@@ -112,13 +117,13 @@ pub(super) fn plugin_name(dir: &Path) -> Result<String> {
         .to_owned())
 }
 
-/// A profile of the workspace's manifest.
+/// Returns the `[profile.<name>]` table of the `Cargo.toml` in the workspace directory `root`.
 pub(super) fn profile(root: &Path, name: &str) -> Option<toml::Value> {
     manifest(root).ok()?.profile.remove(name)
 }
 
-/// Whether a crate's test builds have debug checks. `checks = false` in `[package.metadata.glomers]` disables
-/// them.
+/// Whether test builds of the crate in `dir` enable debug assertions and overflow checks. Setting
+/// `checks = false` in `[package.metadata.glomers]` disables them.
 pub(super) fn wants_checks(dir: &Path) -> bool {
     let metadata = manifest(dir).ok().and_then(|manifest| manifest.package?.metadata);
     metadata.and_then(|metadata| metadata.get("glomers")?.get("checks")?.as_bool()).unwrap_or(true)

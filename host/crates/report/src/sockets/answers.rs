@@ -1,6 +1,7 @@
-//! Infers which server answered each operation. A client program may follow redirects or choose another node
-//! without reporting it, so this module uses the sender of the last data that the client received before it
-//! replied. Ambiguous operations are not attributed to any server.
+//! Infers which server answered each operation of a workload. A client program performs the operation over
+//! sockets, and may follow redirects or choose another node without reporting it. This module therefore picks
+//! the server that last sent data to the client program before the program reported its result. Ambiguous
+//! operations are not attributed to any server.
 
 use std::collections::BTreeMap;
 
@@ -10,25 +11,28 @@ use rustc_hash::FxHashMap;
 
 use crate::recording::Recording;
 
-/// The longest time that a client program is assumed to take from a server's answer to its own reply.
+/// The longest assumed delay between a client program receiving a server's response and reporting the
+/// operation's result.
 const MAX_DELAY_NS: u64 = 50_000_000;
 
 /// The servers that answered the operations of a run.
 #[derive(Default)]
 pub struct Answers(FxHashMap<usize, u32>);
 
-/// The state of one client program. Machines are indices into the journal's names.
+/// The pending requests of one client program, and when it last received data from each server. The map keys
+/// are indices into the message journal's table of names.
 #[derive(Default)]
 struct Client {
-    /// The open requests, by their sender.
+    /// The requests that the client program has not yet answered, keyed by the sender of the request.
     open: BTreeMap<u32, Request>,
-    /// For each server, the journal position and the time of the latest data received from it.
+    /// For each server, when the client program last received data from it: the index of that event in the
+    /// message journal, and its time in nanoseconds.
     last_received: BTreeMap<u32, (usize, u64)>,
 }
 
 struct Request {
     position: usize,
-    /// Whether no other request has been open at the same time.
+    /// Whether this request has been the client program's only pending request for its whole duration.
     is_alone: bool,
 }
 
@@ -48,14 +52,15 @@ impl Answers {
         Answers(exchanges.iter().filter_map(answer).collect())
     }
 
-    /// The server that answered the operation with this invocation, as an index into the journal's names.
+    /// Returns the server that answered an operation, as an index into the message journal's table of names.
+    /// `invocation` is the index of the operation's invocation in the history.
     pub fn server(&self, invocation: usize) -> Option<u32> {
         self.0.get(&invocation).copied()
     }
 }
 
-/// Maps each reply of a client program to the server that supplied the answer and the time of the reply.
-/// Ambiguous replies are omitted.
+/// Finds the replies in which client programs report the results of operations. Maps each reply to the server
+/// that supplied the result and to the reply's send time. Omits a reply if its server is ambiguous.
 pub(super) fn replies(journal: &Journal, nodes: &[String]) -> FxHashMap<MessageId, (u32, u64)> {
     let node_named = |name: &str| nodes.iter().position(|node| node == name);
     let as_node: Vec<_> = journal.names().iter().map(|name| node_named(name)).collect();
@@ -66,8 +71,8 @@ pub(super) fn replies(journal: &Journal, nodes: &[String]) -> FxHashMap<MessageI
     for (position, Moment { time_ns, happening, message }) in journal.moments().enumerate() {
         let ends = journal.message(message);
         let (src, dest) = (ends.src as usize, ends.dest as usize);
-        // The journal lists a node as the receiver of a workload request, although the client program
-        // attached to that node handles it.
+        // Each node has a client program that handles the workload's requests. The journal records those
+        // requests and their replies under the node's name, not the client program's.
         match (happening, as_node[src], as_node[dest], as_client[dest]) {
             (Happening::Received, Some(_), _, Some(client)) if has_payload(message) => {
                 clients[client].last_received.insert(ends.src, (position, time_ns));
@@ -92,7 +97,8 @@ impl Client {
         self.open.insert(sender, Request { position, is_alone: self.open.is_empty() });
     }
 
-    /// Closes the request of `sender`, and returns the server that answered it.
+    /// Removes the pending request from `sender`. Returns the server that answered it, unless that is
+    /// unclear.
     fn end(&mut self, sender: u32, now_ns: u64) -> Option<u32> {
         let request = self.open.remove(&sender)?;
         let is_recent = |(position, time_ns): (usize, u64)| {

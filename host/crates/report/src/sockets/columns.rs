@@ -1,5 +1,5 @@
-//! Encodes socket segments for the report's `connections.js`. The report shows the text of a segment's
-//! payload as its message body.
+//! Encodes TCP segments and UDP datagrams as columns of numbers for the HTML report's script
+//! `connections.js`. The report shows the text in a segment's payload as the message body.
 
 use glomers_protocol::segment::Segment;
 use glomers_simulator::journal::MessageId;
@@ -8,11 +8,11 @@ use super::connections::Connections;
 use super::leading_text;
 use crate::packing::{Packed, Packing};
 
-/// The total budget for payload text in bytes, which is divided equally among the segments.
+/// The total number of bytes of payload text in the HTML report. Each socket segment gets an equal share.
 const TEXT_BUDGET: usize = 4 << 20;
 
-/// The lower and upper limits on the text kept for one segment, in bytes. The lower limit suffices for a
-/// label.
+/// The lower and upper limits on the payload text kept for one socket segment, in bytes. The lower limit is
+/// enough to label the segment in a diagram.
 const MIN_TEXT: usize = 64;
 const MAX_TEXT: usize = 1 << 10;
 
@@ -29,7 +29,8 @@ impl SegmentColumns<'_> {
         SegmentColumns { connections, connection: Packing::default(), size: Packing::default() }
     }
 
-    /// Adds the journal's next message. If it is a segment, returns the text that replaces its body.
+    /// Adds the run's next message. If the message is a socket segment, returns the payload text that the
+    /// report shows instead of the message body.
     pub fn push(&mut self, message: MessageId, body: &str) -> Option<String> {
         if self.connections.all.is_empty() {
             return None;

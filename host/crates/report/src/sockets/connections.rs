@@ -6,7 +6,7 @@ use glomers_simulator::journal::{Happening, Journal, Message, MessageId, Moment}
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 
-/// An endpoint of a connection: the machine's index in the journal's name table, and a port.
+/// An endpoint of a connection: a machine, as an index into the message journal's table of names, and a port.
 pub type End = (u32, u16);
 
 /// A segment's message ID and send time. Only the ID is serialized for the report.
@@ -38,7 +38,7 @@ pub struct Connection {
     pub ends: [End; 2],
     pub is_udp: bool,
     pub accepted: Option<Sent>,
-    /// The first refusal, reset or close.
+    /// The kind, ID and send time of the first segment that refused, reset or closed the connection.
     pub ended: Option<(Kind, Sent)>,
     /// The number of payload bytes that each endpoint sent, excluding retransmissions.
     pub bytes: [u64; 2],
@@ -47,7 +47,8 @@ pub struct Connection {
     /// For each endpoint, a bitmask of the segment kinds that it has sent.
     #[serde(skip)]
     kinds_sent: [u16; 2],
-    /// For each end, the kind and offset of the lost segment that has yet to arrive.
+    /// For each endpoint, the kind and stream offset of a segment that it sent, that was lost, and whose
+    /// retransmission has not arrived yet.
     #[serde(skip)]
     missing: [Option<(Kind, u64)>; 2],
 }
@@ -56,7 +57,7 @@ pub struct Connection {
 #[derive(Clone, Copy)]
 struct Position {
     connection: usize,
-    /// The sender, as an index into the connection's ends.
+    /// The endpoint that sent the segment, as an index into `Connection::ends`.
     side: usize,
     kind: Kind,
     offset: u64,
@@ -85,7 +86,8 @@ impl Connections {
         connections
     }
 
-    /// The index of a message's connection, if the message is a segment.
+    /// Returns the index in `all` of the connection that carried `message`, or `None` if the message is not a
+    /// socket segment.
     pub fn of_message(&self, message: MessageId) -> Option<usize> {
         self.positions.get(&message).map(|position| position.connection)
     }
@@ -138,8 +140,8 @@ impl Connection {
         let (length, bit) = (segment.bytes.len() as u64, 1 << segment.kind as u16);
         let is_repeated = match segment.kind {
             Kind::Data => segment.offset < self.bytes[side],
-            // Repeats of these kinds are not retransmissions. For example, every unexpected segment triggers
-            // a new reset.
+            // A repeated datagram, window update or reset is not a retransmission. For example, every
+            // unexpected segment triggers a new reset.
             Kind::Datagram | Kind::Window | Kind::Reset => false,
             _ => self.kinds_sent[side] & bit != 0,
         };

@@ -90,14 +90,15 @@ impl<'j> Addressed<'j> {
         }
     }
 
-    /// Describes the segment and appends `predicate`, such as `is lost`.
+    /// Describes the segment and what happened to it. `predicate` ends the sentence, as in `is lost`.
     pub(super) fn with_outcome(&self, predicate: &str) -> String {
         let noun = if self.segment.kind == Kind::Datagram { "datagram" } else { "segment" };
         format!("{}: the {noun} {predicate}", self.sentence())
     }
 }
 
-/// Returns the whole payload if it is text, or else its first line if that is text, or else an empty string.
+/// Returns the whole payload if it is text. Otherwise returns the payload's first line if that line is text,
+/// and an empty string if it is not.
 pub(super) fn leading_text(segment: &Segment) -> &str {
     let is_binary = |letter: char| letter.is_ascii_control() && !letter.is_ascii_whitespace();
     let whole = str::from_utf8(&segment.bytes).ok().filter(|text| !text.contains(is_binary));

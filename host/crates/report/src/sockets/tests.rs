@@ -11,7 +11,7 @@ use crate::{page, story, trace};
 
 const MS: u64 = 1_000_000;
 
-/// Sends a segment between n0, which dials, and port 7000 of n1.
+/// Records a segment from `src` on a connection between the client n0 and port 7000 of the server n1.
 fn send(
     journal: &mut Journal,
     time_ms: u64,
@@ -30,8 +30,8 @@ fn deliver(journal: &mut Journal, time_ms: u64, src: &str, header: (u32, Kind, u
     journal.recv(time_ms * MS, message);
 }
 
-/// A connection stalls from 100 to 300 ms and is reset at 500 ms. Then `refusals` attempts fail before one
-/// succeeds.
+/// Builds a message journal in which a connection stalls from 100 to 300 ms and is reset at 500 ms. The
+/// server then refuses `refusals` connection attempts before it accepts one.
 fn outage(refusals: u32) -> Journal {
     let mut journal = Journal::default();
     deliver(&mut journal, 0, "n0", (1, Kind::Connect, 0), b"");
@@ -159,9 +159,9 @@ fn a_trace_shows_sentences_and_values_are_not_traced_through_segments() {
     assert!(traffic.trace.is_none() && traffic.untraced.unwrap().contains("sockets"));
 }
 
-/// Returns the server to which each reply of n0's client program is attributed. Each step is a time in
-/// milliseconds and an event: a request from `c1` or `c2`, data from `n0` or `n1`, a keepalive `probe`, or a
-/// reply such as `to c1`.
+/// Builds a message journal from `steps`, and returns the server that `replies` infers for each reply of n0's
+/// client program. A step is a time in milliseconds and an event. The event is a request from `c1` or `c2`,
+/// data from server `n0` or `n1`, a keepalive `probe`, or a reply such as `to c1`.
 fn attributed_servers(steps: &[(u64, &str)]) -> Vec<Option<String>> {
     let (mut journal, mut sent) = (Journal::default(), Vec::new());
     let data =

@@ -1,5 +1,6 @@
-//! `results.edn` and `history.edn`, for scripts and tools that read Maelstrom's store. They repeat
-//! `results.json` and `history.jsonl` with Maelstrom's keywords and layout, and are never compressed.
+//! Writes `results.edn` and `history.edn`, for scripts and tools that read Maelstrom's output directory. The
+//! files hold the data of `results.json` and `history.jsonl` with Maelstrom's keywords and layout, and are
+//! never compressed.
 
 use std::fmt::Write as _;
 use std::fs::{self, File};
@@ -25,14 +26,16 @@ const PARTS: [&str; 6] = ["perf", "exceptions", "stats", "availability", "net", 
 const KEYWORD_FIELDS: [&str; 8] =
     ["valid?", "type", "f", "anomaly-types", "not", "also-not", "error-types", "bad-error-types"];
 
-/// The width of Clojure's `pprint`. Scripts that use `grep` rely on its line breaks.
+/// The line width of Clojure's `pprint`, with which Maelstrom prints its results. Scripts that `grep` the
+/// results rely on the same line breaks.
 const WIDTH: usize = 72;
 
 /// Writes `results.edn`, given the text of `results.json`.
 pub fn write_results(folder: &Path, json: &str) -> io::Result<()> {
     let all = Value::from_json(json).or_else(|_| parsable_fields(json))?;
     let part = |key: &str| Some((key.into(), all.get(key)?.clone()));
-    // Include a check that Maelstrom lacks only if it did not pass, because it then explains the verdict.
+    // Some of our checks do not exist in Maelstrom. Include the result of such a check only if it did not
+    // pass, because the result then explains the overall verdict.
     let is_own_failure = |(key, part): &&(Value, Value)| {
         !PARTS.contains(&key.as_str().unwrap_or_default())
             && part.get("valid?").is_some_and(|it| it.as_bool() != Some(true))
@@ -65,7 +68,7 @@ pub fn write_history(folder: &Path, history: &History) -> io::Result<()> {
     out.flush()
 }
 
-/// Writes `history.edn`, unless the history exceeds the size limits.
+/// Writes `history.edn`, unless the history exceeds `MAX_RECORDS` or `MAX_HISTORY_BYTES`.
 pub(super) fn write_short_history(folder: &Path, history: &History) -> io::Result<()> {
     let mut text = String::new();
     let is_short = history.len() <= MAX_RECORDS
@@ -159,7 +162,7 @@ pub fn text(value: &Value) -> String {
     text
 }
 
-/// Appends a value on one line.
+/// Appends `value` to `out` as one line of EDN.
 fn write_value(out: &mut String, value: &Value) {
     match value {
         Value::Null => out.push_str("nil"),

@@ -13,8 +13,8 @@ use zstd::zstd_safe::CParameter;
 /// Files larger than this many bytes are compressed.
 const SHORT_BYTES: usize = 1 << 20;
 
-/// The base-2 logarithm of the compression window. It is large enough to span many replies that each repeat a
-/// node's whole data set.
+/// The base-2 logarithm of Zstandard's window size in bytes. Replies to reads often repeat a node's whole
+/// data set, and the window is large enough to span many such replies.
 const WINDOW_BITS: u32 = 22;
 
 /// The size of an independently compressed block. Matches cannot cross blocks, so large blocks compress
@@ -72,8 +72,8 @@ impl Write for Writer {
     }
 }
 
-/// Returns the path under which a file is stored: `path` itself, or `path` with the suffix `.zst` or, for
-/// older versions, `.lz4`.
+/// Returns the path under which a file is stored: `path` itself, `path` with the suffix `.zst`, or `path`
+/// with the suffix `.lz4`, which older versions of this program wrote.
 pub fn find(path: &Path) -> PathBuf {
     let names = [path.to_owned(), compressed(path), with_suffix(path, ".lz4")];
     names.into_iter().find(|name| name.exists()).unwrap_or_else(|| path.to_owned())
@@ -104,7 +104,8 @@ pub(crate) fn ensure_parsable(json: &str) -> io::Result<()> {
     if json.len() <= SHORT_BYTES {
         return Ok(());
     }
-    // A parser allocates for each element and each collection, however short their text is.
+    // Estimate the memory from the number of commas and opening brackets, because a JSON parser allocates for
+    // each element and each collection, however short its text is.
     let cost = |byte: u8| usize::from(byte == b',') * 40 + usize::from(matches!(byte, b'[' | b'{')) * 128;
     input::memory::ensure_room(json.bytes().map(cost).sum())
 }

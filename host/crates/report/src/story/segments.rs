@@ -1,5 +1,5 @@
-//! The lines of a timeline that concern sockets. A run has thousands of segments, so similar events share one
-//! line.
+//! Produces the lines about socket traffic in a run's timeline, the text summary of its events. A run has
+//! thousands of TCP segments, so similar events share one line.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -17,8 +17,8 @@ use crate::sockets::connections::{Connection, Connections, End};
 /// link.
 const MAX_DISTURBED: usize = 12;
 
-/// The maximum number of timeline lines about connections. The last lines are kept, because the anomaly
-/// appears at the end.
+/// The maximum number of timeline lines about connections. The latest lines are kept, because a timeline ends
+/// with the failure that it explains.
 const MAX_INCIDENT_LINES: usize = 10;
 
 /// If many segments were lost, delayed or duplicated, replaces their events with one summary per link.
@@ -59,8 +59,8 @@ impl Incident {
     }
 }
 
-/// Returns the stalls, resets, refusals and reconnections in a period. Incidents of the same kind that follow
-/// the same fault are merged into one event.
+/// Returns timeline events for the connection stalls, resets, refusals and reconnections in `period_ns`.
+/// Incidents of the same kind are merged into one event if they follow the same injected fault.
 pub(super) fn incidents(recording: &Recording, period_ns: &RangeInclusive<u64>) -> Vec<Event> {
     let mut groups: BTreeMap<(usize, Incident), Vec<Event>> = BTreeMap::new();
     for (incident, time_ns, message, text) in all_incidents(recording) {
@@ -76,8 +76,8 @@ pub(super) fn incidents(recording: &Recording, period_ns: &RangeInclusive<u64>) 
     lines.split_off(lines.len().saturating_sub(MAX_INCIDENT_LINES))
 }
 
-/// Lists all connection incidents, each with its time on the run's clock, its segment's ID and its
-/// description.
+/// Lists all connection stalls, resets, refusals and reconnections. Each entry has the kind of incident, its
+/// time since the start of the run, the ID of the segment involved, and a description.
 fn all_incidents(recording: &Recording) -> Vec<(Incident, u64, MessageId, String)> {
     let journal = &recording.messages;
     let mut incidents = Vec::new();
@@ -118,7 +118,8 @@ fn all_incidents(recording: &Recording) -> Vec<(Incident, u64, MessageId, String
     incidents
 }
 
-/// The earliest event of a group, with a count of the others.
+/// Returns the earliest event of `group`, and appends to its text how many more events the group has. `one`
+/// and `many` are the singular and plural nouns for those events.
 fn summarize(mut group: Vec<Event>, [one, many]: [&str; 2]) -> Option<Event> {
     group.sort_by_key(|event| event.time_ns);
     let (others, last) = (group.len().checked_sub(1)?, seconds(group.last()?.time_ns));

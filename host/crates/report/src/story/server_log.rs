@@ -1,6 +1,6 @@
-//! Selects the server log lines that a timeline shows, without assuming a log format. A line is relevant if
-//! it reports a problem, or if no similar line appeared before the load began. The second rule excludes the
-//! startup messages that a restart repeats.
+//! Selects the server log lines to show in a run's timeline, without assuming a log format. A line is
+//! relevant if it reports a problem, or if no similar line appeared before clients began to send requests.
+//! The second rule excludes the startup messages that a server repeats when it restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -25,7 +25,7 @@ const REST_OF_MILLISECOND_NS: u64 = 999_999;
 struct Group {
     first: Line,
     time_ns: u64,
-    /// The position of the first line in the logs.
+    /// The index of the group's earliest line among the log entries of all nodes.
     position: usize,
     count: usize,
 }
@@ -73,14 +73,16 @@ impl Group {
     }
 }
 
-/// The time since a fault last began or ended. Lines before the first fault rank last.
+/// Returns the time from the latest start or end of an injected fault to `time_ns`. Returns `u64::MAX` before
+/// the first fault, so that log lines from that period rank last.
 fn since_fault_ns(recording: &Recording, time_ns: u64) -> u64 {
     let edges = recording.faults.iter().flat_map(|fault| [Some(fault.from_ns), fault.to_ns]).flatten();
     let now_ns = time_ns.saturating_add(REST_OF_MILLISECOND_NS);
     edges.filter_map(|edge_ns| now_ns.checked_sub(edge_ns)).min().unwrap_or(u64::MAX)
 }
 
-/// The ordinary words of a line, without its numbers, addresses and random IDs.
+/// Reduces a log line to its ordinary words, without numbers, addresses and random IDs, so that similar lines
+/// compare equal.
 fn shape(text: &str) -> String {
     let is_ordinary = |word: &&str| {
         let is_of_one_case =

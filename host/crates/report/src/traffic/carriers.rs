@@ -1,19 +1,21 @@
-//! Infers which message fields carry broadcast values. The values are small integers, so counters, offsets
-//! and IDs look the same.
+//! Infers which message fields carry the values that clients asked the cluster to broadcast. The values are
+//! small integers, so counters, offsets and IDs look the same.
 //!
-//! A field is ruled out if a node or service ever sent a number in it that it had not received as a value.
-//! The remaining fields must account for every value that a read returned. Otherwise values also travel in an
-//! unknown encoding, and no path can be trusted.
+//! A field is ruled out if a node or service ever sent a number in it without having received that number as
+//! a broadcast value. The remaining fields must account for every value that a client's read returned.
+//! Otherwise values also travel in an unknown encoding, and no reconstructed path can be trusted.
 
 use super::fields::{Field, READ, REQUEST};
 use super::sightings::{Log, Sighting};
 use super::value_set::ValueSet;
 
-/// The maximum number of doubtful fields to test. Each test replays the whole log.
+/// The maximum number of message fields to test for whether they really carry broadcast values. Each test
+/// excludes one field and replays all recorded sends and receipts.
 const MAX_TRIALS: usize = 32;
 
-/// Returns the first arrival of each value at each node or service key, in journal order. Returns `None` if a
-/// read returned a value that no message delivered.
+/// Returns the first arrival of each broadcast value at each node and at each key of a key-value service, in
+/// chronological order. Returns `None` if a client read a value from a node to which no message had delivered
+/// it.
 pub(super) fn first_arrivals(log: &Log) -> Option<Vec<Sighting>> {
     // Encoders such as Go's `omitempty` omit zeros, so the value 0 may be delivered without appearing in any
     // message.
@@ -25,23 +27,26 @@ pub(super) fn first_arrivals(log: &Log) -> Option<Vec<Sighting>> {
         tried.push(field);
         let mut excluded = best.is_excluded.clone();
         excluded[field as usize] = true;
-        // Keep the field if some read cannot be explained without it.
+        // Try to exclude the field. Keep it if a client read a value that no other field delivered.
         best = Hypothesis::refine(log, excluded, best.unseen).unwrap_or(best);
     }
     Some(best.arrivals)
 }
 
-/// A set of fields that are assumed to carry values, and the arrivals that follow from that assumption.
+/// An assumption about which message fields carry broadcast values, and the first arrivals of the values that
+/// follow from that assumption.
 struct Hypothesis {
     is_excluded: Vec<bool>,
-    /// A value that is left out of the trace.
+    /// The index of a broadcast value to ignore. This is used for the value 0, which some JSON encoders omit
+    /// from messages.
     unseen: Option<u32>,
     arrivals: Vec<Sighting>,
 }
 
 impl Hypothesis {
-    /// Excludes fields until every node and service sends only values that it has received. Returns `None` if
-    /// the remaining fields cannot explain a read.
+    /// Rules out message fields as carriers of broadcast values, until every node and service sends only
+    /// values that it has received. Returns `None` if a client read a value that none of the remaining fields
+    /// delivered.
     fn refine(log: &Log, mut is_excluded: Vec<bool>, unseen: Option<u32>) -> Option<Hypothesis> {
         loop {
             let mut known = vec![ValueSet::default(); log.places.all().len()];
@@ -67,9 +72,10 @@ impl Hypothesis {
         }
     }
 
-    /// Finds an untested field that appears to deliver values but may not. Either a later read lacked a value
-    /// from the field, which suggests a digest, or the field held only early values, which suggests a
-    /// counter.
+    /// Finds a message field, not in `tried`, that may only appear to deliver broadcast values. There are two
+    /// signs. If a node received a value in the field but omitted it from a later read, the field may be a
+    /// digest that only announces values. If the field held only values from the first half of those
+    /// broadcast, it may be a counter.
     fn doubtful_field(&self, log: &Log, tried: &[Field]) -> Option<Field> {
         let mut has_late_values = vec![false; self.is_excluded.len()];
         for sighting in

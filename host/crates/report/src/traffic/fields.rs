@@ -10,11 +10,12 @@ use rustc_hash::FxHashMap;
 /// The ID of a field, which is a path within the bodies of one message type.
 pub(super) type Field = u32;
 
-/// The pseudo-field for the value in a client's request.
+/// The pseudo-field for the value that a client asks a node to broadcast.
 pub(super) const REQUEST: Field = 0;
 /// The pseudo-field for the values in the reply to a client's read.
 pub(super) const READ: Field = 1;
-/// The pseudo-field for message IDs and for fields beyond [`MAX_FIELDS`]. Its integers are not reported.
+/// The pseudo-field for message IDs, and for new fields once [`MAX_FIELDS`] is reached. `Fields::scan` skips
+/// the integers in this field.
 const IGNORED: Field = 2;
 /// The root of the field tree. Its children are the message types.
 pub(super) const ROOT: Field = 3;
@@ -22,11 +23,11 @@ pub(super) const ROOT: Field = 3;
 /// The maximum number of distinct fields. This bounds memory use if message bodies use data as keys.
 const MAX_FIELDS: usize = 4096;
 
-/// A list inside a list or a map may be a tuple such as `[value, ttl]`, so its first positions are separate
-/// fields.
+/// The path steps for the first elements of a list that is nested in a list or a map. Such a list may be a
+/// tuple such as `[value, ttl]`, so each of these positions counts as a separate field.
 const POSITIONS: [&str; 4] = ["[0]", "[1]", "[2]", "[3]"];
 
-/// Every field seen so far, as a tree.
+/// A tree of the fields (a message type plus a JSON path) seen in message bodies so far.
 pub(super) struct Fields {
     children: Vec<FxHashMap<Box<str>, Field>>,
 }
@@ -118,7 +119,8 @@ impl Fields {
         }
     }
 
-    /// Returns the field of an object's member, and whether its key looks like data rather than a fixed name.
+    /// Returns the field ID for the member `key` of a JSON object, and whether `key` looks like data rather
+    /// than a fixed name. If `key` is an integer, also appends it to `found`.
     fn member(&mut self, object: Field, key: &str, found: &mut Vec<(Field, i64)>) -> (Field, bool) {
         if matches!(key, "msg_id" | "in_reply_to") {
             return (IGNORED, false);
@@ -132,8 +134,9 @@ impl Fields {
         (self.child(object, "*"), true)
     }
 
-    /// Scans a string that contains JSON or a list of numbers. `quoted` includes the quotation marks. Each
-    /// level of nesting doubles the escapes, which bounds the recursion.
+    /// Appends the integers in a JSON string to `found`, if the string holds nested JSON or a list of
+    /// numbers. `quoted` includes the quotation marks. The recursion is shallow, because each level of
+    /// nesting doubles the number of backslashes in the input.
     fn scan_string(&mut self, quoted: &str, field: Field, found: &mut Vec<(Field, i64)>) {
         let text = &quoted[1..quoted.len() - 1];
         if text.starts_with(['[', '{']) {

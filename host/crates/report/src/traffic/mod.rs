@@ -31,22 +31,23 @@ pub fn spreads_values(workload: &str) -> bool {
     Descriptor::named(workload).is_some_and(|workload| workload.spread_request.is_some())
 }
 
-/// Statistics about the messages between servers. Both nodes and services count as servers.
+/// Statistics about the messages between servers. Both nodes and built-in services, such as `lin-kv`, count
+/// as servers.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct Traffic {
     /// The number of messages sent between servers.
     pub sent: usize,
-    /// The most frequent types, in descending order.
+    /// The counts for the most frequent message types, most frequent first.
     pub types: Vec<TypeCount>,
-    /// The busiest links, in descending order.
+    /// The counts for the busiest links (pairs of a sender and a receiver), busiest first.
     pub links: Vec<LinkCount>,
     /// How many links carried a message.
     pub link_count: usize,
     /// The propagation of broadcast values, if the workload has such values and they could be traced.
     pub trace: Option<Trace>,
-    /// Why the values could not be traced.
+    /// The reason why the paths of broadcast values could not be reconstructed, if that failed.
     pub untraced: Option<&'static str>,
 }
 
@@ -55,17 +56,18 @@ pub struct Traffic {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct Trace {
-    /// The number of messages delivered from servers to nodes.
+    /// The number of messages that nodes received from other nodes or from services such as `lin-kv`.
     pub delivered: usize,
-    /// The number of delivered messages that contained no value new to the receiver.
+    /// The number of delivered messages that contained no broadcast value that was new to the receiver.
     pub redundant: usize,
-    /// The total number of delivered values that were new to their receiver.
+    /// The number of times that a node first learned a broadcast value from another node or a service.
     pub new_values: usize,
-    /// The paths of a few values: lost ones, the slowest ones, and the median.
+    /// The paths that a few broadcast values took through the cluster: values that were lost, the values that
+    /// spread most slowly, and the value with the median propagation time.
     pub spreads: Vec<Spread>,
 }
 
-/// Why values cannot be traced.
+/// A reason why the paths of broadcast values through the cluster cannot be reconstructed.
 #[derive(Clone, Copy, Debug)]
 enum Untraced {
     Opaque,
@@ -90,12 +92,13 @@ impl Untraced {
 }
 
 impl Traffic {
-    /// Analyses a journal. `checked` is the JSON result of the workload's checker, which names the slowest
-    /// and the lost values.
+    /// Analyses the messages in `journal`. `checked` is the JSON result of the workload's checker, which
+    /// lists the broadcast values that were lost or that spread most slowly.
     pub fn of(journal: &Journal, workload: &str, nodes: &[String], checked: &str) -> Traffic {
         let add_request = Descriptor::named(workload).and_then(|workload| workload.spread_request);
         let mut routes = Routes::new(journal, nodes);
-        // Do not trace socket traffic, because its ports and offsets would be mistaken for values.
+        // Do not search socket traffic for broadcast values, because port numbers and stream offsets would be
+        // mistaken for such values.
         let is_opaque = add_request.is_some() && journal.has_segments();
         let mut sightings =
             add_request.filter(|_| !is_opaque).map(|(kind, key)| Sightings::new(journal, nodes, kind, key));

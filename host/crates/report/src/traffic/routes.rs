@@ -24,10 +24,11 @@ pub struct TypeCount {
     pub name: String,
     /// The number of messages of this type that were sent.
     pub sent: usize,
-    /// The number of messages delivered to nodes, excluding those delivered to services.
+    /// The number of messages of this type that were delivered to nodes. Messages to services such as
+    /// `lin-kv` do not count.
     pub delivered: usize,
-    /// The number of delivered messages that contained no value new to the receiver. `None` unless values
-    /// were traced.
+    /// The number of delivered messages that contained no broadcast value that was new to the receiver.
+    /// `None` if the paths of broadcast values were not reconstructed.
     pub redundant: Option<usize>,
 }
 
@@ -45,7 +46,8 @@ pub struct LinkCount {
     pub lost: usize,
 }
 
-/// A message's sender and receiver, as indices into the journal's names, and its type.
+/// A message's sender, receiver and type. The sender and receiver are indices into the message journal's
+/// table of names.
 #[derive(Clone, Copy)]
 pub(super) struct Envelope<'r> {
     pub src: u32,
@@ -60,13 +62,13 @@ struct Route {
     dest: u32,
     kind: u32,
     is_between_servers: bool,
-    /// Whether the route leads from a server to a node.
+    /// Whether the receiver is a node and the sender is a node or a service, rather than a client.
     is_to_node: bool,
     sent: usize,
     lost: usize,
     /// The number of deliveries. It stays zero unless `is_to_node` is set.
     delivered: usize,
-    /// The number of deliveries that gave the receiver a new value.
+    /// The number of deliveries that gave the receiver a broadcast value that it did not have yet.
     useful: usize,
 }
 
@@ -76,7 +78,7 @@ pub(super) struct Routes<'j> {
     kinds: Names,
     routes: Vec<Route>,
     numbers: FxHashMap<(u32, u32, u32), u32>,
-    /// The route of each message.
+    /// For each message ID, the index in `routes` of the entry for the message's sender, receiver and type.
     of_message: Vec<u32>,
 }
 
@@ -92,11 +94,11 @@ impl<'j> Routes<'j> {
         }
     }
 
-    /// Registers the journal's next message.
+    /// Assigns the run's next message to its route, which is its combination of sender, receiver and type.
     pub fn add(&mut self, Message { src, dest, .. }: Message, body: &str) {
         let (from, to) = (&self.names[src as usize], &self.names[dest as usize]);
-        // Skip the type of replies to clients. They make up most of a large journal, and finding the type
-        // requires a scan of the body.
+        // Do not determine the message type of a reply to a client. Such replies make up most of a large
+        // journal, and finding the type requires a scan of the body.
         let name = if is_client(to) { None } else { kind(body) };
         let kind = self.kinds.number(&name.unwrap_or_default());
         let number = self.numbers.entry((src, dest, kind)).or_insert_with(|| {
@@ -117,8 +119,8 @@ impl<'j> Routes<'j> {
         }
     }
 
-    /// Counts a delivery as useful if the message went from a server to a node. Returns whether it was
-    /// counted.
+    /// Records that a delivery of `message` gave its receiver a new broadcast value. Only messages from a
+    /// node or service to a node count. Returns whether this message counted.
     pub fn credit(&mut self, message: MessageId) -> bool {
         let route = self.route_mut(message);
         route.useful += usize::from(route.is_to_node);
@@ -142,7 +144,8 @@ impl<'j> Routes<'j> {
         self.between_servers().map(|route| route.sent).sum()
     }
 
-    /// Returns the number of deliveries to nodes, and the number of those that contained no new value.
+    /// Returns the number of messages that nodes received from nodes or services, and how many of those
+    /// messages contained no broadcast value that was new to the receiver.
     pub fn deliveries(&self) -> (usize, usize) {
         let delivered = self.routes.iter().map(|route| route.delivered).sum();
         (delivered, delivered - self.routes.iter().map(|route| route.useful).sum::<usize>())
@@ -168,7 +171,8 @@ impl<'j> Routes<'j> {
         types
     }
 
-    /// The busiest links, and the number of all links.
+    /// Returns the message counts of the busiest links between servers, and the total number of links that
+    /// carried a message.
     pub fn links(&self) -> (Vec<LinkCount>, usize) {
         let mut links: BTreeMap<(u32, u32), (usize, usize)> = BTreeMap::new();
         for route in self.between_servers() {

@@ -1,7 +1,8 @@
-//! Extracts sightings from a journal. A sighting is the first time that a place sent or received a value in a
-//! given message field. A place is a node, or one key of a key-value service.
+//! Extracts sightings from a run's message journal. A sighting is the first time that a place sent or
+//! received a broadcast value in a given message field. A place is a node, or one key of a key-value service.
 //!
-//! Repetitions are dropped, so the log stays small even if every message contains all values.
+//! Later repetitions are dropped, so the list of sightings stays small even if every message contains all
+//! values.
 
 use glomers_protocol::{Names, is_client, json, kind};
 use glomers_simulator::journal::{Happening, Journal, MessageId, Moment, Page};
@@ -13,26 +14,30 @@ use super::routes::Envelope;
 use super::value_set::ValueSet;
 use crate::participants::is_service;
 
-/// The maximum number of sightings, which take 16 bytes each. A run of 25 nodes and 20,000 operations has
-/// about a million.
+/// The maximum number of `Sighting` records (first sends and receipts of broadcast values), which take 16
+/// bytes each. A run of 25 nodes and 20,000 operations has about a million.
 const MAX_SIGHTINGS: usize = 8 << 20;
 
-/// The number of bytes of read replies that are scanned before sampling starts. After that, one in
-/// `READ_SAMPLING` is scanned. Reads are large, and serve only to verify the trace.
+/// Replies to client reads are all scanned for broadcast values until this many bytes have been scanned.
+/// After that, about one reply in `READ_SAMPLING` is scanned. The replies are large, and serve only to verify
+/// the reconstructed paths of the values.
 const ALL_READS_BYTES: usize = 16 << 20;
 const READ_SAMPLING: usize = 16;
 
-/// The index of a node or of a service's key. The nodes come first, in cluster order.
+/// The index of something that can hold broadcast values: a node, or one key of a key-value service. The
+/// nodes come first, in cluster order.
 pub(super) type Place = u32;
 
-/// The first time that a node or service key sent or received a value in a given message field.
+/// The first time that a node, or one key of a key-value service, sent or received a broadcast value in a
+/// given message field.
 #[derive(Clone, Copy)]
 pub(super) struct Sighting {
     pub field: Field,
     pub place: Place,
     /// An index into [`Log::values`].
     pub value: u32,
-    /// An index into the log's deliveries, or `SENT`.
+    /// The index in `Log::deliveries` of the delivery that brought the value, or `SENT` if the value was sent
+    /// rather than received.
     pub delivery: u32,
 }
 
@@ -44,7 +49,7 @@ impl Sighting {
     }
 }
 
-/// The delivery of a message to a node or service key.
+/// The delivery of a message to a node, or to one key of a key-value service.
 #[derive(Clone, Copy)]
 pub(super) struct Delivery {
     pub message: MessageId,
@@ -57,25 +62,29 @@ pub(super) struct Delivery {
 /// A summary of the client reads that one node answered.
 #[derive(Clone, Default)]
 struct Reads {
-    /// The arrival time of each read request whose reply was scanned.
+    /// The time at which the node received each read request. Only reads whose replies were scanned for
+    /// broadcast values are listed.
     requested_ns: Vec<u64>,
-    /// For each value, the number of scanned reads before the first one that returned it.
+    /// For each broadcast value, the index in `requested_ns` of the first read that returned it. All earlier
+    /// reads missed the value.
     misses: FxHashMap<u32, u32>,
-    /// The latest read reply and the arrival time of its request, if sampling skipped that reply.
+    /// The node's latest reply to a read, and the arrival time of the request. Set only if that reply was not
+    /// scanned for broadcast values, because large runs scan only a sample of the replies.
     skipped: Option<(MessageId, u64)>,
-    /// How often the node was initialized.
+    /// The number of `init` messages that the node received. More than one means that it restarted.
     inits: u32,
 }
 
-/// Records when each node or service key first sent and received each value in a run.
+/// Records when each node, and each key of a key-value service, first sent and received each broadcast value
+/// in a run.
 #[derive(Default)]
 pub(super) struct Log {
-    /// The values, in the order in which clients sent them.
+    /// The broadcast values, in the order in which clients sent them.
     pub values: Vec<i64>,
-    /// All sightings, in journal order.
+    /// The first sends and first receipts of the broadcast values, in chronological order.
     pub sightings: Vec<Sighting>,
-    /// For each message field, whether it is ruled out as a carrier of values because it held a number that
-    /// no client had sent.
+    /// For each message field, whether it is known not to carry broadcast values. A field is ruled out once
+    /// it holds a non-negative number that no client has broadcast.
     pub is_refuted: Vec<bool>,
     pub places: Names,
     /// When each lost message was sent.
@@ -89,7 +98,8 @@ impl Log {
         self.reads.len()
     }
 
-    /// Returns the delivery that caused a sighting. The sighting must be a receipt, not a send.
+    /// Returns the message delivery that `sighting` records. `sighting` must record the receipt of a value,
+    /// not a send.
     pub fn delivery(&self, sighting: Sighting) -> Delivery {
         self.deliveries[sighting.delivery as usize]
     }
@@ -99,8 +109,8 @@ impl Log {
         self.reads.get(place as usize).is_some_and(|reads| reads.inits > 1)
     }
 
-    /// Returns the time of the last read that missed a value although the value had already arrived at the
-    /// node.
+    /// `arrival` records that a node received a broadcast value. If the node still omitted the value from
+    /// later reads, returns the time at which the last such read request arrived.
     pub fn late_read_ns(&self, arrival: Sighting) -> Option<u64> {
         let reads = self.reads.get(arrival.place as usize)?;
         let misses =
@@ -115,16 +125,18 @@ struct InFlight {
     from: Option<Place>,
     to: Place,
     sent_ns: u64,
-    /// The values in the message that the receiver had not yet received in the same field at send time.
+    /// The broadcast values in the message, each as its message field and its index in `Log::values`. Omits a
+    /// value if the receiver had already received it in that field when the message was sent.
     payload: Vec<(Field, u32)>,
-    /// Set for a request to a service that expects a reply.
+    /// The request's `msg_id` and key pattern, if the message is a request to a service such as `lin-kv` and
+    /// expects a reply.
     call: Option<Call>,
 }
 
 struct Call {
     msg_id: i64,
-    /// The request's key without its digits. It distinguishes kinds of key, such as a log's entries and its
-    /// counter.
+    /// The key that the request accesses in the key-value service, with its digits removed. The pattern
+    /// distinguishes kinds of key, such as the keys of a log's entries and the key of its counter.
     key_pattern: String,
 }
 
@@ -145,7 +157,8 @@ pub(super) struct Sightings<'j> {
     calls: FxHashMap<(u32, u32, i64), (InFlight, Delivery)>,
     /// When each client's latest read was received.
     requested_ns: FxHashMap<u32, u64>,
-    /// The total size of all read replies, and the size of those that were scanned, in bytes.
+    /// The total size in bytes of all replies to client reads, and the size of the replies that were scanned
+    /// for broadcast values.
     read_bytes: (usize, usize),
     found: Vec<(Field, i64)>,
     failure: Option<Untraced>,
@@ -220,8 +233,9 @@ impl<'j> Sightings<'j> {
         is_client(self.name(number))
     }
 
-    /// Records the values in a sent message. Returns `None` unless the message travels between servers or is
-    /// a client's request to add a value.
+    /// Records the broadcast values in a sent message, and returns the state to keep until the message
+    /// arrives. Returns `None` unless the message travels between servers or is a client's request to
+    /// broadcast a value.
     fn record_send(&mut self, envelope: Envelope<'_>, body: &str, sent_ns: u64) -> Option<InFlight> {
         let Envelope { src, dest, kind } = envelope;
         let (mut call, mut root) = (None, self.fields.child(ROOT, kind));
@@ -261,7 +275,8 @@ impl<'j> Sightings<'j> {
         })
     }
 
-    /// Registers the value in a client's request, and returns its index in [`Log::values`].
+    /// Registers the value that a client's request asks to broadcast, and returns its index in
+    /// [`Log::values`].
     fn register(&mut self, body: &str) -> Option<u32> {
         let Some(value) = integer_at(body, self.add_request.1) else {
             self.failure = Some(Untraced::NotIntegers);
@@ -273,7 +288,8 @@ impl<'j> Sightings<'j> {
         }))
     }
 
-    /// Records the values in a body as sent, and returns those that may be new to the receiver.
+    /// Records that `from` sent the broadcast values in `body`. Returns the values that `to` has not yet
+    /// received in the same message field.
     fn record_sent_values(&mut self, body: &str, root: Field, from: Place, to: Place) -> Vec<(Field, u32)> {
         self.found.clear();
         self.fields.scan(body, root, &mut self.found);
@@ -330,7 +346,7 @@ impl<'j> Sightings<'j> {
         }
     }
 
-    /// Records the values of a message as received.
+    /// Records that the receiver of `flight` has received the broadcast values in that message.
     fn record_received_values(&mut self, flight: &InFlight, delivery: Delivery) {
         let (before, index) = (self.log.sightings.len(), self.log.deliveries.len() as u32);
         for &(field, value) in &flight.payload {
@@ -343,7 +359,8 @@ impl<'j> Sightings<'j> {
         }
     }
 
-    /// Processes a reply to a client. If it answers a read, it is scanned unless sampling skips it.
+    /// Processes a reply to a client. If the reply answers a read, records the broadcast values that it
+    /// returned. Once `ALL_READS_BYTES` have been scanned, only a sample of the replies is examined.
     fn reply(&mut self, message: MessageId, Envelope { src, dest, .. }: Envelope<'_>, body: &str) {
         let (Some(node), Some(&requested_ns)) = (self.nodes[src as usize], self.requested_ns.get(&dest))
         else {

@@ -1,5 +1,5 @@
-//! Reconstructs how one broadcast value spread, as the tree of messages that first delivered it to each node
-//! or service key.
+//! Reconstructs how one broadcast value spread. The result is the tree of the messages that first delivered
+//! the value to each node and to each key of a key-value service.
 
 use std::cmp::Reverse;
 
@@ -10,22 +10,22 @@ use serde::{Deserialize, Serialize};
 use super::routes::Routes;
 use super::sightings::{Delivery, Log, Sighting};
 
-/// How many lost values, and how many slow ones, are traced.
+/// The report shows the paths of at most this many lost broadcast values, and of at most this many slow ones.
 const MAX_VALUES_PER_ROLE: usize = 3;
 
-/// The reason why a value was selected for display.
+/// The reason why the report shows the path of a particular broadcast value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Role {
-    /// The value is missing from the final reads.
+    /// The broadcast value is missing from the clients' final reads.
     Lost,
-    /// The value has the highest stable latency or, if no read was stale, took longest to reach its last
-    /// node.
+    /// Reads kept missing this broadcast value for longer than any other. If no read was stale, this is the
+    /// value that took longest to reach its last node.
     Slowest,
-    /// The value is one of the next slowest after [`Role::Slowest`].
+    /// The broadcast value is among the slowest to appear in all reads, but ranks behind [`Role::Slowest`].
     Slow,
-    /// The value took the median time to reach its last node.
+    /// Among all broadcast values that were not lost, this one took the median time to reach its last node.
     Median,
 }
 
@@ -39,25 +39,26 @@ pub struct Spread {
     pub value: i64,
     /// The reason why this value was selected for display.
     pub role: Role,
-    /// The value's stable latency, if the checker reports it.
+    /// The value's stable latency, which is the time until client reads stopped missing it. `None` if the
+    /// checker does not report it.
     pub stable_ms: Option<u64>,
-    /// The value's first arrival at each node or service key, earliest first.
+    /// The value's first arrival at each node and at each key of a key-value service, earliest first.
     pub arrivals: Vec<Arrival>,
     /// The index in `arrivals` of the last arrival at a node.
     pub last: usize,
     /// The nodes that never received the value.
     pub unreached: Vec<String>,
-    /// The latest read that missed the value although its node had received it. Set only if that read came
-    /// after the value's last arrival at any node.
+    /// The latest client read that missed the value even though the node being read had already received it.
+    /// Set only if that read came after the value's last arrival at any node.
     pub late_read: Option<LateRead>,
 }
 
-/// The first arrival of a value at a node, or at a key of a service.
+/// The first arrival of a broadcast value at a node, or at one key of a key-value service.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct Arrival {
-    /// A node, or a service with a key, such as `lin-kv[log]`.
+    /// Where the value arrived: the name of a node, or of a service and a key, such as `lin-kv[log]`.
     pub place: String,
     /// The index in [`Spread::arrivals`] of the value's arrival at the sender, or `None` if the sender is a
     /// client.
@@ -77,7 +78,7 @@ pub struct Arrival {
     pub lost: usize,
 }
 
-/// A read that lacked a value which its node had already received.
+/// A client read that omitted a broadcast value, although the node had already received that value.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -89,8 +90,8 @@ pub struct LateRead {
 }
 
 impl Spread {
-    /// Returns the value's path from the first node to the last. Each hop is a pair of the arrivals at its
-    /// sender and its receiver.
+    /// Returns the hops by which the broadcast value travelled from the first node that received it to the
+    /// last. Each hop is a pair: the value's arrival at the sender, and its arrival at the receiver.
     pub fn path(&self) -> Vec<(&Arrival, &Arrival)> {
         let (mut hops, mut to) = (Vec::new(), &self.arrivals[self.last]);
         while let Some(from) = to.parent.map(|parent| &self.arrivals[parent]) {
@@ -102,7 +103,8 @@ impl Spread {
     }
 }
 
-/// The parts of the set checker's result that name values.
+/// The fields of the checker's JSON result that list broadcast values: the values that were lost, and the
+/// values that reads missed for longest.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 struct CheckerResult {
@@ -117,7 +119,8 @@ struct Stale {
     stable_latency: Option<u64>,
 }
 
-/// Reconstructs the propagation of the first lost values, the slowest values and the median value.
+/// Selects a few broadcast values and reconstructs how each spread. It selects the first values that the
+/// checker reports as lost, the slowest values, and the value with the median propagation time.
 pub(super) fn notable(log: &Log, arrivals: &[Sighting], routes: &Routes<'_>, checked: &str) -> Vec<Spread> {
     let CheckerResult { lost, worst_stale } = serde_json::from_str(checked).unwrap_or_default();
     let lost_set: FxHashSet<i64> = lost.iter().copied().collect();
@@ -145,7 +148,8 @@ pub(super) fn notable(log: &Log, arrivals: &[Sighting], routes: &Routes<'_>, che
     chosen.map(spread).collect()
 }
 
-/// Returns the traced values, sorted by the time that they took to reach their last node, slowest first.
+/// Returns the broadcast values in `arrivals`, sorted by the time that each took to get from its first node
+/// to its last, slowest first.
 fn slowest_first(log: &Log, arrivals: &[Sighting]) -> Vec<i64> {
     let mut spans: Vec<Option<(u64, u64)>> = vec![None; log.values.len()];
     for arrival in arrivals.iter().filter(|arrival| (arrival.place as usize) < log.node_count()) {
@@ -158,7 +162,8 @@ fn slowest_first(log: &Log, arrivals: &[Sighting]) -> Vec<i64> {
     spans.into_iter().map(|(_, value)| value).collect()
 }
 
-/// Removes arrivals at service keys that were not the first source of the value for any node.
+/// Filters the first arrivals of one broadcast value. An arrival at a key of a key-value service is kept only
+/// if some node first learned the value from that key.
 fn without_dead_ends(log: &Log, mut arrivals: Vec<Sighting>) -> Vec<Sighting> {
     let senders: FxHashSet<_> = arrivals.iter().filter_map(|arrival| log.delivery(*arrival).from).collect();
     arrivals

@@ -1,4 +1,5 @@
-//! Traces journals whose true paths are known by construction.
+//! Tests the reconstruction of the paths of broadcast values, on synthetic message journals in which the true
+//! paths are known.
 
 use serde_json::{Value, json};
 
@@ -11,12 +12,12 @@ const NODES: [&str; 4] = ["n0", "n1", "n2", "n3"];
 /// collide with counters.
 const VALUES: i64 = 120;
 
-/// Writes a journal in which one thing happens at a time.
+/// A fake cluster that records its messages in a journal, one event at a time.
 #[derive(Default)]
 struct Cluster {
     journal: Journal,
     now_ms: u64,
-    /// What each node's reads return.
+    /// For each node, the broadcast values that a read of that node returns.
     sets: [Vec<i64>; 4],
 }
 
@@ -26,7 +27,8 @@ impl Cluster {
         self.journal.send(self.now_ms * MS, src, dest, &body.to_string())
     }
 
-    /// Delivers a message, after 10 ms between servers, and returns its `msg_id`.
+    /// Sends and delivers a message, and returns its `msg_id`. Delivery takes 10 ms between servers, and no
+    /// time to or from the client.
     fn send(&mut self, src: &str, dest: &str, body: Value) -> u32 {
         let message = self.post(src, dest, body);
         self.now_ms += if src == "c1" || dest == "c1" { 0 } else { 10 };
@@ -96,7 +98,8 @@ fn spread(traffic: &Traffic, role: Role) -> &Spread {
     trace.spreads.iter().find(|spread| spread.role == role).expect("a value has this role")
 }
 
-/// The slowest value and its hops, each as `sender wait type flight`.
+/// Formats the slowest broadcast value and its path. Each hop shows the sender, the milliseconds that the
+/// sender held the value, the message type, and the milliseconds in flight.
 #[track_caller]
 fn slowest(traffic: &Traffic) -> String {
     let spread = spread(traffic, Role::Slowest);

@@ -1,5 +1,5 @@
-//! A bitmap of value indices. It stores only the range between its smallest and largest members, because a
-//! run may need one set for every key.
+//! A set of broadcast values, stored as a bitmap of their indices. The bitmap covers only the range between
+//! its smallest and largest members, because a run may need one set for every key of a key-value service.
 
 #[derive(Clone, Default)]
 pub(super) struct ValueSet {
@@ -14,7 +14,7 @@ impl ValueSet {
         word.is_some_and(|word| word >> (value % 64) & 1 == 1)
     }
 
-    /// Returns whether the value is new.
+    /// Adds `value` to the set. Returns `true` if the set did not already contain it.
     pub fn insert(&mut self, value: u32) -> bool {
         if self.contains(value) {
             return false;
