@@ -1,5 +1,5 @@
-//! Adds the SDK to an existing Go program, so that it can become a plugin where it is. It edits no source
-//! file.
+//! Adds the SDK to an existing Go program, so that the program can become a plugin without moving. This
+//! module edits none of the program's source files.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -34,7 +34,8 @@ pub struct Adoption {
 pub fn adopt(path: &Path) -> Result<Option<Adoption>> {
     let Some(dir) = program_at(path)? else { return Ok(None) };
     let source = NodeSource::read(&dir);
-    // A bare name usually asks for a new project, and may collide with an unrelated program by accident.
+    // A path that is only a name (`host new foo`) usually asks for a new project, and may match an unrelated
+    // program by accident. Skip the program unless it uses standard I/O or the SDK, as a node does.
     if is_bare_name(path) && !source.uses_stdio() && !source.imports_sdk {
         return Ok(None);
     }
@@ -49,8 +50,8 @@ pub fn adopt(path: &Path) -> Result<Option<Adoption>> {
     Ok(Some(Adoption { dir, changes: plan.changes, remaining: plan.remaining }))
 }
 
-/// Adds the SDK to the module at `root`, for a new plugin in it. Returns a line for each change and each step
-/// that is left.
+/// Adds the SDK to the Go module at `root`, which is about to get a new plugin. Returns a message for each
+/// change that was made, and for each step that the user must still do.
 pub(super) fn add_sdk(root: &Path) -> Result<Vec<String>> {
     let mut plan = Plan::default();
     plan.add_to_module(root, &NodeSource::default())?;
@@ -64,7 +65,8 @@ fn is_bare_name(path: &Path) -> bool {
     path.file_name() == Some(path.as_os_str())
 }
 
-/// The `main` package in the directory at `path`, or the only one in the module there.
+/// Returns the directory of the Go program at `path`: either the `main` package in that directory, or the
+/// only `main` package of the module there.
 fn program_at(path: &Path) -> Result<Option<PathBuf>> {
     let here = Path::new(".");
     let targets_plugins_directory =
@@ -163,7 +165,8 @@ impl Plan {
             &format!("# {SDK} => {sdk_path}"),
         ];
         self.add_to_vendor(&root.join("vendor"), &copy, &entry)?;
-        // Raise the workspace's `go` version too. Go refuses to build if it is lower than that of a member.
+        // Raise the `go` version in `go.work` too. Go refuses to build if that version is lower than the
+        // version of a member module.
         if let Some(Workspace { file, mut manifest, .. }) = workspace {
             let list =
                 fs::read_to_string(file.with_file_name("vendor").join("modules.txt")).unwrap_or_default();

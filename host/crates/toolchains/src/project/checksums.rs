@@ -5,7 +5,7 @@ use std::path::{Component, Path, PathBuf};
 
 use crate::files::File;
 
-/// The list of checksums in a project's copy of the SDK.
+/// The name of the file that lists the checksums in a project's copy of the SDK.
 pub(super) const LIST: &str = "checksums.txt";
 
 /// The checksums of the SDK releases that predate [`LIST`], with one column per release and one row per
@@ -44,7 +44,8 @@ pub(super) fn parse(list: &str) -> Version {
         .collect()
 }
 
-/// The released versions of the SDK that consists of these folders.
+/// Returns the file checksums of each SDK release in `released_sdks.txt`. `folders` names the directories of
+/// `guest-sdk` that make up one language's SDK.
 pub(super) fn released(folders: &[&str]) -> Vec<Version> {
     let mut versions = BTreeMap::<usize, Version>::new();
     let rows = RELEASED.lines().filter_map(|line| line.split_once('/'));

@@ -8,7 +8,7 @@ use crate::from_here;
 use crate::program::go::node_source::{NodeSource, SDK, SourceFile};
 use crate::program::go::outline::tokens;
 
-/// The messages that a node gets only once. Their handlers often start background work.
+/// The types of the messages that a node receives only once. Their handlers often start background work.
 const SETUP_MESSAGES: [&str; 2] = ["\"init\"", "\"topology\""];
 
 /// A file with its tokens.
@@ -25,7 +25,8 @@ struct Function<'s> {
     tokens: &'s [&'s str],
 }
 
-/// One line for each edit, as `file:line: advice`. `directory` holds the `main` package.
+/// Returns the edits that the user must still make to turn the program into a plugin, each as
+/// `file:line: advice`. `directory` holds the `main` package.
 pub(super) fn remaining(source: &NodeSource, directory: &Path) -> Vec<String> {
     let code: Vec<_> = source.files.iter().map(|file| Code { file, tokens: tokens(&file.text) }).collect();
     let functions: Vec<_> = code.iter().flat_map(functions).collect();

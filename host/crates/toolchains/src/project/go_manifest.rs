@@ -1,5 +1,5 @@
-//! Edits a `go.mod` or `go.work` file as text, so that its comments, order and line ends stay, and Go need
-//! not be installed.
+//! Edits a `go.mod` or `go.work` file as text. This preserves its comments, order and line endings, and works
+//! without Go installed.
 
 use std::fs;
 use std::path::Path;
@@ -52,7 +52,8 @@ impl Manifest {
         self.value("go").is_none_or(|own| release(&own) < release(version))
     }
 
-    /// Raises the `go` directive if it is older, and describes the change.
+    /// Raises the `go` directive to `version` if it is older or missing, and returns a description of the
+    /// change.
     pub fn raise_go(&mut self, version: &str) -> Option<String> {
         if !self.is_older_than(version) {
             return None;
@@ -73,7 +74,7 @@ impl Manifest {
     }
 }
 
-/// Appends lines with the line ends that `text` already has.
+/// Appends `lines` to `text`, using the line ending (LF or CRLF) that `text` already uses.
 pub(super) fn append_lines(text: &mut String, lines: &[&str]) {
     let end = if text.contains("\r\n") { "\r\n" } else { "\n" };
     if !text.is_empty() && !text.ends_with('\n') {

@@ -1,5 +1,5 @@
-//! Repairs a plugin's reference to its SDK. The reference is a relative link or path, so it breaks when the
-//! plugin moves.
+//! Repairs the path by which a plugin finds its SDK. That path is relative, and is stored in a manifest or a
+//! symbolic link, so it breaks when the plugin moves.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,9 +18,9 @@ use crate::program::go::node_source::SDK;
 use crate::vendored_sdk::SDK_DIR;
 use crate::{Language, cargo};
 
-/// A broken reference to the SDK.
+/// A plugin's path to its SDK that no longer leads to a directory.
 pub(crate) struct LostSdk {
-    /// The manifest or symbolic link that holds the reference.
+    /// The manifest or symbolic link that holds the broken path to the SDK.
     pub file: PathBuf,
     pub path: String,
 }
@@ -45,8 +45,8 @@ impl LostSdk {
         (path.starts_with("../") && !file.with_file_name(&path).is_dir()).then_some(LostSdk { file, path })
     }
 
-    /// Points the reference at a copy of the SDK in an ancestor directory, or else creates a copy from `sdk`.
-    /// Returns a message for the user.
+    /// Points the plugin's manifest or symbolic link at a copy of the SDK in an ancestor directory. If there
+    /// is no such copy, creates one from the files `sdk`. Returns a message for the user.
     pub(super) fn repair(&self, language: &Language, sdk: &[File]) -> Result<String> {
         let (base, is_link) =
             (self.file.parent().context("a file lies in a directory")?, self.file.ends_with(SDK_DIR));

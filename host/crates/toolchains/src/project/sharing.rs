@@ -1,8 +1,9 @@
-//! Fits a new plugin into its repository: it uses the repository's one copy of the SDK, and joins the Go
-//! module or the Cargo workspace around it.
+//! Integrates a new plugin into the user's repository. The plugin uses the repository's shared copy of the
+//! SDK, and joins the enclosing Go module or Cargo workspace.
 //!
-//! Go and Rust name the copy in their manifests. In the other languages, the plugin's `glomers` is a symbolic
-//! link to it, so that compilers, editors and test runners need no configuration.
+//! Go and Rust plugins have the path of the shared SDK in their manifests. In the other languages, the
+//! plugin's `glomers` directory is a symbolic link to the shared SDK, so that compilers, editors and test
+//! runners need no configuration.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -19,8 +20,8 @@ use crate::language::{Language, Packaging};
 use crate::vendored_sdk::SDK_DIR;
 use crate::{cargo, rust};
 
-/// The directory in a repository's root that has one SDK for each language. Go, linters and the search for
-/// solutions skip it, because it is hidden.
+/// The directory in a repository's root that holds one shared copy of the SDK for each language. It is
+/// hidden, so Go, linters and the host's search for the user's plugins and programs skip it.
 pub(super) const SHARED: &str = ".glomers";
 
 /// Returns the path of the repository's shared SDK for the language `folder`, or `None` if `dir` is not in a
@@ -93,7 +94,7 @@ pub(super) fn write(dir: &Path, language: &Language, mut files: Vec<File>) -> Re
     }
 }
 
-/// The absolute path of a directory that does not exist yet, without links.
+/// Returns the absolute path of a directory that does not exist yet, with symbolic links resolved.
 fn resolved(dir: &Path) -> Result<PathBuf> {
     let dir = std::path::absolute(dir).context("cannot read the working directory")?;
     let resolve = |above: &Path| Some(dunce::canonicalize(above).ok()?.join(dir.strip_prefix(above).ok()?));
@@ -107,7 +108,8 @@ impl Project {
         self.dir.ancestors().find(|dir| dir.starts_with(&repository) && is_root(dir)).map(Path::to_owned)
     }
 
-    /// Creates the copy of the SDK unless it exists. Other plugins use an existing one, so it is not updated.
+    /// Writes the shared SDK to the directory `copy`, unless that exists. An existing copy is not updated,
+    /// because other plugins use it.
     fn provide_sdk(&self, copy: &Path) -> Result<()> {
         if !copy.exists() {
             let ignored = File { path: ".gitignore".into(), text: "__pycache__/\n/target\n".to_owned() };

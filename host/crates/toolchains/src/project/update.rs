@@ -1,7 +1,8 @@
 //! Updates a project's copy of the SDK to the version embedded in this host, and repairs the path to it.
 //!
-//! A file that the user has edited is kept if the new SDK does not change it. Otherwise it is backed up and
-//! replaced. Each file is replaced atomically, so running the update again completes an interrupted one.
+//! If the user has edited a file and the new SDK does not change that file, the edits stay. If the new SDK
+//! does change it, the edited file is backed up and replaced. Each file is replaced atomically, so running
+//! the update again completes an interrupted one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -69,7 +70,8 @@ pub fn update_sdk(project: &Path, language: &Language) -> Result<Option<Update>>
     Ok(Some(update))
 }
 
-/// The directory in which a project's build finds the SDK, unless that is part of the host's own sources.
+/// Returns the directory of the SDK that the project builds with. Returns `None` if that SDK is part of the
+/// host's own source tree, which an update must not overwrite.
 fn locate(project: &Path, language: &Language) -> Option<PathBuf> {
     let is_in_checkout = |dir: &Path| dir.ancestors().take(2).any(|sdk| sdk.join("abi/contract.h").is_file());
     sdk_of(project, language).filter(|dir| !is_in_checkout(dir))
@@ -100,7 +102,7 @@ struct SdkCopy {
     texts: BTreeMap<PathBuf, String>,
     /// The checksums of all known versions of the SDK.
     versions: Vec<Version>,
-    /// The SDK versions that match the most files of this copy.
+    /// The SDK versions that this copy probably came from: those whose checksums match the most files.
     origins: Vec<Version>,
 }
 
@@ -148,8 +150,9 @@ impl SdkCopy {
         !self.is_edited(path) || self.origins.iter().any(|origin| origin.contains_key(path))
     }
 
-    /// Whether this SDK supports the `with-init` parameter of `handover`. It searches for the name, because
-    /// reformatting the files would change their checksums.
+    /// Whether this copy of the SDK can run `init` again in a hot swap (the WIT parameter `with-init`). This
+    /// searches the files for the parameter's name instead of comparing checksums, because the user may have
+    /// reformatted the files.
     fn can_repeat_init(&self) -> bool {
         self.texts.values().any(|text| text.contains("with_init") || text.contains("withInit"))
     }
@@ -160,8 +163,9 @@ impl SdkCopy {
 }
 
 impl Update {
-    /// Writes the SDK's options file so that a hot swap keeps calling `init` and `load` in the project's
-    /// current order. C, C++ and Zig have no such file, because the plugin's source selects the order.
+    /// Writes the SDK's options file, which decides whether a hot swap calls `init` before it loads the saved
+    /// state. The project keeps its current behavior. C, C++ and Zig have no such file, because the plugin's
+    /// source makes that choice.
     fn set_options(&mut self, copy: &SdkCopy, mut options: File) -> Result<()> {
         let has_setting = |text: &String| text.contains("REPEAT_INIT") || text.contains("repeatInit");
         if !copy.can_repeat_init() {

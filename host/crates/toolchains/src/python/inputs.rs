@@ -19,33 +19,35 @@ use crate::vendored_sdk::{self, SDK_DIR};
 /// The directories that the host writes to in a project.
 const RESULTS: &[&str] = &["build", "plugins", "store"];
 
-/// The files below a directory: the path of each inside it, and on this machine.
+/// The files below a directory, as a map from each file's relative path to its full path on this machine.
 type Listing = BTreeMap<PathBuf, PathBuf>;
 
 /// Everything that a plugin can import, apart from the standard library.
 #[derive(Default)]
 pub(super) struct Inputs {
-    /// The project and the SDK, by their paths in the project.
+    /// The contents of the project's and the SDK's files, keyed by path relative to the project.
     pub project: BTreeMap<PathBuf, Vec<u8>>,
     /// The directories of packages, in the order in which Python searches them.
     pub packages: Vec<Listing>,
-    /// The stamp of each file of a package before the build, by its [`mounted`] path. Packages can be large.
+    /// A fingerprint of each package file's metadata before the build, keyed by the file's [`mounted`] path
+    /// (its path as the build sees it). Packages can be too large to hash their contents.
     pub stamps: BTreeMap<String, Option<Stamp>>,
-    /// The directories of the installed packages, which are not watched.
+    /// The directories of the installed packages. The host does not watch these for changes.
     pub installed: Vec<PathBuf>,
 }
 
 /// The files that a plugin's top-level code has tried to read.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Reads {
-    /// The [`mounted`] paths of files, which need not exist.
+    /// The paths of the files as the build sees them (see [`mounted`]). The files need not exist.
     pub paths: BTreeSet<String>,
     /// Whether the top-level code was able to list directories.
     pub sees_names: bool,
 }
 
 impl Reads {
-    /// Whether the component depends on a file. It has all modules, because a handler may import one.
+    /// Whether the built component depends on the file at `path`. Every Python module counts, even if the
+    /// top-level code did not read it, because a message handler may import it later.
     fn include(&self, path: &str) -> bool {
         [".py", ".so", ".wit", "/componentize-py.toml"].iter().any(|ending| path.ends_with(ending))
             || path.contains("-info/")
@@ -53,14 +55,15 @@ impl Reads {
     }
 }
 
-/// The path that componentize-py gives a file below its `index`th directory.
+/// Returns the path at which Python sees a file during the build. componentize-py mounts its `index`th search
+/// directory at `/index`. Index 0 is the project, and the package directories follow.
 pub(super) fn mounted(index: usize, path: &Path) -> String {
     path.iter().fold(format!("/{index}"), |above, name| format!("{above}/{}", name.display()))
 }
 
 impl Inputs {
-    /// Reads the project in `dir`, and installs its requirements if they have changed. `sdk` are the folders
-    /// of the host's SDK.
+    /// Reads the project in `dir`, and installs its requirements if they have changed. `sdk` names the
+    /// folders of the host's embedded SDK, which is used if the project has no copy of its own.
     pub fn of(dir: &Path, sdk: &[&str], tool: &Found) -> Result<Inputs> {
         let project = project(dir, sdk)?;
         let directories = [dir, project_of(dir)];
@@ -94,14 +97,14 @@ impl Inputs {
         let mut inputs = crate::Inputs::from_iter(packages::requirement_sources(&[dir, project_of(dir)]));
         for file in own.chain(editable.cloned()).chain([dir.join("requirements.txt")]) {
             inputs.add(&file);
-            // A new package with the same name would hide the module.
+            // Also watch for a new package with this module's name, because Python would import it instead.
             inputs.add(&file.with_extension("").join("__init__.py"));
             inputs.add_scan(file.parent().unwrap_or(dir), &[".py"]);
         }
         inputs
     }
 
-    /// Whether a Python file outside the SDK has this word.
+    /// Whether any Python file outside the SDK contains `word`.
     pub fn mention(&self, word: &str) -> bool {
         let is_source =
             |path: &Path| !path.starts_with(SDK_DIR) && path.extension().is_some_and(|it| it == "py");
@@ -112,7 +115,8 @@ impl Inputs {
                 .any(|(path, file)| is_source(path) && fs::read(file).is_ok_and(|bytes| has_word(&bytes)))
     }
 
-    /// A cache key that changes with `settings`, and with any input of a build that has these `reads`.
+    /// Returns a cache key that changes when `settings` change, or when a file that the build depends on
+    /// changes. `reads` lists the files that the plugin's top-level code read during the build.
     pub fn key(&self, settings: &[&str], reads: &Reads) -> String {
         let own =
             self.project.iter().map(|(path, bytes)| (mounted(0, path), blake3::hash(bytes).to_string()));
@@ -125,8 +129,8 @@ impl Inputs {
         PYTHON.cache_key(settings.iter().copied().chain(parts.iter().map(String::as_str)).map(str::as_bytes))
     }
 
-    /// Whether there is a WebAssembly extension module or a configuration file, which only componentize-py
-    /// can handle.
+    /// Whether the inputs include a WebAssembly extension module or a `componentize-py.toml`. Only a full
+    /// build with componentize-py can handle those.
     pub fn need_linking(&self) -> bool {
         let paths = self.project.keys().chain(self.packages.iter().flat_map(Listing::keys));
         let mut names = paths.filter_map(|path| path.file_name()?.to_str());
@@ -163,21 +167,23 @@ impl Inputs {
     }
 }
 
-/// The files of packages, with their [`mounted`] paths.
+/// Lists every file in `packages`, as its path during the build (see [`mounted`]) and its path on this
+/// machine.
 pub(super) fn mounts(packages: &[Listing]) -> impl Iterator<Item = (String, &PathBuf)> {
     (1..)
         .zip(packages)
         .flat_map(|(index, files)| files.iter().map(move |(path, file)| (mounted(index, path), file)))
 }
 
-/// Whether a file is a library for this machine. Those are large, and of no use in WebAssembly.
+/// Whether a file is a native shared library. Such libraries are large, and cannot run in WebAssembly.
 fn is_native(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     !name.contains("wasm32")
         && name.split('.').skip(1).any(|part| ["so", "dylib", "dll", "pyd"].contains(&part))
 }
 
-/// Every file of the project, and the SDK: the project's own copy, or else the host's.
+/// Reads every file of the project in `dir`. Adds the host's embedded SDK if the project has no copy of its
+/// own.
 fn project(dir: &Path, sdk: &[&str]) -> Result<BTreeMap<PathBuf, Vec<u8>>> {
     for name in RESULTS {
         let is_package = files::with_extension(&dir.join(name), "py").is_ok_and(|files| !files.is_empty());
@@ -206,7 +212,8 @@ fn list(dir: &Path, omitted: &[&str]) -> Result<Listing> {
     Ok(listing)
 }
 
-/// `above` are the enclosing directories: a link to one of them would be a cycle.
+/// Adds the files below `dir` to `listing`, under the relative path `path`. `above` lists the directories
+/// being walked, to detect cycles of symbolic links.
 fn collect(
     dir: &Path,
     path: &Path,

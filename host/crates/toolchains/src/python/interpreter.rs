@@ -18,13 +18,15 @@ use crate::tool::Found;
 
 const LOADER: &str = include_str!("loader.py");
 
-/// The key that the loader reads to learn the directories of packages.
+/// The name of a virtual file from which `loader.py` reads the list of package directories.
 const PACKAGES: &str = "packages";
 
-/// The key that the loader reads to learn the paths of all Python files and of the packages' metadata.
+/// The name of a virtual file from which `loader.py` reads the paths of all Python files and package
+/// metadata.
 const SOURCE_PATHS: &str = "sources";
 
-/// Runs the top level of a plugin whose SDK implements the world of this contract.
+/// Runs a plugin's top-level code in the prebuilt interpreter. `contract` is the WIT text of the world that
+/// the plugin's SDK implements. Returns the outcome, and the files that the code tried to read.
 pub(super) fn load(
     tool: &Found,
     contract: &str,
@@ -67,11 +69,12 @@ pub(super) fn load(
 
 enum Contents {
     Bytes(Vec<u8>),
-    /// Read only if the plugin imports it.
+    /// A package's file on disk, which is read only if the plugin imports it.
     File(std::path::PathBuf),
 }
 
-/// A file, or an empty one for a directory whose path ends with a slash.
+/// Returns the contents of the file at `path`. A path that ends with a slash tests for a directory: the
+/// result is empty if the directory exists, and `None` otherwise.
 fn read(files: &BTreeMap<String, Contents>, path: &str) -> Option<Vec<u8>> {
     if path.ends_with('/') {
         let (next, _) = files.range(path.to_owned()..).next()?;

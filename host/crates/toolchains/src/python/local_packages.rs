@@ -1,6 +1,6 @@
-//! Finds the sources of the packages that were installed from this machine's files. An installer copies such
-//! a package, so the copy becomes stale when its source is edited. It records the source in `direct_url.json`
-//! (PEP 610).
+//! Finds the sources of Python packages that were installed from local files. An installer copies such a
+//! package, so the copy becomes stale when the user edits the source. The installer records the source's
+//! location in `direct_url.json` (PEP 610).
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -16,7 +16,8 @@ use crate::from_here;
 use crate::inputs::modified;
 use crate::sources::files_below;
 
-/// The files that an editable install depends on. Its modules are read from the source.
+/// The files whose changes require reinstalling an editable package. Its modules are not among them, because
+/// Python reads those directly from the source directory.
 const MANIFESTS: [&str; 3] = ["pyproject.toml", "setup.cfg", "setup.py"];
 
 struct Origin {
@@ -40,7 +41,8 @@ fn origins(packages: &Path) -> impl Iterator<Item = Origin> {
     })
 }
 
-/// The files that the packages in this directory were made from. Some may not exist.
+/// Returns the local source files of the packages that are installed in the directory `packages`. Some of the
+/// files may not exist.
 pub(super) fn sources(packages: &Path) -> BTreeSet<PathBuf> {
     let of_origin = |Origin { source, is_editable, .. }| {
         if is_editable { MANIFESTS.map(|name| source.join(name)).into() } else { files_of(&source) }
@@ -48,7 +50,8 @@ pub(super) fn sources(packages: &Path) -> BTreeSet<PathBuf> {
     origins(packages).flat_map(of_origin).collect()
 }
 
-/// The file itself, or the files below a directory that no build has written.
+/// Returns `source` if it is a file. For a directory, returns the files below it, except hidden and generated
+/// files.
 fn files_of(source: &Path) -> Vec<PathBuf> {
     if source.is_dir() { files_below(source, &|path| !is_generated(path)) } else { vec![source.to_owned()] }
 }
@@ -65,8 +68,9 @@ fn is_generated(path: &Path) -> bool {
         || path.is_dir() && (is_output(path) || path.join("pyvenv.cfg").exists())
 }
 
-/// Warns of the stale copies in a virtual environment, which the host never changes. The modules below
-/// `project` do not count, because they hide their copies.
+/// Warns if the source of a locally installed package is newer than its copy in the virtual environment. The
+/// host never changes that environment, so the user must reinstall the package. Modules below `project` are
+/// ignored, because Python imports them in preference to their installed copies.
 pub(super) fn warn_of_stale_copies(packages: &Path, project: &Path) {
     for Origin { record, source, .. } in origins(packages).filter(|origin| !origin.is_editable) {
         let is_hidden = |file: &Path| project.starts_with(&source) && file.starts_with(project);

@@ -1,10 +1,11 @@
-//! Python: a component is a snapshot of CPython after it has imported the plugin and the SDK. [`interpreter`]
-//! takes that snapshot quickly. componentize-py takes it for workloads, and for plugins that need more than
-//! imports, such as reading a file.
+//! Builds Python plugins and workloads. The resulting WebAssembly component is a snapshot of CPython after it
+//! has imported the plugin and the SDK. [`interpreter`] takes that snapshot quickly. A slower full build with
+//! componentize-py is used for workloads, and for plugins whose top-level code does more than import modules,
+//! such as reading a file.
 //!
 //! The same sources give a different component each time, because CPython draws its hash seed and the state
-//! of `random` from the operating system. A component is therefore kept in the cache, and reused until a
-//! module changes, or a file that the top level has read.
+//! of `random` from the operating system. The host therefore caches a component. It rebuilds only when a
+//! module changes, or when a file that the top-level code has read changes.
 
 mod inputs;
 mod interpreter;
@@ -83,13 +84,14 @@ const FOR_WORKLOADS: Sdk =
 /// The module `_glomers_sources`, which lets a running node import modules.
 const SOURCES: &str = include_str!("sources.py");
 
-/// The main module of a full build.
+/// The main Python module of a build that runs componentize-py instead of reusing the prebuilt interpreter.
 const FULL_BUILD: &str = include_str!("full_build.py");
 
-/// The file that defines the component's exports, in both SDKs.
+/// The file that defines the component's exports, in both the plugin SDK and the workload SDK.
 const ENTRY_FILE: &str = "component.py";
 
-/// The WIT text for a node, with a world of the interfaces that the project's SDK implements.
+/// Returns the WIT text for building a plugin. Its world includes only the interfaces that the project's copy
+/// of the SDK implements.
 fn contract(inputs: &Inputs) -> String {
     let entry = inputs.project.get(&Path::new(SDK_DIR).join(ENTRY_FILE));
     let entry = entry.map(|entry| String::from_utf8_lossy(entry).to_lowercase()).unwrap_or_default();
@@ -110,7 +112,8 @@ fn compile(source: &Source) -> Result<Compiled> {
 
 fn compile_with(source: &Source, sdk: &Sdk) -> Result<Compiled> {
     let tool = PYTHON.require(&COMPONENTIZE)?;
-    // The loader depends on the disk, which workloads do not have, and on how this version calls exports.
+    // The fast build (`loader.py`) reads sources through the `disk` interface, which workloads do not have.
+    // It also depends on how the pinned version of componentize-py calls exports.
     let has_disk = sdk.world == WHOLE_WORLD;
     let has_loader = has_disk && tool.version == COMPONENTIZE.version;
     let loss =
@@ -120,7 +123,8 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Compiled> {
     let contract = (sdk.contract)(&inputs);
     let (cache, key) =
         (Cache::for_user(), |reads: &Reads| inputs.key(&[&tool.version, &contract, SOURCES], reads));
-    // A component's key covers the files that its own build has read, so an outdated list finds none.
+    // Load the cached list of files that the previous build read. An outdated list is harmless: a component's
+    // cache key covers the files that its own build read, so the lookup below just misses.
     let list = blake3::hash(key(&Reads::default()).as_bytes());
     let reads =
         record::load(&cache, &list).and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default();
@@ -141,7 +145,7 @@ fn full_build(
     world: (&str, &str),
     inputs: &Inputs,
 ) -> Result<(Vec<u8>, Reads)> {
-    // Python leaves compiled modules beside the sources, so the tool gets a copy.
+    // Python writes bytecode files beside the sources, so componentize-py works on a copy of the project.
     let work = tempfile::tempdir().context("cannot create a temporary directory")?;
     inputs.copy_to(work.path())?;
     let describe = |output: &str| with_advice(&traceback(output), &source.dir);
@@ -153,7 +157,8 @@ fn full_build(
     Ok((wasm, Reads { paths, sees_names: true }))
 }
 
-/// Adds the remedy to a traceback of the project in `dir`, if it ends with a missing module.
+/// Appends advice on installing packages to `traceback`, if it ends with an error about a missing module.
+/// `dir` is the project's directory.
 fn with_advice(traceback: &str, dir: &Path) -> String {
     let traceback = traceback.trim_end();
     let last = traceback.lines().last().unwrap_or_default();
@@ -168,7 +173,8 @@ fn with_advice(traceback: &str, dir: &Path) -> String {
     )
 }
 
-/// The component, or `None` if componentize-py has to build it.
+/// Builds the component by loading the plugin into the prebuilt interpreter. Returns `None` if the plugin
+/// needs a full build with componentize-py.
 fn snapshot(
     tool: &Found,
     source: &Source,
@@ -199,8 +205,8 @@ fn snapshot(
     Ok(None)
 }
 
-/// Runs componentize-py on the module with the text `main`. The directory `0` in `work` holds the project,
-/// and the following `packages` directories hold packages.
+/// Runs componentize-py, with `main` as the source of the main module. In `work`, the directory `0` holds the
+/// project, and the directories `1` to `packages` hold third-party packages.
 fn componentize(
     tool: &Found,
     work: &Path,
@@ -213,7 +219,8 @@ fn componentize(
     files::write(&work.join("contract.wit"), contract.as_bytes())?;
     files::write(&work.join("0/_glomers_main.py"), main.as_bytes())?;
     files::write(&work.join("0/_glomers_sources.py"), SOURCES.as_bytes())?;
-    // Without an environment, the tool would see the packages of whichever Python it finds.
+    // Give componentize-py an empty virtual environment. Otherwise it would use the packages of whichever
+    // Python installation it finds.
     let no_packages = work.join("environment");
     fs::create_dir_all(no_packages.join("lib/site-packages"))?;
     let mut command = tool.command();
@@ -237,7 +244,8 @@ fn traceback(output: &str) -> String {
 
 fn template(place: &Place) -> Result<Vec<File>> {
     let mut files = vendored_sdk::project(place, FOR_NODES.folders)?;
-    // In the workspace, the project has no copy of the SDK that Python could import.
+    // If the enclosing workspace already contains the SDK, the plugin gets no copy that Python could import.
+    // Omit the unit test in that case, because it imports the SDK.
     files.retain(|file| place.workspace.is_none() || file.path != Path::new("test_plugin.py"));
     Ok(without_caches(files))
 }

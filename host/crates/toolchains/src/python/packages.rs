@@ -39,9 +39,9 @@ pub(super) fn editable(packages: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Installs the `requirements.txt` of the first of these directories that has one, and returns the directory
-/// of the packages. That is in the cache, and pip runs again only when one of its [`inputs`] changes. `tool`
-/// is componentize-py, whose Python has pip.
+/// Installs the first `requirements.txt` found in `directories`, and returns the cache directory that holds
+/// the installed packages. pip runs again only when one of the files from [`inputs`] changes. `tool` is
+/// componentize-py, whose Python installation provides pip.
 pub(crate) fn of_requirements(directories: &[&Path], tool: &Found) -> Result<Option<PathBuf>> {
     let Some((directory, file)) = requirements_file(directories) else { return Ok(None) };
     let cache = BuildDirectory::open(&file)?;
@@ -51,7 +51,8 @@ pub(crate) fn of_requirements(directories: &[&Path], tool: &Found) -> Result<Opt
     })
 }
 
-/// Installs the requirements in `file` into `packages`, unless `stamp` shows that they are there.
+/// Installs the requirements in `file` into the directory `packages`. Skips pip if the checksum in the file
+/// `stamp` shows that the same requirements are already installed.
 fn install(
     file: &Path,
     directory: &Path,
@@ -67,8 +68,9 @@ fn install(
     let _ = fs::remove_dir_all(&packages);
     fs::create_dir_all(&packages).with_context(|| format!("cannot create {}", packages.display()))?;
     pip::install(directory, tool, &packages)?;
-    // The earlier checksum also detects an edit while pip ran, but only pip knows the sources of a new
-    // requirement.
+    // Prefer the checksum from before pip ran, so that the next build notices an edit made in the meantime.
+    // Recompute it if the set of input files changed: a new requirement's sources are known only after pip
+    // ran.
     let used = inputs(file, &packages);
     files::write(&stamp, &if used == known { requirements } else { checksum(&used) })?;
     Ok(Some(packages))
@@ -85,8 +87,9 @@ pub(super) fn requirement_sources(directories: &[&Path]) -> BTreeSet<PathBuf> {
     requirements_file(directories).and_then(sources).unwrap_or_default()
 }
 
-/// A requirements file, those that it includes, the archives in its `--find-links`, and the local sources of
-/// its `packages`.
+/// Returns the files that an installation depends on: the requirements `file`, the files that it includes,
+/// the archives in its `--find-links` directories, and the local sources of the packages installed in
+/// `packages`.
 fn inputs(file: &Path, packages: &Path) -> BTreeSet<PathBuf> {
     let (mut pending, mut files) = (vec![file.to_owned()], BTreeSet::new());
     while let Some(file) = pending.pop() {
@@ -121,7 +124,7 @@ fn checksum(files: &BTreeSet<PathBuf>) -> [u8; 32] {
     hasher.finalize().into()
 }
 
-/// How to install the dependencies in the `pyproject.toml` of one of these directories, if it lists any.
+/// Returns advice to run `uv sync`, if a `pyproject.toml` in one of `directories` lists dependencies.
 pub(crate) fn sync_advice(directories: &[&Path]) -> Option<String> {
     directories.iter().map(|dir| dir.join("pyproject.toml")).find_map(|file| {
         let manifest: toml::Table = toml::from_str(&fs::read_to_string(&file).ok()?).ok()?;

@@ -1,4 +1,5 @@
-//! Runs pip for the Python in which plugins and programs run, which need not be the machine's.
+//! Runs pip to install packages for the CPython that runs plugins and programs in WebAssembly. That version
+//! may differ from the Python on this machine.
 
 use std::ffi::OsStr;
 use std::path::Path;
@@ -19,7 +20,8 @@ const INSTALL: &str = "install --quiet --disable-pip-version-check --no-input --
 /// Installs the `requirements.txt` of `directory` into `target`. `tool` is componentize-py, whose Python has
 /// pip.
 pub(super) fn install(directory: &Path, tool: &Found, target: &Path) -> Result<()> {
-    // As a file, the script keeps the project's modules off pip's search path.
+    // Run the script from a file in the cache, which keeps the project's modules off pip's module search
+    // path.
     let script = target.with_file_name("run_pip.py");
     files::update(&script, include_bytes!("run_pip.py"))?;
     let python = tool.program().with_file_name("python3");
@@ -33,7 +35,8 @@ pub(super) fn install(directory: &Path, tool: &Found, target: &Path) -> Result<(
     };
     let file = from_here(&directory.join("requirements.txt"));
     let reason = for_guest.lines().rfind(|line| line.starts_with("ERROR")).unwrap_or("pip failed");
-    // pip accepts source archives only when it resolves for its own Python.
+    // Retry for this machine's Python version, because pip accepts source archives only when it resolves
+    // packages for the Python that it runs in.
     match pip("-mpip".as_ref(), &[])? {
         Ok(_) => diagnostics::note(format_args!(
             "warning: the packages of {file} were chosen for this machine's Python, and may not suit Python {VERSION}, \

@@ -7,7 +7,8 @@ pub(crate) fn above_packages(directory: &Path) -> &Path {
     directory.ancestors().find(|path| !path.join("__init__.py").is_file()).unwrap_or(directory)
 }
 
-/// The directory below which a program in `directory` may import modules.
+/// Returns the root of the Python project that contains `directory`. A program may import any module below
+/// that root.
 pub(crate) fn project_of(directory: &Path) -> &Path {
     let is_root =
         |path: &&Path| ["pyproject.toml", "setup.py", ".git"].iter().any(|name| path.join(name).exists());

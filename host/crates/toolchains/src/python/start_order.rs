@@ -1,5 +1,6 @@
-//! Warns of a plugin whose start hook runs before `on_load`, because it has no `on_init`. Released plugins
-//! may rely on that order. The check reads the sources, so that a cached build warns too.
+//! Warns if a Python plugin has `on_start` and `on_load` hooks but no `on_init` hook. In a hot swap, its
+//! `on_start` then runs before `on_load` has restored the state. The order stays, because released plugins
+//! may rely on it. The check reads the sources, so that a cached build warns too.
 
 use std::fs;
 use std::path::Path;

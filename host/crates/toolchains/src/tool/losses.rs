@@ -1,5 +1,6 @@
-//! Describes what a build loses with an untested version of a tool, or with a patch that does not fit.
-//! `PATCHES.md` lists the patches. A build reports one line for each tool, even if its result is cached.
+//! Builds the warnings for an untested version of a build tool, and for a patch of the host's that does not
+//! apply to the installed version. `PATCHES.md` lists the patches. A build reports one line for each tool,
+//! even if the build's result is cached.
 
 use glomers_protocol::diagnostics;
 
@@ -9,8 +10,9 @@ use super::{Registry, Tool, numbers_of};
 pub(crate) const SDK_RISK: &str = "the SDK may not compile, or may behave differently";
 
 impl Tool {
-    /// Names the `losses` of a build with this version. If none are known but the version is untested, it
-    /// names the `risk` instead.
+    /// Returns a warning about this `version` of the tool, with a remedy. The warning lists `losses`, the
+    /// known problems of building with that version. If there are none but the version is untested, it states
+    /// `risk` instead. Returns `None` for a tested version without problems.
     pub(crate) fn describe_losses(&self, version: &str, losses: &[&str], risk: &str) -> Option<String> {
         let (name, list) = (self.name, losses.join("; "));
         let problem = match (self.is_tested(version), losses.is_empty()) {
@@ -36,7 +38,8 @@ impl Tool {
         }
     }
 
-    /// The host cannot pin Go or Rust, so their bug-fix releases count as the release that they fix.
+    /// Whether the host was tested with this `version` of the tool. The host cannot pin the version of Go or
+    /// Rust, so for those tools any patch release of a tested version counts as tested.
     fn is_tested(&self, version: &str) -> bool {
         let release = |version| numbers_of(version).into_iter().take(2);
         let mut tested = self.also_tried.iter().chain([&self.version]);

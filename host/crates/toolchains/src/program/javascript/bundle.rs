@@ -1,5 +1,5 @@
-//! Bundles a program and its packages into one CommonJS module. Only Node.js's built-in modules remain to be
-//! required.
+//! Bundles a JavaScript program and its packages into one CommonJS module. The only `require` calls that
+//! remain are those for Node.js's built-in modules.
 
 use std::fs;
 use std::path::Path;
@@ -24,7 +24,8 @@ const BUNDLE_FLAGS: &[&str] = &[
     "--keep-names",
     // esbuild does not know this built-in module without the prefix `node:`.
     "--external:readline/promises",
-    // The shim reports these as unsupported when the program requires them.
+    // Leave these modules out of the bundle. The host's emulation of Node.js (`shim/`) reports them as
+    // unsupported when the program requires them.
     "--external:*.node",
     "--external:bun",
     "--external:bun:*",
@@ -36,11 +37,11 @@ const BUNDLE_FLAGS: &[&str] = &[
 const OUTPUT_FLAGS: &[&str] = &["--format=cjs", "--sourcemap=external"];
 
 pub(super) struct Bundle {
-    /// The source that `shim/main.js` expects: the bundle's text, and where each of its lines comes from.
+    /// The JSON that `shim/main.js` loads: the bundle's text, and the source position of each of its lines.
     pub source: String,
-    /// The runtime that the program needs, unless it is Node.js.
+    /// The JavaScript runtime that the program needs (Bun or Deno), or `None` for Node.js.
     pub runtime: Option<Runtime>,
-    /// What the program loses through each patch that does not fit esbuild's output.
+    /// The host patches esbuild's output. This describes the consequence of each patch that failed to apply.
     pub losses: Vec<&'static str>,
 }
 
@@ -61,7 +62,8 @@ pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessM
     let metafile_flag = format!("--metafile={}", metafile.display());
     let bundle_flags = [BUNDLE_FLAGS, runtime::flags(model), &[&metafile_flag]].concat();
     if call(entry, &[&bundle_flags, LOWERING, OUTPUT_FLAGS], &bundle)?.is_err() {
-        // CommonJS has no top-level `await`. Any other error occurs again here.
+        // The build may have failed because CommonJS has no top-level `await`. Retry as an ES module that is
+        // wrapped in an async function. Any other error recurs in the retry and is reported then.
         let module = work_path.join("module.mjs");
         call(
             entry,
@@ -83,8 +85,8 @@ pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessM
     let name = entry.file_name().unwrap_or_default().to_string_lossy();
     let runtime = Runtime::of_bundle(&text);
     if !properties(model).has_revised_javascript_shim {
-        // The entry point's "use strict" must not apply to the other modules. After a statement it has no
-        // effect.
+        // The entry point's "use strict" must not apply to the other modules. A leading `;` disables the
+        // directive, because it has no effect after a statement.
         let prefix = if places.sources.len() > 1 { ";" } else { "" };
         let source = json!({ "name": name, "text": format!("{prefix}{text}"), "places": places });
         return Ok(Bundle { source: source.to_string(), runtime, losses });
@@ -93,7 +95,8 @@ pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessM
     let is_module = metadata["inputs"][&*name]["format"] == "esm";
     losses.extend(strict::loss(&text));
     let (text, sloppy) = strict::separate(&runtime::redirect(&text), &name, is_module);
-    // tsx converts a `.ts` module to CommonJS, unless its package says otherwise.
+    // Match tsx, which runs TypeScript natively: it converts a `.ts` module to CommonJS, unless
+    // `package.json` has `"type": "module"`.
     let is_native_module = is_module && (!name.ends_with(".ts") || is_module_package(&project));
     let source = json!({ "name": name, "text": text, "places": places, "sloppy": sloppy, "isModule": is_native_module });
     Ok(Bundle { source: source.to_string(), runtime, losses })
@@ -104,9 +107,9 @@ fn is_module_package(project: &Path) -> bool {
     serde_json::from_slice::<Value>(&manifest).is_ok_and(|manifest| manifest["type"] == "module")
 }
 
-/// Ends the async function that the banner of an ES module begins. Imports move behind it and exports are
-/// dropped; all other lines stay where the source map expects them. esbuild starts such statements, and no
-/// others, with these words in the first column.
+/// Closes the async function that esbuild's `--banner` opens at the top of `module`. Moves the imports after
+/// the function and drops the exports. All other lines keep their numbers, so the source map stays valid. In
+/// esbuild's output, only these statements have `import ` or `export ` in the first column.
 fn close_function(module: &str) -> String {
     let (mut body, mut imports) = (String::new(), String::new());
     let mut keyword = None;

@@ -1,6 +1,7 @@
-//! JavaScript and TypeScript programs. The interpreter is QuickJS with the modules in `shim/`, which provide
-//! a part of Node.js. It is built once; a program is only its bundle. `compat/shim-v1/` is the shim of the
-//! first process model. Stored schedules depend on its order of events, so it does not change.
+//! Builds JavaScript and TypeScript programs for the simulator. The interpreter is QuickJS plus the modules
+//! in `shim/`, which emulate a part of Node.js. The interpreter is built once, so each program only needs
+//! bundling. `compat/shim-v1/` holds the emulation for version 1 of the simulator's process model. It must
+//! not change, because saved runs depend on its order of events to replay.
 
 mod bundle;
 mod runtime;
@@ -30,11 +31,11 @@ pub(super) const LANGUAGE: Language = Language {
 static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/shim");
 static SHIM_V1: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/compat/shim-v1");
 
-/// The files and directories of the plugin SDK that the shim imports.
+/// The files and directories of the plugin SDK that the Node.js emulation in `shim/` imports.
 const FROM_SDK: &[&str] = &["encoding.js", "owner.js", "places.js", "promise.js", "utf8.js", "web"];
 
-/// Nothing runs the jobs of QuickJS's own promises, so code that awaits becomes generators that use the SDK's
-/// promises.
+/// The esbuild flags that rewrite syntax for QuickJS. Nothing runs the job queue of QuickJS's built-in
+/// promises, so esbuild turns `async` code into generators, which use the SDK's promises.
 const LOWERING: &[&str] = &[
     "--target=esnext",
     "--supported:async-await=false",
@@ -66,7 +67,7 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     }
     let (esbuild, componentize) = (LANGUAGE.require(&ESBUILD)?, LANGUAGE.require(&COMPONENTIZE)?);
     let bundle = bundle::make(&esbuild, source, &entry, model).map_err(|error| explain(error, &entry))?;
-    // Programs can see the names of the shim's classes.
+    // A program can read the names of the emulated Node.js classes, so esbuild must keep those names.
     let (shim, naming): (_, &[&str]) = if properties(model).has_revised_javascript_shim {
         (&SHIM, &["--keep-names"])
     } else {
@@ -77,7 +78,8 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     let sdk = sdk.filter(|file| FROM_SDK.iter().any(|name| file.path.starts_with(name)));
     inputs.extend(sdk.map(|file| {
         let text = match file.path.file_name().and_then(|name| name.to_str()) {
-            // A plugin dies of an unhandled rejection, but a program may listen for it and continue.
+            // Export the SDK's `unhandled` for the Node.js emulation. An unhandled rejection crashes a
+            // plugin, but a Node.js program may listen for the rejection and continue.
             Some("promise.js") => file.text + "export { unhandled };",
             Some("platform.js") => "export * from '../../platform.js';".to_owned(),
             _ => file.text,
@@ -86,7 +88,7 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     }));
     let commands =
         [(&esbuild, &[SHIM_FLAGS, LOWERING, naming].concat()[..]), (&componentize, COMPONENT_FLAGS)];
-    // The inputs make up the cache key.
+    // `inputs` determine the interpreter's cache key, so a new engine revision forces a rebuild.
     inputs.push(("engine-revision".into(), engine::REVISION.to_owned()));
     let interpreter =
         LANGUAGE.interpreter(&inputs, &commands, |work| Ok(vec![engine::flag(&componentize, work)?]))?;
@@ -133,7 +135,8 @@ pub(super) fn is_program(source: &Path) -> bool {
     !script::is_among_plugins(source) && entry_point(source).is_ok()
 }
 
-/// The file that a directory's `package.json` names, if it exists, or else the conventional one.
+/// Returns the program's main file: the `bin` or `main` file of the `package.json` in `source` if that file
+/// exists, or else the file with a conventional name such as `main.js` or `index.js`.
 pub(super) fn entry_point(source: &Path) -> Result<PathBuf> {
     let declared = || {
         let manifest: serde_json::Value =

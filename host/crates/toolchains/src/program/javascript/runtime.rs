@@ -1,5 +1,5 @@
-//! Recognizes programs for Bun and Deno. They get no verdict, but a Node.js program may still test which
-//! runtime it is in.
+//! Recognizes programs that are written for Bun or Deno, which the simulator cannot run. A Node.js program
+//! that only checks whether it is running in Bun or Deno is still supported.
 
 use std::path::Path;
 
@@ -7,7 +7,8 @@ use glomers_runtime::program::{ProcessModel, properties};
 
 use crate::program::{Native, Unsupported, script};
 
-/// The shim's object whose properties `Bun` and `Deno` end the run.
+/// The name of a global object in the host's emulation of Node.js. Reading its property `Bun` or `Deno` ends
+/// the run, because the simulator does not support those runtimes.
 const TRAP: &str = "__otherRuntime";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +42,8 @@ impl Runtime {
         Runtime::ALL.into_iter().find(|runtime| is_named(&runtime.name().to_lowercase()))
     }
 
-    /// The runtime whose modules a bundle imports, or whose global it uses without testing for it.
+    /// Returns the runtime that the bundled JavaScript `text` needs. The code needs Bun or Deno if it imports
+    /// that runtime's modules, or uses that runtime's global object without a `typeof` check.
     pub fn of_bundle(text: &str) -> Option<Runtime> {
         Runtime::ALL.into_iter().find(|runtime| {
             let name = runtime.name();
@@ -71,7 +73,8 @@ impl Runtime {
     }
 }
 
-/// The flags that make esbuild replace the globals of the runtimes with the trap.
+/// Returns the esbuild flags that redirect uses of the globals `Bun` and `Deno` to `__otherRuntime`, an
+/// object that ends the run when the program reads those properties.
 pub(super) fn flags(model: ProcessModel) -> &'static [&'static str] {
     if !properties(model).rejects_other_javascript_runtimes {
         &["--define:Deno.stdin=__otherRuntime.Deno", "--define:Bun.stdin=__otherRuntime.Bun"]
@@ -80,8 +83,9 @@ pub(super) fn flags(model: ProcessModel) -> &'static [&'static str] {
     }
 }
 
-/// Completes the work of [`flags`]: exactly the expressions that throw in Node.js reach the trap.
-/// `typeof Bun` does not throw, and `globalThis.Bun.stdin` does.
+/// Corrects esbuild's replacement of the globals `Bun` and `Deno` (see [`flags`]), so that an expression ends
+/// the run only if it would throw in Node.js. For example, `typeof Bun` does not throw, but
+/// `globalThis.Bun.stdin` does.
 pub(super) fn redirect(text: &str) -> String {
     Runtime::ALL.into_iter().map(Runtime::name).fold(text.to_owned(), |text, name| {
         text.replace(&format!("typeof {TRAP}.{name}"), &format!("typeof globalThis.{name}"))

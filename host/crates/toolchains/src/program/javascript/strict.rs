@@ -1,6 +1,7 @@
-//! Gives each module of a bundle its own mode. ES modules are strict and CommonJS modules are not, but
-//! esbuild puts both into one script, and a function cannot leave strict mode. So the bundle becomes strict,
-//! and the shim compiles the CommonJS modules apart.
+//! Runs each module of a JavaScript bundle in strict or non-strict mode, as Node.js would. ES modules are
+//! strict and CommonJS modules are not, but esbuild puts both into one script, and a function cannot leave
+//! strict mode. So this code makes the bundle strict and cuts out the CommonJS modules, which the interpreter
+//! compiles separately.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -11,21 +12,22 @@ use crate::js::lowering::has_helper;
 
 const DIRECTIVE: &str = "\"use strict\";";
 
-/// A CommonJS module that was cut out of the bundle.
+/// A CommonJS module that was cut out of the bundle so that it runs in non-strict ("sloppy") mode.
 #[derive(Debug, Serialize)]
 pub(super) struct Sloppy {
-    /// How many lines of the bundle precede it.
+    /// The number of lines that precede this module in the bundle.
     line: usize,
     /// A method definition whose body is the module.
     text: String,
 }
 
-/// Returns the new bundle, whose lines keep their numbers, and the modules that it loads with
-/// `__sloppy(INDEX, VARIABLES)`.
+/// Cuts the CommonJS modules out of `bundle`, and replaces each with a call of `__sloppy(INDEX, VARIABLES)`
+/// that loads it. Returns the new bundle, whose lines keep their numbers, and the removed modules.
 pub(super) fn separate(bundle: &str, entry: &str, is_module: bool) -> (String, Vec<Sloppy>) {
     let lines: Vec<_> = bundle.split('\n').collect();
     let mut modules = wrapped_modules(&lines);
-    // esbuild does not wrap the entry point. It is last, below a comment with its name.
+    // esbuild does not wrap the entry point in a function. The entry point's code comes last in the bundle,
+    // below a comment with its file name.
     let mut sloppy_entry = None;
     if !is_module && !lines.iter().take(2).any(|line| *line == DIRECTIVE) {
         let comment = lines.iter().rposition(|line| line.strip_prefix("// ") == Some(entry));
@@ -36,7 +38,7 @@ pub(super) fn separate(bundle: &str, entry: &str, is_module: bool) -> (String, V
         sloppy_entry = Some(comment + 1..lines.len());
     }
     modules.extend(sloppy_entry.clone());
-    // With a top-level `await`, the modules are inside a function.
+    // If the program has a top-level `await`, the modules are inside a function and therefore indented.
     let indentation =
         modules.first().and_then(|module| lines[module.start - 1].split_once("var ")).unwrap_or_default().0;
     let is_kept = |at: &usize| !modules.iter().any(|module| module.contains(at));
@@ -61,7 +63,8 @@ pub(super) fn separate(bundle: &str, entry: &str, is_module: bool) -> (String, V
     (format!("{DIRECTIVE}{}", kept.join("\n")), sloppy)
 }
 
-/// What a program loses if esbuild has wrapped its CommonJS modules in an unknown form.
+/// Returns a warning if esbuild has wrapped the CommonJS modules of `bundle` in a form that this code does
+/// not recognize. Such modules cannot be cut out, so they may run in strict mode.
 pub(super) fn loss(bundle: &str) -> Option<&'static str> {
     let is_missed =
         has_helper(bundle, "__commonJS") && wrapped_modules(&Vec::from_iter(bundle.lines())).is_empty();
@@ -84,8 +87,8 @@ fn wrapped_modules(lines: &[&str]) -> Vec<Range<usize>> {
     modules
 }
 
-/// The name of the helper, module loader or namespace that esbuild declares in this line. Only these are
-/// visible to other modules.
+/// Returns the name that `line` declares, if it is a helper, module loader or namespace that esbuild
+/// generated. Only those names are visible to other modules.
 fn generated<'l>(line: &'l str, indentation: &str) -> Option<&'l str> {
     let (name, _) = line.strip_prefix(indentation).unwrap_or(line).strip_prefix("var ")?.split_once(" = ")?;
     let has_prefix = ["__", "require_", "init_"].iter().any(|prefix| name.starts_with(prefix));

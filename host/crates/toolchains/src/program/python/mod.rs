@@ -1,5 +1,6 @@
-//! Python programs. The interpreter is CPython with the package in `shim/`, which connects the standard
-//! library to the simulator. It is built once; a program is only its source files.
+//! Builds Python programs for the simulator. The interpreter is CPython plus the package in `shim/`, which
+//! connects the standard library to the simulator. The interpreter is built once, so each program only needs
+//! its source files collected.
 
 mod modules;
 
@@ -28,13 +29,15 @@ pub(super) const LANGUAGE: Language = Language {
 
 static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/python/shim");
 
-/// What may go wrong if the shim and the extension meet another build of CPython.
+/// The warning for an untested version of componentize-py. Its build of CPython may not match the host's
+/// patches in `shim/` and `extension.wat`.
 const SHIM_RISK: &str = "the simulator's patches of CPython may not fit, so hashes, files and waits may differ from a native run, \
     and a stored schedule may not replay";
 
 const EXTENSION: &str = include_str!("extension.wat");
 
-/// componentize-py links every file on the module path that has this suffix.
+/// The path for the compiled `extension.wat`. componentize-py links every file on the module path whose name
+/// ends in `.abi3.so`.
 const EXTENSION_FILE: &str = "python/extension.abi3.so";
 
 const ARGUMENTS: &[&str] = &[
@@ -82,9 +85,9 @@ fn interpreter_files() -> Result<Vec<(PathBuf, Vec<u8>)>> {
     Ok(shim.map(|(path, text)| (path, text.into_bytes())).chain([extension]).collect())
 }
 
-/// The directories of packages for a program in `directory`: the active virtual environment or else the
-/// project's, and then the project's requirements. The program may not need those, so a failure to install
-/// them is only a note.
+/// Returns the package directories for a program in `directory`, and notes for the user. The first directory
+/// belongs to the active virtual environment, or else to the project's. The next holds the packages of
+/// `requirements.txt`. The program may not need those, so a failed installation only produces a note.
 fn packages_of(directory: &Path, tool: &Found) -> (Vec<PathBuf>, Vec<String>) {
     let directories = [directory, project_of(directory)];
     let active = std::env::var_os("VIRTUAL_ENV").and_then(|path| packages::site_packages(Path::new(&path)));

@@ -1,6 +1,6 @@
-//! Collects the modules that a Python program may import. Imports are resolved at run time, so this errs on
-//! the side of too many: it takes every module and directory of the project whose name occurs in a file that
-//! it has already taken.
+//! Collects the modules that a Python program may import. Python resolves imports at run time, so the search
+//! errs on the side of too many. It adds every module and directory of the project whose name occurs in an
+//! already collected file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -12,7 +12,8 @@ use crate::Inputs;
 use crate::program::{Native, Unsupported, directory_of};
 use crate::python::project::project_of;
 
-/// Where the program sees its project and its installed packages. `shim/modules.py` has the same paths.
+/// The paths of the project and of its installed packages inside the simulator. `shim/modules.py` uses the
+/// same paths.
 const PROJECT: &str = "/program";
 const PACKAGES: &str = "/site-packages";
 
@@ -27,9 +28,9 @@ pub(super) struct Modules {
     pub files: BTreeMap<String, String>,
     pub inputs: Inputs,
     bytes: usize,
-    /// Every word in the files.
+    /// Every word in the files collected so far.
     words: BTreeSet<String>,
-    /// The top-level module names in the files' import statements.
+    /// The top-level module names in the import statements of the files collected so far.
     imports: BTreeSet<String>,
 }
 
@@ -59,7 +60,8 @@ pub(super) fn collect(entry: &Path, packages: &[PathBuf], native: &Native) -> Re
 }
 
 impl Modules {
-    /// `above` are the enclosing directories; a link to one of them would form a cycle.
+    /// Collects the modules below `directory` that the program may import. `inside` is the directory's path
+    /// in the simulator. `above` lists the directories being searched, to detect cycles of symbolic links.
     fn search(&mut self, directory: &Path, inside: &str, above: &[PathBuf]) -> Result<()> {
         let (Ok(here), Ok(entries)) = (dunce::canonicalize(directory), fs::read_dir(directory)) else {
             return Ok(());

@@ -10,8 +10,8 @@ use crate::program::{Variant, directory_of, quoted, shown};
 
 const NO_DEFAULTS: &str = "--no-default-features";
 
-/// Cargo's flags for the `chosen` features, or else for the defaults. Those that the target requires are
-/// always on.
+/// Returns the Cargo flags that enable the `chosen` features, or the default features if `chosen` is `None`.
+/// The `required-features` of `target` are always enabled.
 pub(super) fn flags(package: &Package, target: &Target, chosen: Option<&[String]>) -> Result<Vec<String>> {
     let is_known = |name: &&String| name.contains('/') || package.features.contains_key(*name);
     if let Some(name) = chosen.unwrap_or_default().iter().find(|name| !is_known(name)) {
@@ -27,8 +27,8 @@ pub(super) fn flags(package: &Package, target: &Target, chosen: Option<&[String]
     Ok(flags)
 }
 
-/// Names the features that the package's code tests for and that are off, unless the user has chosen
-/// features.
+/// Returns a note that lists the disabled Cargo features that the package's code checks with `cfg`. Returns
+/// `None` if there are none, or if the user has chosen the features explicitly.
 pub(super) fn note(executable: &Executable<'_>, inputs: &Inputs) -> Option<String> {
     let Executable { source, package, target, features, .. } = executable;
     if features.iter().any(|flag| flag == NO_DEFAULTS) {

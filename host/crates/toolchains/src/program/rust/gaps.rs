@@ -1,9 +1,10 @@
-//! Prepares a program that calls functions which Rust's standard library lacks on WASI. The simulator finds
-//! these functions by name, and either redirects them to a replacement or ends the run without a verdict.
+//! Handles calls of functions that Rust's standard library does not implement on WASI. The simulator finds
+//! these functions by name in the compiled module. It either redirects a call to a replacement, or ends the
+//! run without reporting a pass or a failure.
 //!
-//! Most of them only return an error, so even light optimization inlines them. A program that may call one is
-//! therefore built a second time without optimization, and that module is used if it does contain the
-//! function.
+//! Most of these functions only return an error, so even light optimization inlines them and removes their
+//! names. The host therefore builds a program that may call one a second time, without optimization. It uses
+//! the unoptimized module if that module does contain the function.
 
 use std::fs;
 use std::path::Path;
@@ -20,10 +21,13 @@ use crate::tool::version_in;
 
 const REPLACEMENTS: &str = include_str!("replacements.rs.txt");
 
-/// The only function that needs a replacement and is never inlined, as a part of its mangled name.
+/// A part of the mangled name of `std::env::temp_dir`. Of the functions that need a replacement on WASI, it
+/// is the only one that is never inlined.
 const TEMP_DIR: &str = "3env8temp_dir";
 
-/// For each function: words that all occur in a program that calls it, and a part of its mangled name.
+/// The standard library functions that WASI lacks and that the optimizer inlines. Each entry has the strings
+/// that all occur in the source of a program that calls the function, and a part of the function's mangled
+/// name.
 const INLINED: [(&[&str], &str); 13] = [
     (&["available_parallelism"], "21available_parallelism"),
     (&["home_dir"], "3env8home_dir"),
@@ -40,11 +44,13 @@ const INLINED: [(&[&str], &str); 13] = [
     (&["fs::", "try_lock_shared("], "4File15try_lock_shared"),
 ];
 
-/// The functions that a program may call, as parts of their mangled names.
+/// The standard library functions that WASI lacks and that a program may call, as parts of their mangled
+/// names.
 pub(super) struct Suspects(Vec<&'static str>);
 
 impl Suspects {
-    /// Searches the optimized module and its sources. Returns `None` if no second build is needed.
+    /// Searches the optimized module `wasm` and its sources for functions that WASI lacks. Returns `None` if
+    /// it finds none, in which case the program needs no second, unoptimized build.
     pub fn of(wasm: &[u8], inputs: &Inputs) -> Option<Suspects> {
         let sources =
             inputs.files().filter(|file| file.extension().is_some_and(|extension| extension == "rs"));
@@ -60,7 +66,8 @@ impl Suspects {
     }
 }
 
-/// Returns a note if the toolchain of `directory` is untested, because it may have renamed the functions.
+/// Returns a note if `directory` uses an untested Rust version. Such a version may have renamed the standard
+/// library functions that the simulator finds by name.
 pub(super) fn version_note(directory: &Path) -> Result<Option<String>> {
     let risk = "the simulator finds functions of the standard library by name, so it may miss a call that WASI lacks or the \
                 overflow of a thread's stack; confirm a failure with --bin";
@@ -68,15 +75,15 @@ pub(super) fn version_note(directory: &Path) -> Result<Option<String>> {
     Ok(version_in(&output).and_then(|version| RUSTC.describe_losses(&version, &[], risk)))
 }
 
-/// Compiles the replacements with the toolchain of `directory`, and returns the flags with which rustc links
-/// them.
+/// Compiles `replacements.rs.txt`, which replaces functions that WASI lacks, with the Rust toolchain of
+/// `directory`. Returns the rustc flags that link the resulting object file.
 pub(super) fn link_flags(directory: &Path, cache: &Path) -> Result<Vec<String>> {
     let rustc = || {
         let mut rustc = Command::new("rustc");
         rustc.current_dir(directory);
         rustc
     };
-    // Cargo links again only if a flag changes, so the name identifies the contents.
+    // Cargo relinks only if a flag changes, so the object file's name includes a hash of its inputs.
     let version = run(rustc().arg("--version"))?.map_err(|messages| anyhow!(messages))?;
     let key = blake3::hash([&version, REPLACEMENTS].concat().as_bytes()).to_hex();
     let object = cache.join(format!("replacements-{}.o", &key[..16]));

@@ -1,25 +1,27 @@
-//! Recognizes the compile errors that a native build must have too, so that none is needed to confirm them.
+//! Recognizes errors of a WebAssembly build that a native build would certainly have too. The host can report
+//! these errors without running a native build to confirm them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::files::with_extension;
 
-/// The errors of types, arguments and borrows. Unresolved imports, methods and traits are missing, because a
-/// library may lack an item on WebAssembly.
+/// The codes of rustc's type, argument and borrow errors, which do not depend on the platform. The list omits
+/// unresolved imports, methods and traits, because a library may lack an item only on WebAssembly.
 const PORTABLE_CODES: &str = "E0061 E0106 E0308 E0373 E0381 E0382 E0384 E0499 E0502 E0505 E0506 E0507 E0515 E0594 E0596 E0597 E0716 E0728 E0765";
 
 /// The prefixes of rustc's messages for syntax errors.
 const SYNTAX_ERRORS: [&str; 4] =
     ["expected ", "unexpected ", "mismatched closing", "this file contains an unclosed"];
 
-/// Text that can give a name another meaning on another platform, and the harmless uses of such text.
+/// Source fragments that suggest that code may compile differently on another platform. `PORTABLE_CODE` lists
+/// the harmless exceptions.
 const PLATFORM_CODE: [&str; 10] =
     ["cfg", "::*", "libc", "nix::", "rustix", "ffi::", "os::", "size_of", "include!", "#[path"];
 const PORTABLE_CODE: [&str; 5] = ["cfg(test)", "super::*", "crate::*", "prelude::*", "collections::*"];
 
-/// Whether these messages of a build of the sources in these directories are certain to be independent of the
-/// platform.
+/// Whether the compile errors in `messages` would certainly occur on every platform. `directories` hold the
+/// sources of the failed build.
 pub(super) fn are_certain(messages: &str, directories: &[PathBuf]) -> bool {
     let files = |directory: &PathBuf| with_extension(directory, "rs").unwrap_or_default();
     are_portable_errors(messages)

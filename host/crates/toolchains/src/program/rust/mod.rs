@@ -1,4 +1,5 @@
-//! Rust programs: built by Cargo for `wasm32-wasip1-threads`, in a [`Mirror`] of the project.
+//! Builds Rust programs for `wasm32-wasip1-threads`. Cargo runs in a [`Mirror`], which is a copy of the
+//! user's project in the host's cache.
 
 mod features;
 mod gaps;
@@ -34,8 +35,9 @@ use crate::{first_error, integrity, source_dirs};
 
 const TARGET: &str = "wasm32-wasip1-threads";
 
-/// tokio's I/O and threads need `tokio_unstable` on WASI. The stack has the size of a native one, and memory
-/// may grow to 4 GiB, so that only the simulator's limit applies.
+/// The rustc flags for every simulated build. tokio's I/O and threads need `tokio_unstable` on WASI. The
+/// stack is 8 MiB, like a native one. Memory may grow to 4 GiB, so that only the simulator's memory limit
+/// applies.
 const FLAGS: [&str; 3] =
     ["--cfg=tokio_unstable", "-Clink-arg=-zstack-size=8388608", "-Clink-arg=--max-memory=4294901760"];
 
@@ -47,13 +49,13 @@ const PROFILE: [(&str, &str); 5] =
 /// a WebAssembly-only warning into an error.
 const IGNORED_FLAGS: &str = "-O -g -Copt-level -Clto -Cembed-bitcode -Cstrip -Cdebuginfo -D -F";
 
-/// `usize` has only 32 bits here. With these checks its overflow ends the run without a verdict, instead of
-/// giving a wrong number.
+/// Enables overflow checks in the workspace's own crates, because `usize` has only 32 bits on WebAssembly. An
+/// overflow then ends the run as a limitation of the simulator, instead of producing a wrong number.
 const OVERFLOW_CHECKS: [&str; 2] =
     ["profile.release.overflow-checks=true", r#"profile.release.package."*".overflow-checks=false"#];
 
-/// Enables `debug_assert!` in the workspace's own crates. In dependencies such as tokio it could change the
-/// points at which threads switch, and so the outcome of stored schedules.
+/// Enables `debug_assert!` only in the workspace's own crates. In dependencies such as tokio, assertions
+/// could change the points at which threads switch, so saved runs would replay differently.
 const ASSERTIONS: [&str; 2] =
     ["profile.release.debug-assertions=true", r#"profile.release.package."*".debug-assertions=false"#];
 
@@ -89,7 +91,7 @@ fn candidates<'m>(metadata: &'m Metadata, source: &Path) -> Vec<(&'m Package, &'
     found
 }
 
-/// Whether `source` has an executable and no plugin.
+/// Whether `source` selects a Cargo binary or example, in a workspace that has no plugin (a `cdylib` target).
 pub(super) fn has_binaries(source: &Path) -> bool {
     metadata(source).is_ok_and(|metadata| {
         let has_plugin =
@@ -98,7 +100,8 @@ pub(super) fn has_binaries(source: &Path) -> bool {
     })
 }
 
-/// Builds the program. With `probes`, it adds coverage probes and lists them there.
+/// Builds the program. If `probes` is given, instruments the program for coverage and records each inserted
+/// probe in `probes`.
 pub(super) fn build(
     variant: &Variant,
     model: ProcessModel,
@@ -128,7 +131,8 @@ pub(super) fn build(
         })
     };
     match build(variant.features.as_deref()) {
-        // A target may require a feature that excludes a default one.
+        // Retry without the default features, because one of them may conflict with a feature that the target
+        // requires.
         Err(error)
             if variant.features.is_none()
                 && !target.required_features.is_empty()
@@ -142,7 +146,7 @@ pub(super) fn build(
     }
 }
 
-/// A binary or an example, as `source` selects it.
+/// The Cargo binary or example that the user's path `source` selects.
 struct Executable<'a> {
     source: &'a Path,
     metadata: &'a Metadata,
@@ -172,7 +176,8 @@ fn build_target(
     };
     let root = &metadata.workspace_root;
     let inputs = Inputs::recorded(source).filter(|_| probes.is_some());
-    // The mirror links to the files outside the project, so Cargo sees their original times.
+    // Cargo builds a copy of the project, but the copy only links to files outside the project. Cargo sees
+    // their original modification times, so it would miss a file that was replaced by an older one.
     let backdating = Backdating::check(cache.path.join("sources.json"));
     if backdating.is_suspected() {
         Mirror::empty(&cache.path).touch_sources();
@@ -193,7 +198,8 @@ fn build_target(
         flags: None,
     };
     if properties(model).uses_cargo_configuration {
-        // A member may have its own configuration.
+        // Run Cargo in the package's directory, because a workspace member may have its own Cargo
+        // configuration.
         project.directory = mirror.path(package_directory);
         project.flags =
             Some(Rustflags::of_project(package_directory, TARGET)?.without(IGNORED_FLAGS).with(FLAGS));
@@ -249,8 +255,8 @@ fn build_target(
     Ok(Module { wasm, native, notes })
 }
 
-/// Returns `wasm`, or the result of `build_unoptimized` if the program calls a function that WASI lacks. See
-/// [`gaps`].
+/// Returns `wasm`, or the result of `build_unoptimized` if the program calls a function that WASI lacks. The
+/// simulator finds such functions by name, which fails if the optimizer has inlined them (see [`gaps`]).
 fn with_visible_gaps(
     wasm: Vec<u8>,
     model: ProcessModel,
@@ -266,18 +272,19 @@ fn with_visible_gaps(
     Ok(if suspects.occur_in(&unoptimized) { unoptimized } else { wasm })
 }
 
-/// One executable of a mirrored workspace.
+/// The settings for building one executable in the host's copy of the user's Cargo workspace.
 struct Project<'a> {
     root: PathBuf,
     /// The directory in which Cargo runs.
     directory: PathBuf,
     cache: &'a Path,
-    /// The module's path in the cache.
+    /// The path of the compiled WebAssembly module, relative to `cache`.
     artefact: PathBuf,
     selection: Vec<&'a str>,
-    /// Values for `--config`.
+    /// The values for Cargo's `--config` flag.
     settings: Vec<String>,
-    /// `None` in the first process model, which ignores the project's flags.
+    /// The rustc flags, including the project's own. `None` for version 1 of the simulator's process model,
+    /// which ignores the project's flags.
     flags: Option<Rustflags>,
 }
 
@@ -290,7 +297,7 @@ impl Project<'_> {
 
     fn update_tokio(&self) -> Result<()> {
         if tokio_version(&self.root).is_some_and(|version| version < TOKIO) {
-            // If this fails, the build fails too and says why.
+            // Ignore a failed update: the build then fails too, and reports the cause.
             let _ = run(self.cargo("update").args(["tokio", "--recursive"]))?;
         }
         Ok(())
@@ -304,8 +311,9 @@ impl Project<'_> {
         Ok(serde_json::from_str::<Metadata>(&json).map(|metadata| metadata.packages).unwrap_or_default())
     }
 
-    /// The Cargo command for the build. The packages of any `unoptimized` inputs are built without
-    /// optimization, for [`gaps`].
+    /// Returns the Cargo command for the build. If `unoptimized` is given, the packages whose manifests it
+    /// lists are built without optimization. That stops rustc from inlining the functions that WASI lacks,
+    /// which the simulator must find by name.
     fn build_command(&self, unoptimized: Option<&Inputs>) -> Result<Command> {
         let mut command = self.cargo(if unoptimized.is_some() { "rustc" } else { "build" });
         command.args(["--release", "--target", TARGET]).args(&self.selection);
@@ -315,8 +323,8 @@ impl Project<'_> {
         match &self.flags {
             Some(flags) => {
                 flags.apply(&mut command);
-                // This variable overrides the profile and the configuration. Another value would change the
-                // code, and so the points at which threads switch.
+                // Fix `CARGO_INCREMENTAL`, which overrides Cargo's profile and configuration. Another value
+                // would change the generated code, and so the points at which threads switch.
                 command.env("CARGO_INCREMENTAL", "1");
             }
             None => rustflags::append(&mut command, TARGET, &FLAGS.map(str::to_owned)),
@@ -324,8 +332,8 @@ impl Project<'_> {
         command.args(self.settings.iter().flat_map(|setting| ["--config", setting]));
         command.envs(PROFILE.map(|(key, value)| (format!("CARGO_PROFILE_RELEASE_{key}"), value)));
         if let Some(inputs) = unoptimized {
-            // Only the user's packages change, including path dependencies outside the workspace. The others
-            // are not compiled again.
+            // Disable optimization only for the user's packages, including path dependencies outside the
+            // workspace. Cargo then need not recompile the other dependencies.
             let manifests = inputs.files().filter(|file| file.ends_with("Cargo.toml"));
             let names = manifests.filter_map(|manifest| package_name(directory_of(manifest)).ok());
             command.args(names.map(|name| format!("--config=profile.release.package.{name}.opt-level=0")));
@@ -336,8 +344,8 @@ impl Project<'_> {
 
     /// Runs a build. The inner result is the module or Cargo's messages.
     fn compile(&self, command: &mut Command) -> Result<Result<Vec<u8>, String>> {
-        // A patch removes the package's source from the lock file, and the next build could then choose
-        // another version.
+        // Restore `Cargo.lock` after the build. Cargo removes the registry source of a patched crate from the
+        // lock file, so the next build could choose another version of that crate.
         let lock = self.root.join("Cargo.lock");
         let unpatched = fs::read(&lock).ok().filter(|_| self.flags.is_some());
         let outcome = run(command);
@@ -349,7 +357,8 @@ impl Project<'_> {
         }
     }
 
-    /// Builds the instrumented sources. `inputs` are those of the ordinary build.
+    /// Builds the sources that are instrumented for coverage. `inputs` lists the source files of the
+    /// uninstrumented build.
     fn build_with_probes(
         &self,
         build: instrumentation::rust::Build<'_>,
@@ -380,8 +389,9 @@ fn tokio_version(root: &Path) -> Option<(u32, u32)> {
     })
 }
 
-/// Fails if a native build would certainly have the same errors. Otherwise it shows the first error now,
-/// because the native check may take long. `directories` hold all of the user's sources, if they are known.
+/// Handles the error `messages` of a failed WebAssembly build. Returns an error if a native build would
+/// certainly fail in the same way. Otherwise prints the first error now, because the caller's check with a
+/// native build may be slow. `directories` hold all of the user's sources, if they are known.
 fn report_failure(source: &Path, messages: &str, directories: Option<&[PathBuf]>) -> Result<()> {
     ensure!(
         !directories.is_some_and(|directories| mistakes::are_certain(messages, directories)),
@@ -454,7 +464,8 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
         return Ok(Module { wasm, native, notes: Vec::new() });
     }
     let failure = |messages: String| {
-        // The modules of a file without Cargo could be anywhere below its directory.
+        // A file with `mod` declarations could have sources anywhere below its directory, so the directories
+        // of its sources are known only if it has no such declaration.
         let is_alone = fs::read_to_string(&file).is_ok_and(|text| !text.contains("mod "));
         report_failure(source, &messages, is_alone.then_some(&[directory.to_owned()]))?;
         Err(match run(rustc(&relative, &cache.path.join("native")).arg("--emit=metadata"))? {
@@ -462,7 +473,8 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
             Ok(_) => unsupported(&messages, native.clone()),
         })
     };
-    // rustc has no cache, but it quickly lists the files and the variables that it would read now.
+    // rustc has no build cache, so the host skips an unchanged build itself. `--emit=dep-info` quickly lists
+    // the files and environment variables that the build would read.
     let rules = run(rustc(&relative, "-".as_ref()).args(&flags).arg("--emit=dep-info"))?;
     let read = dep_info::prerequisites(rules.as_deref().unwrap_or_default());
     let inputs = Inputs::from_iter(read.iter().map(|file| directory.join(file)));

@@ -1,8 +1,8 @@
-//! Patches the crates that compile for WebAssembly, but would not behave as they do natively. The build uses
-//! copies of them in the cache.
+//! Patches third-party crates that compile for WebAssembly, but would not behave as they do natively. The
+//! build uses patched copies in the host's cache.
 //!
-//! Most of them assume that WebAssembly has no threads, because stable Rust does not report the target
-//! feature `atomics`. Setting that feature for the whole build would enable code that needs a nightly
+//! Most of these crates assume that WebAssembly has no threads, because stable Rust does not report the
+//! target feature `atomics`. Setting that feature for the whole build would enable code that needs a nightly
 //! compiler.
 
 use std::fs;
@@ -23,9 +23,10 @@ struct Patch {
     /// The patch fits a version of the crate only if the file contains this text.
     marker: &'static str,
     edit: Edit,
-    /// What can happen without the patch.
+    /// What can go wrong without the patch. The user sees this text if the patch cannot be applied.
     loss: &'static str,
-    /// A patch changes runs, so the process models of older schedules must not get it.
+    /// Whether a version of the simulator's process model uses this patch. A patch changes the program's
+    /// behavior, so it must stay off when replaying a run that was saved with an older version.
     is_enabled: fn(&Properties) -> bool,
 }
 
@@ -40,7 +41,7 @@ const IS_WASM: &str = r#"target_family = "wasm""#;
 const NEVER: &str = "any()";
 
 const PATCHES: [Patch; 4] = [
-    // This crate panics when a thread must wait. `parking_lot` and `dashmap` depend on it.
+    // `parking_lot_core` panics when a thread must wait. `parking_lot` and `dashmap` depend on it.
     Patch {
         package: "parking_lot_core",
         file: "src/thread_parker/wasm.rs",
@@ -49,7 +50,7 @@ const PATCHES: [Patch; 4] = [
         loss: "a thread that waits for a lock may panic",
         is_enabled: |model| model.patches_parking_lot,
     },
-    // A runtime without an I/O driver sleeps until its next timer, and input cannot wake it.
+    // A tokio runtime without an I/O driver sleeps until its next timer, and input cannot wake it.
     Patch {
         package: "tokio",
         file: "src/runtime/park.rs",
@@ -67,8 +68,8 @@ const PATCHES: [Patch; 4] = [
         edit: Edit::ReplaceMarker(NEVER),
         is_enabled: |model| model.patches_async_runtimes,
     },
-    // Its seed is a hash of the monotonic clock, so nodes that start at the same virtual time would draw the
-    // same numbers.
+    // fastrand's seed is a hash of the monotonic clock, so nodes that start at the same virtual time would
+    // draw the same numbers.
     Patch {
         package: "fastrand",
         file: "src/global_rng.rs",
@@ -84,13 +85,13 @@ const PATCHES: [Patch; 4] = [
 /// The patched crates of one build.
 #[derive(Default)]
 pub(super) struct Patched {
-    /// The Cargo settings that select the copies.
+    /// The Cargo `--config` values that replace the original crates with the patched copies.
     pub settings: Vec<String>,
-    /// A warning for each crate that cannot get its patch.
+    /// A warning for each crate to which the patch could not be applied.
     pub notes: Vec<String>,
 }
 
-/// Whether the model patches any crate.
+/// Whether this version of the simulator's process model enables any of the crate patches.
 pub(super) fn are_enabled(model: ProcessModel) -> bool {
     PATCHES.iter().any(|patch| (patch.is_enabled)(properties(model)))
 }
@@ -141,7 +142,8 @@ impl Patch {
     }
 }
 
-/// Copies a directory. Unchanged files keep their times, so that Cargo does not compile them again.
+/// Copies a directory, except for the file `excluded`. Unchanged files keep their modification times, so that
+/// Cargo does not recompile them.
 fn copy_except(original: &Path, copy: &Path, excluded: &Path) -> Result<()> {
     let mut pending = vec![PathBuf::new()];
     while let Some(path) = pending.pop() {

@@ -1,12 +1,12 @@
-//! Notes on source code that means something else on WebAssembly than on a native machine, where the
-//! simulator cannot tell at run time.
+//! Warns about Rust code that behaves differently on WebAssembly than on a native machine. It searches the
+//! source, because the simulator cannot detect these differences at run time.
 
 use std::fs;
 
 use crate::from_here;
 use crate::inputs::Inputs;
 
-/// Fragments of code without spaces, and what they do in the simulator.
+/// Each entry has code fragments to search for (with spaces removed), and the warning to show for a match.
 const DIFFERENCES: [(&[&str], &str); 2] = [
     (
         &[

@@ -1,6 +1,6 @@
-//! Creates a private Go module cache, with copies of the modules that have ported packages and links to all
-//! others. Go refuses overlays inside its module cache, and a `replace` directive would embed the path of a
-//! copy in the program.
+//! Creates a private Go module cache. It holds copies of the modules whose packages the host ports to WASI,
+//! and links to all other modules. The copies are needed because Go refuses `-overlay` files inside its
+//! module cache, and a `replace` directive would embed the path of a copy in the program.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,8 @@ use std::{fs, io};
 
 use crate::files::entries;
 
-/// Fills `private` with the contents of `shared`. `modules` are the directories in `shared` to copy.
+/// Fills the module cache `private` from the module cache `shared`. Copies the directories in `modules`, and
+/// creates symbolic links to the other directories.
 pub(super) fn mirror(shared: &Path, private: &Path, modules: &BTreeSet<PathBuf>) -> io::Result<()> {
     fs::create_dir_all(private)?;
     for entry in entries(shared) {

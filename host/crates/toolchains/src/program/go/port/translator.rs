@@ -1,5 +1,6 @@
-//! Translates a Go package's Linux files into files for WASI by running `translator.go.txt`. The user's Go
-//! toolchain compiles that tool, so it accepts the same syntax as the compiler.
+//! Translates a Go package's Linux files into files for WASI, by running the Go program in
+//! `translator.go.txt`. The user's Go toolchain compiles that program, so it accepts the same syntax as the
+//! user's compiler.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -59,8 +60,9 @@ impl Translator {
         })
     }
 
-    /// Translates the named files or, if `names` is empty, the files of a Linux build. Returns `None` if
-    /// there are no files, or if one has a syntax error.
+    /// Translates the files `names` of the package in `directory` for WASI. If `names` is empty, translates
+    /// the files that a Linux build would use. Returns `None` if there are no files, or if one has a syntax
+    /// error.
     pub fn package(&self, directory: &Path, names: &[String]) -> Result<Option<Files>> {
         parse(run(self.command("package", directory).args(names))?.ok())
     }
