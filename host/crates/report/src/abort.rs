@@ -10,7 +10,7 @@ pub fn headline(aborted: &Aborted) -> String {
     one_line(&aborted.sentence())
 }
 
-/// Returns advice on fixing the failure, followed by the node's last output.
+/// Returns advice on how to fix a run that could not start, followed by the failed node's last output.
 pub fn details(aborted: &Aborted) -> String {
     let mut text = String::new();
     for advice in aborted.failure.advice() {

@@ -1,5 +1,5 @@
-//! A read-only web server for a store: an index of its runs, their reports and their files. It also serves a
-//! store that Maelstrom wrote.
+//! A read-only web server for a store, which is a directory of saved test runs. It serves an index of the
+//! runs, their HTML reports and their files. It can also serve a store that Maelstrom wrote.
 
 use std::fmt::Write;
 use std::io::{self, Cursor, Read};
@@ -30,7 +30,8 @@ const MAX_EDN_BYTES: u64 = 16 << 20;
 const HTML: &str = "text/html; charset=utf-8";
 const TEXT: &str = "text/plain; charset=utf-8";
 
-/// Stored pages may run their own scripts, but cannot contact any server.
+/// The `Content-Security-Policy` header. A served page may run its inline scripts, but those scripts cannot
+/// contact any server.
 const POLICY: &str =
     "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src 'self' data:";
 
@@ -42,7 +43,8 @@ type Response = tiny_http::Response<Box<dyn Read>>;
 /// An HTTP server for one directory of stored runs.
 pub struct StoreServer {
     http: Server,
-    /// The store's directory. The path is canonical, so that requested paths can be checked against it.
+    /// The directory of stored runs. The path is canonical, so that the server can check that a requested
+    /// path lies inside it.
     store: PathBuf,
 }
 
@@ -136,7 +138,8 @@ impl StoreServer {
         Ok(content(kind, store::file::open(&path)?))
     }
 
-    /// Resolves `..` and symbolic links in a path. Returns `NotFound` if the result is outside the store.
+    /// Resolves `..` and symbolic links in `path`. Returns `NotFound` if the resolved path is outside the
+    /// served directory.
     fn resolve_in_store(&self, path: &Path) -> io::Result<PathBuf> {
         let resolved = dunce::canonicalize(path).ok().filter(|path| path.starts_with(&self.store));
         resolved.ok_or_else(|| io::ErrorKind::NotFound.into())

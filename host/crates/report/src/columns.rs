@@ -1,5 +1,6 @@
-//! Encodes the data of the HTML report: a JSON header followed by columns, each compressed separately, all in
-//! base64. The report's `data.js` decodes this format.
+//! Encodes the data that the HTML report embeds: a JSON header followed by columns, all in base64. A column
+//! holds one field of many records, such as the sender of every message, and is compressed separately. The
+//! report's script `data.js` decodes this format.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -28,16 +29,18 @@ use super::traffic::{Traffic, spreads_values};
 use super::why::Why;
 use super::{logs, payload, story, turns};
 
-/// The maximum total size of message bodies in bytes. Bodies that no longer fit are omitted.
+/// The maximum total size in bytes of the message bodies in the HTML report. A body that would exceed this
+/// limit is omitted.
 const MAX_BODIES: usize = 64 << 20;
 
-/// The maximum total size of operation values in bytes.
+/// The maximum total size in bytes of the client operations' arguments, results and errors in the HTML
+/// report.
 const MAX_VALUES: usize = 32 << 20;
 
 /// The maximum total size in bytes of the operations' human-readable descriptions.
 const MAX_NOTATION: usize = 32 << 20;
 
-/// The JSON header that precedes the columns.
+/// The JSON header of the data embedded in the HTML report. The compressed data columns follow it.
 #[derive(Serialize)]
 struct Header<'a> {
     about: &'a About,
@@ -48,37 +51,44 @@ struct Header<'a> {
     reasons: &'a [String],
     functions: &'a [String],
     faults: &'a [Span],
-    /// The display title of each kind of finding.
+    /// The title that the report shows for each kind of anomaly, keyed by the anomaly's name.
     titles: BTreeMap<&'static str, &'static str>,
-    /// The kinds of finding that indicate unavailability rather than a safety violation.
+    /// The kinds of anomaly that mean that the system was unavailable, not that it violated a safety
+    /// property.
     unavailability: Vec<Anomaly>,
-    /// Whether the run replays a schedule. The page then opens in event order.
+    /// Whether the run was replayed from a schedule file or comes from the debugger. If so, the report's
+    /// horizontal axis initially shows the order of events instead of time.
     #[serde(rename = "is-scenario")]
     is_scenario: bool,
-    /// Latency and throughput series at several window lengths, shortest first.
+    /// Latency and throughput, aggregated in time windows. There is one series for each window length,
+    /// shortest first.
     series: Vec<Series>,
-    /// The probability of the failure over time, if `host why` has measured it.
+    /// The probability that the run's failure recurs when the run continues from a given time with new random
+    /// choices. Present only if `host why` has measured it.
     #[serde(skip_serializing_if = "Option::is_none")]
     why: Option<&'a Why>,
-    /// The operations and faults of a scenario or a short run.
+    /// The client operations and faults in chronological order. Empty unless the run is short, was replayed
+    /// from a schedule file or comes from the debugger.
     timeline: Vec<story::Event>,
-    /// For a run without a timeline, the files that faults damaged.
+    /// Events that describe the files that injected faults damaged. Filled only if `timeline` is empty.
     damage: Vec<story::Event>,
     /// The connections of simulated sockets.
     connections: &'a [Connection],
-    /// The traffic analysis: message counts and the propagation of broadcast values.
+    /// Statistics on the messages between servers: their counts, and how broadcast values spread among the
+    /// nodes.
     #[serde(skip_serializing_if = "Option::is_none")]
     flow: Option<Traffic>,
     /// Notes that tell the reader which data the report omits.
     notes: Vec<String>,
-    /// The number of node events omitted from the end of the run.
+    /// The number of node events (such as a handled message or timer) at the end of the run that the report
+    /// omits to limit its size.
     #[serde(rename = "turns-omitted")]
     turns_omitted: usize,
     /// The name and compressed size in bytes of each column.
     columns: Vec<(&'static str, usize)>,
 }
 
-/// Writes a recording's data as base64.
+/// Writes the data that the HTML report embeds for a run to `out`, as base64.
 pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     let has_sockets = recording.messages.has_segments();
     let connections = if has_sockets { Connections::of(&recording.messages) } else { Connections::default() };
@@ -137,15 +147,15 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     text.finish().map(drop)
 }
 
-/// Whether the run replays a schedule or comes from the debugger. A stored run records this only in its
-/// replay command.
+/// Whether the run was replayed from a schedule file or comes from the debugger. A stored run has no field
+/// for this, so the function looks for `--schedule` or `debug` in the run's replay command.
 fn is_scenario(about: &About) -> bool {
     let mut arguments = about.replay.split(' ').skip(1).peekable();
     arguments.peek() == Some(&"debug") || arguments.any(|word| word.split('=').next() == Some("--schedule"))
 }
 
-/// Analyses the traffic between servers. Returns `None` if there was none, or if the run has neither
-/// broadcast values nor performance targets.
+/// Analyses the messages between servers. Returns `None` if there were none. Also returns `None` unless the
+/// workload broadcasts values to all nodes or the run has performance targets.
 fn traffic(Recording { about, results, messages, .. }: &Recording) -> Option<Traffic> {
     #[derive(Deserialize)]
     struct Results<'a> {
@@ -215,7 +225,8 @@ fn add_messages(
     columns.into_iter().chain(segments.end()).collect()
 }
 
-/// Encodes the client operations. Each row combines an invocation with its completion.
+/// Encodes the client operations as compressed columns for the HTML report. Each row combines an operation's
+/// invocation with its completion.
 fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<String>) -> Packed {
     let history = &recording.history;
     let [mut index, mut gap, mut process, mut function, mut outcome, mut steps, mut duration] =
@@ -271,8 +282,9 @@ fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<
     ]
 }
 
-/// Encodes the operation that each message belongs to. Zero means none. Any other entry is one plus the
-/// difference from the previously encoded operation's row, with the sign in that difference's lowest bit.
+/// Encodes a column that gives the client operation of each message, or 0 if the message belongs to none.
+/// Otherwise the entry is `1 + 2 * abs(step)`, plus 1 if `step` is negative. `step` is the operation's row
+/// number minus the row number of the operation encoded before it.
 fn add_exchanges(recording: &Recording) -> Vec<u8> {
     let rows = Rows::of(&recording.history);
     let mut exchanges = recording.exchanges.iter().peekable();
@@ -290,10 +302,11 @@ fn add_exchanges(recording: &Recording) -> Vec<u8> {
     column.end()
 }
 
-/// Maps a history index to an operation's row, which is the number of client invocations before it.
+/// Maps the index of an invocation in the history to its row in the report's table of operations. The row
+/// number is the number of client invocations before that index.
 struct Rows {
-    /// For each block of 64 history records, a bitmap of its client invocations and the number of invocations
-    /// in earlier blocks.
+    /// One pair for each block of 64 history records. The bitmap marks the block's client invocations, and
+    /// the count is the number of client invocations in all earlier blocks.
     blocks: Vec<(u64, u32)>,
 }
 
@@ -332,7 +345,7 @@ fn add_logs(recording: &Recording, has_sockets: bool, notes: &mut Vec<String>) -
     let mut texts = Texts::within(logs::MAX_TEXT);
     for line in &logs.lines {
         node.push(line.node as u64);
-        // Zero encodes a line without a timestamp, as in the log of a native node.
+        // Zero encodes a line without a timestamp, as in the log of a node that runs as a native process.
         time.push(line.time_ns.map_or(0, |time_ns| time_ns.saturating_add(1)));
         let is_plain = has_sockets && line.level == Some(Level::Info);
         level.push(level_of(is_plain.then(|| logs::named_severity(&line.text)).flatten().or(line.level)));

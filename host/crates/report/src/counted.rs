@@ -29,7 +29,7 @@ pub(super) struct Counted {
     warnings: Vec<Finding>,
 }
 
-/// A `valid?` field, which must be `true`, `false` or `"unknown"`.
+/// A `valid?` field of `results.json`, which must be `true`, `false` or `"unknown"`.
 struct Verdict;
 
 impl<'de> Deserialize<'de> for Verdict {
@@ -101,7 +101,8 @@ impl Counted {
         Ok(serde_json::from_str(results)?)
     }
 
-    /// Fails if the numbers of completed operations and messages differ from those in `results.json`.
+    /// Fails if `completions` (the completed operations in the history file) or `messages` (the messages in
+    /// the journal file) differs from the count in `results.json`.
     pub fn compare(&self, completions: usize, messages: usize) -> anyhow::Result<()> {
         let files = [
             (store::HISTORY, "completed operations", self.stats.count, completions),

@@ -1,5 +1,6 @@
-//! Formats findings for the terminal: first the violated property, then the operations that demonstrate it.
-//! Every command prints findings through this module.
+//! Formats findings (the violations, errors and warnings that checkers report) for the terminal: first the
+//! violated property, then the operations that demonstrate it. Every command prints findings through this
+//! module.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,15 +11,15 @@ use glomers_protocol::{excerpt, without_numbers};
 use glomers_simulator::rejection::is_protocol_violation;
 use glomers_simulator::results::Results;
 
-/// The maximum number of secondary findings, or of variants of one warning, to print. `results.json` lists
-/// all of them.
+/// The maximum number of extra findings printed after the main reason for a failure. It also limits how many
+/// differently worded warnings of one kind are printed. `results.json` lists all findings.
 const MAX_LEADS: usize = 5;
-/// How many operations of a finding are printed.
+/// The maximum number of client operations that are printed as evidence for one finding.
 const MAX_OPERATIONS: usize = 12;
-/// The indentation of a finding's evidence.
+/// The indentation of the operations and details that are printed below a finding's headline.
 const EVIDENCE: &str = "      ";
 
-/// The findings of a run or a history, by group.
+/// Everything that the checkers reported about a run or a history, grouped by its effect on the verdict.
 pub struct Groups<'a> {
     /// The findings that make the run invalid.
     pub violations: &'a [Finding],
@@ -33,8 +34,8 @@ pub struct Groups<'a> {
 }
 
 impl Groups<'_> {
-    /// Formats the first finding of each kind in each group, and counts the rest. If a history is given, each
-    /// violation also lists its operations.
+    /// Formats the violations, unchecked properties, errors and warnings. Repeated findings of one kind are
+    /// only counted. If `history` is given, each violation also lists the operations that it involves.
     pub fn describe(&self, history: Option<&History>) -> String {
         let mut text = group(self.violations, "", 1, |finding| violation("  ", finding, history));
         text.extend(self.summary.map(|summary| line("  ", summary)));
@@ -49,8 +50,9 @@ impl Groups<'_> {
     }
 }
 
-/// Formats one group of findings. One kind of finding can cover unrelated facts, so up to `max_variants` of
-/// each kind are printed if their texts differ in more than numbers.
+/// Formats a list of findings, such as all warnings, and ends with the count of those omitted. Findings of
+/// the same kind can describe unrelated problems. So up to `max_variants` findings of each kind are printed,
+/// provided that their texts differ in more than numbers.
 fn group(
     findings: &[Finding],
     label: &str,
@@ -77,7 +79,8 @@ fn group(
     text
 }
 
-/// A violation's headline at this indentation, followed by its evidence.
+/// Formats a violation: its headline, prefixed with `indent`, and then the operations and details that
+/// demonstrate it.
 pub fn violation(indent: &str, finding: &Finding, history: Option<&History>) -> String {
     line(indent, &finding.headline()) + &evidence(finding, history)
 }
@@ -87,8 +90,8 @@ pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// Formats `prefix` and the reason why a run is invalid or inconclusive, followed by the operations of its
-/// most serious violation and the likely causes.
+/// Formats the reason why a run is invalid or inconclusive, on a line that starts with `prefix`. The
+/// following lines list the operations involved in the most serious violation, and the likely causes.
 pub fn reason(prefix: &str, results: &Results, history: &History) -> String {
     let mut text = line("", &format!("{prefix}{}", results.reason()));
     text.extend(results.gravest().map(|finding| operations(&finding.involved, history)));
@@ -96,8 +99,9 @@ pub fn reason(prefix: &str, results: &Results, history: &History) -> String {
     text
 }
 
-/// Formats the findings that [`reason`] omits but that may help to locate the bug: warnings, errors and, if
-/// the reason is a protocol violation, the other violations.
+/// Formats further findings that may help to locate the bug, beyond the main failure that [`reason`] prints.
+/// These are the warnings and the errors that nodes returned. If the most serious violation is a breach of
+/// the message protocol, the other violations are included too.
 pub fn leads(results: &Results) -> String {
     if results.aborted.is_some() {
         return String::new();
@@ -109,7 +113,7 @@ pub fn leads(results: &Results) -> String {
     let labelled = (warnings.into_iter().map(|finding| ("warning", finding)))
         .chain(others.map(|finding| ("also", finding)))
         .chain(results.errors.findings.iter().map(|finding| ("errors", finding)));
-    // One finding of each kind is enough.
+    // Print at most one finding of each kind, and none of the same kind as the most serious violation.
     let mut kinds = BTreeSet::from_iter(gravest.map(|finding| finding.kind));
     let is_new = |(_, finding): &(&str, &Finding)| {
         !explanation.contains(&&*finding.text)
@@ -123,7 +127,8 @@ pub fn leads(results: &Results) -> String {
     labelled.filter(is_new).take(MAX_LEADS).map(describe).collect()
 }
 
-/// The lines below a finding's headline: its operations, if there is a history, and its details.
+/// Formats the lines below a finding's headline: the operations involved, if `history` is given, and then the
+/// finding's details.
 fn evidence(finding: &Finding, history: Option<&History>) -> String {
     let mut text = history.map(|history| operations(&finding.involved, history)).unwrap_or_default();
     text.extend(finding.details.iter().map(|detail| line(EVIDENCE, detail)));
@@ -151,7 +156,8 @@ fn operations(involved: &[Involved], history: &History) -> String {
     text
 }
 
-/// Returns the table cells for an operation: its index, time span, node, description and role in the finding.
+/// Returns the table cells for an operation that a finding involves: its index, time span, node, description,
+/// and the part that it plays in the finding, such as `acknowledged`.
 fn row(part: &Involved, history: &History) -> Option<[String; 5]> {
     let op = history.op(part.op_index)?;
     let partner = history.partner(op.index).and_then(|index| history.op(index));

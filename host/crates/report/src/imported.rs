@@ -20,19 +20,19 @@ use serde::Serialize;
 use super::recording::{About, Recording, read_log};
 use super::spans::Exchanges;
 
-/// The spacing of records in a history without usable timestamps. The report then labels its axis with
-/// indices.
+/// The artificial time between consecutive records of a history that has no usable timestamps. The report
+/// then labels its time axis with record indices.
 const STEP_NS: u64 = 1_000_000;
 
-/// The minimum mean gap between records for timestamps to be usable. A smaller gap suggests that they are
-/// counters, or are not in nanoseconds.
+/// A history's timestamps are used only if its records are at least this far apart on average. A smaller gap
+/// suggests that the timestamps are counters, or are not in nanoseconds.
 const MIN_MEAN_GAP_NS: u64 = 1_000;
 
 /// One year. If the first timestamp is larger, timestamps are assumed to count from the Unix epoch rather
 /// than from the start of the test.
 const LATEST_START_NS: u64 = 365 * 24 * 3_600 * 1_000_000_000;
 
-/// The metadata and check results of an imported history.
+/// The metadata and check results of a history that another tool, such as Jepsen or Maelstrom, wrote.
 pub struct Imported {
     /// The name of the workload or checker.
     pub workload: String,
@@ -44,21 +44,21 @@ pub struct Imported {
     pub options: serde_json::Map<String, serde_json::Value>,
     /// The assignment of client processes to nodes, if it is known.
     pub contacts: Option<Contacts>,
-    /// The folder that holds `node-logs`.
+    /// The folder whose `node-logs` subdirectory holds the nodes' log files, if there is one.
     pub folder: Option<PathBuf>,
     /// Message counts, as in Maelstrom's results.
     pub net: Option<Value>,
-    /// Whether the verdict requires each kind of operation to succeed.
+    /// Whether the history is valid only if each kind of operation succeeded at least once.
     pub requires_success: bool,
-    /// Counts of operations.
+    /// The numbers of client operations by outcome.
     pub stats: StatsResult,
     /// The share of operations that succeeded.
     pub availability: AvailabilityResult,
-    /// The verdict and its findings.
+    /// The checker's verdict, with the violations and warnings that it found.
     pub checked: Checked,
 }
 
-/// The parts of `results.json` that the page reads.
+/// The fields of `results.json` that the HTML report reads.
 #[derive(Serialize)]
 struct Results<'a> {
     #[serde(rename = "valid?")]
@@ -86,7 +86,8 @@ struct DisplayOptions {
 }
 
 impl Imported {
-    /// Combines these results with the checked history into a recording for the report.
+    /// Combines these check results with `history` into a `Recording`, from which the HTML report is
+    /// rendered.
     pub fn into_recording(mut self, history: History) -> Result<Recording> {
         let origin_ns = self.origin_ns(&history);
         let history = history.with_times(|op| match origin_ns {
@@ -130,7 +131,8 @@ impl Imported {
         })
     }
 
-    /// The time at which the axis begins; `None` if the history's times cannot be drawn.
+    /// Returns the timestamp at which the report's time axis begins. Returns `None` if the history's
+    /// timestamps are missing, out of order or too close together to plot.
     fn origin_ns(&self, history: &History) -> Option<u64> {
         let times = || history.outlines().map(|op| op.time_ns);
         let (first_ns, last_ns) = (times().min()?, times().max()?);
@@ -161,9 +163,9 @@ impl Imported {
     }
 }
 
-/// Extracts the faults from a history by Jepsen's conventions: `start-x` lasts until `stop-x`, `kill` until
-/// `start`, and `pause` until `resume`. Other actions are instantaneous. Jepsen records each action twice,
-/// the second time with its effect.
+/// Extracts the faults from a history's nemesis actions, by Jepsen's conventions: `start-x` lasts until
+/// `stop-x`, `kill` until `start`, and `pause` until `resume`. Other actions are instantaneous. Jepsen
+/// records each action twice, and the second record holds the action's effect.
 fn faults(history: &History) -> Vec<Span> {
     let mut spans: Vec<Span> = Vec::new();
     let mut open: HashMap<&str, usize> = HashMap::new();
@@ -197,8 +199,8 @@ enum Edge {
     Moment,
 }
 
-/// Returns the fault family of a nemesis action, and whether the action starts a fault, ends one or is
-/// instantaneous.
+/// Returns the kind of fault that the nemesis action named `f` concerns, and whether the action starts the
+/// fault, ends it or is instantaneous. `is_killed` is true while a `kill` fault is active.
 fn edge_of(f: &str, is_killed: bool) -> (&str, Edge) {
     match (f, f.split_once('-')) {
         (_, Some(("start", family))) => (family, Edge::Begin),
@@ -212,7 +214,7 @@ fn edge_of(f: &str, is_killed: bool) -> (&str, Edge) {
     }
 }
 
-/// Whether a value is `[:isolated {node [node …] …}]`, the effect of a partition.
+/// Whether `value` has the form in which Jepsen records a network partition: `[:isolated {node [node …] …}]`.
 fn is_partition(value: &Value) -> bool {
     let Some([_, Value::Map(cut)]) = value.as_list() else { return false };
     cut.iter().all(|(_, nodes)| nodes.as_list().is_some())

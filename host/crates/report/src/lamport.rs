@@ -1,5 +1,6 @@
 //! Draws `messages.svg`, a Lamport diagram like Maelstrom's (spec §12.5). It has a vertical line for each
-//! participant, an arrow for each message and a row for each of the first 10,000 events.
+//! node, client and service, and an arrow for each message. Each of the first 10,000 events (a send, receipt
+//! or loss) has its own row.
 
 use std::io::{self, Write};
 
@@ -12,7 +13,8 @@ use super::payload;
 use super::recording::Recording;
 use super::sockets::Addressed;
 
-/// The maximum number of events in the diagram. A note in the diagram mentions any truncation.
+/// The maximum number of events (sends, receipts and losses) in the diagram. If the run has more, a note in
+/// the diagram says so.
 const MAX_EVENTS: usize = 10_000;
 const MAX_TITLE: usize = 400;
 const MAX_LABEL: usize = 48;
@@ -65,7 +67,8 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     writeln!(out, "</svg>")
 }
 
-/// The diagram column of each participant, or `None` if none of its messages is drawn.
+/// Maps each node, client and service to its column in the diagram, or to `None` if none of its messages is
+/// drawn.
 struct Columns {
     column_of: Vec<Option<usize>>,
 }
@@ -173,8 +176,8 @@ impl Arrow {
         (x1, if self.is_lost { (x1 + x2) / 2 } else { x2 })
     }
 
-    /// Writes the arrow and its label, joined by a dotted line. The label goes in the row of the arrowhead,
-    /// which no other label uses.
+    /// Writes the arrow and its label, joined by a dotted line. The label goes in the row where the arrow
+    /// ends. Only one arrow ends in each row, so labels cannot overlap.
     fn write(
         &self,
         messages: &Journal,

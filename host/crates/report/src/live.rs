@@ -1,5 +1,5 @@
-//! Variants of the HTML report for a local web server. The debugger embeds synchronized reports in its user
-//! interface. During plugin development, the report reloads after each new run.
+//! Variants of the HTML report that a local web server serves. One variant is embedded in the debugger's page
+//! and stays synchronized with it. The other is for `host dev`, and reloads after each new run.
 
 use std::io::{self, Write};
 
@@ -27,7 +27,7 @@ pub fn write_passing(recording: &Recording, number: u64, out: &mut impl Write) -
     write_with(&script, recording, out)
 }
 
-/// Adds a script to a report, before the end of its body.
+/// Writes the HTML report of `recording` to `out`, with `script` inserted just before `</body>`.
 fn write_with(script: &str, recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     let mut report = Vec::new();
     page::write_to(recording, &mut report)?;

@@ -10,7 +10,7 @@ pub const MAX_TEXT: usize = 16 << 20;
 /// A line of a node's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line<'a> {
-    /// The time in nanoseconds on the run's clock, or `None` for raw output without a timestamp.
+    /// The line's time in nanoseconds since the run started, or `None` for raw output without a timestamp.
     pub time_ns: Option<u64>,
     /// The index of the node in the cluster.
     pub node: usize,
@@ -22,13 +22,15 @@ pub struct Line<'a> {
 
 /// The merged log of all nodes.
 pub struct Merged<'a> {
-    /// The lines in chronological order. A line without a timestamp stays after its predecessor.
+    /// The lines in chronological order. A line without a timestamp stays after the preceding line of the
+    /// same node.
     pub lines: Vec<Line<'a>>,
-    /// The number of lines omitted because of the size limit.
+    /// The number of lines omitted because the merged log reached `MAX_TEXT` bytes.
     pub omitted: usize,
 }
 
-/// Merges the nodes' logs. `load_began_ns` is the start of the client load, from which log timestamps count.
+/// Merges the nodes' logs in chronological order. Timestamps in `logs` count from the start of the client
+/// load. `load_began_ns` is added to them, so that the merged lines count from the start of the run.
 pub fn merged<'a>(nodes: &'a [String], logs: &'a [Log], load_began_ns: u64) -> Merged<'a> {
     let mut entries: Vec<(i64, usize, Entry<'a>)> = Vec::new();
     for (node, (name, log)) in nodes.iter().zip(logs).enumerate() {
@@ -52,8 +54,8 @@ pub fn merged<'a>(nodes: &'a [String], logs: &'a [Log], load_began_ns: u64) -> M
     Merged { omitted: total - lines.len(), lines }
 }
 
-/// Returns a line's level if it is a warning or an error. Servers log plain text, so words such as "warn" and
-/// "error" in the text count too.
+/// Returns a log line's level if it is a warning or an error. Servers under test log plain text without a
+/// level, so words such as "warn" and "error" in the text count too.
 pub fn severity(line: &log::Line) -> Option<Level> {
     matches!(line.level, Level::Warn | Level::Error)
         .then_some(line.level)

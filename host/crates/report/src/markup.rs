@@ -11,8 +11,8 @@ pub fn escaped(text: &str) -> String {
         .replace('"', "&quot;")
 }
 
-/// Replaces the characters that XML forbids with escape sequences. Use this for text passed to a library that
-/// escapes markup itself.
+/// Replaces the characters that XML forbids with escape sequences, but leaves `&`, `<`, `>` and `"` alone.
+/// Use this for text passed to a library that escapes those four itself.
 pub(super) fn xml_characters(text: &str) -> String {
     printable(text).replace('\u{fffe}', r"\ufffe").replace('\u{ffff}', r"\uffff")
 }

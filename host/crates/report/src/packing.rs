@@ -1,5 +1,5 @@
-//! Compresses the columns of the HTML report incrementally, so that they are never held uncompressed in
-//! memory.
+//! Compresses the data columns that the HTML report embeds. A column holds one field of many records. It is
+//! compressed while it is written, so it is never held uncompressed in memory.
 
 use std::io::{self, Write};
 
@@ -8,7 +8,8 @@ use flate2::write::ZlibEncoder;
 use glomers_checker::history::Value;
 use glomers_checker::history::column::Column;
 
-/// The maximum number of bytes shown of a message body or value. The stored run has the full text.
+/// The maximum number of bytes that the HTML report shows of one string, such as a message body. The run's
+/// stored files have the full text.
 const MAX_TEXT: usize = 2 << 10;
 
 /// The zlib compression level. Level 3 takes twice as long as level 1, and makes report data only 10%
@@ -82,7 +83,8 @@ impl Write for Packing {
 /// A list of compressed columns, each with its name.
 pub(super) type Packed = Vec<(&'static str, Vec<u8>)>;
 
-/// A list of strings, stored as one column of bytes and one of lengths.
+/// A list of strings, stored as two compressed columns: the concatenated bytes, and the length of each
+/// string.
 #[derive(Default)]
 pub(super) struct Texts {
     /// The concatenated strings.
@@ -90,9 +92,9 @@ pub(super) struct Texts {
     /// The length of each string in bytes.
     pub lengths: Packing,
     max_bytes: usize,
-    /// The number of strings omitted because of the size limit.
+    /// The number of strings omitted because they would have exceeded `max_bytes` in total.
     pub omitted: usize,
-    /// A reusable buffer for serializing a value.
+    /// A reusable buffer in which `push_value` serializes its argument as JSON.
     value: Vec<u8>,
 }
 
@@ -102,7 +104,7 @@ impl Texts {
         Texts { max_bytes, ..Texts::default() }
     }
 
-    /// Appends a value as JSON, truncated if it is long.
+    /// Appends `value` as JSON text, truncated to `MAX_TEXT` bytes.
     pub fn push_value(&mut self, value: &Value) {
         let mut text = std::mem::take(&mut self.value);
         text.clear();
@@ -111,7 +113,8 @@ impl Texts {
         self.value = text;
     }
 
-    /// Appends a string, truncated if it is long. Appends an empty string instead if the list is full.
+    /// Appends `text`, truncated to `MAX_TEXT` bytes. Appends an empty string instead if the list would
+    /// exceed its total size limit.
     pub fn push(&mut self, text: &str) {
         let start = self.texts.len();
         if start + text.len().min(MAX_TEXT) > self.max_bytes {

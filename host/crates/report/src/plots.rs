@@ -23,8 +23,8 @@ const SIZE: (u32, u32) = (960, 420);
 /// The lowest latency on the logarithmic axis, in milliseconds. Lower latencies are clamped to it.
 const FLOOR_MS: f64 = 0.01;
 
-/// Returns the colour of an outcome. These are Maelstrom's timeline colours, darkened so that thin lines stay
-/// visible.
+/// Returns the colour for an operation's outcome (ok, fail or info). These are the colours of Maelstrom's
+/// timeline, darkened so that thin lines stay visible.
 fn colour(kind: Kind) -> RGBColor {
     match kind {
         Kind::Ok => RGBColor(0x1f, 0x85, 0xe0),
@@ -87,7 +87,7 @@ fn draw_latency(recording: &Recording) -> Result<String, DrawingError> {
     Ok(svg)
 }
 
-/// `rate.svg`: completions per second, by operation and outcome.
+/// Draws `rate.svg`: the number of operations completed per second, by operation name and outcome.
 pub fn rate(recording: &Recording) -> io::Result<String> {
     draw_rate(recording).map_err(io::Error::other)
 }
@@ -135,7 +135,7 @@ fn draw_rate(recording: &Recording) -> Result<String, DrawingError> {
     Ok(svg)
 }
 
-/// A completed operation.
+/// A completed client operation, as one point in the latency plot.
 struct Sample {
     kind: Kind,
     invoked_s: f64,

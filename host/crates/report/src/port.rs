@@ -17,7 +17,8 @@ pub struct Port {
 }
 
 impl Port {
-    /// Starts listening on a free loopback port, and generates the token.
+    /// Starts listening on a free loopback port, and generates the secret token that every request URL must
+    /// contain.
     pub fn open() -> Result<Port> {
         let http = Server::http("127.0.0.1:0").map_err(|error| anyhow!("cannot listen: {error}"))?;
         let authority = http.server_addr().to_string();
@@ -25,7 +26,7 @@ impl Port {
         Ok(Port { http, authority, token })
     }
 
-    /// The base URL of the server, including the token.
+    /// The base URL of the server, including the secret token that authorizes requests.
     pub fn url(&self) -> String {
         format!("http://{}/{}/", self.authority, self.token)
     }
@@ -40,8 +41,8 @@ impl Port {
         self.http.unblock();
     }
 
-    /// Returns the request's path after the token, or a 403 response if the token or the `Host` header is
-    /// wrong.
+    /// Returns the part of the request's URL after the secret token. Returns a 403 response instead if the
+    /// token or the `Host` header is wrong.
     pub fn path(&self, request: &Request) -> Result<String, Response> {
         let host = request.headers().iter().find(|header| header.field.equiv("Host"));
         if host.is_none_or(|host| host.value.as_str() != self.authority) {
@@ -52,7 +53,8 @@ impl Port {
         }
         let mut parts = request.url().trim_start_matches('/').splitn(2, '/');
         let token = parts.next().unwrap_or_default();
-        // Compare hashes of the tokens, because that comparison takes constant time.
+        // Compare BLAKE3 hashes, which are compared in constant time, so that timing does not leak the secret
+        // token.
         if blake3::hash(token.as_bytes()) != blake3::hash(self.token.as_bytes()) {
             return Err(refused(
                 403,
@@ -68,7 +70,7 @@ pub fn refused(status: u16, why: &str) -> Response {
     Response::from_string(why).with_status_code(StatusCode(status))
 }
 
-/// Creates a response with security headers and no content type, for requests from scripts.
+/// Creates a response with security headers and no content type, for requests that a page's JavaScript makes.
 pub fn plain(text: Vec<u8>) -> Response {
     let headers = [
         ("Cache-Control", "no-store"),

@@ -30,9 +30,9 @@ const LOG_LINE_BYTES: usize = 100;
 pub struct About {
     /// The workload's name.
     pub workload: String,
-    /// The file name of the plugin or program under test.
+    /// The file name of the WebAssembly plugin or native program under test.
     pub subject: String,
-    /// The nodes, in the cluster's order.
+    /// The names of the nodes. A node's position in this list is its index in the cluster.
     pub nodes: Vec<String>,
     /// The number of client workers. With `n` nodes, worker `w` sends to node `w mod n`, and uses the process
     /// IDs `w`, `w + concurrency`, and so on.
@@ -46,9 +46,10 @@ pub struct About {
     pub flags: String,
     /// The run's other settings, keyed by their command-line names.
     pub options: serde_json::Map<String, serde_json::Value>,
-    /// When the load began, in nanoseconds on the run's clock; histories count from here.
+    /// When the clients began to send requests, in nanoseconds since the run started. Timestamps in the
+    /// history count from this moment.
     pub load_began_ns: u64,
-    /// When the run ended, in nanoseconds on the run's clock.
+    /// When the run ended, in nanoseconds since it started.
     pub ended_ns: u64,
 }
 
@@ -82,14 +83,16 @@ pub struct Recording {
     pub faults: Vec<Span>,
     /// The log of each node, in the order of `about.nodes`.
     pub logs: Vec<Log>,
-    /// The events that nodes handled, with their state changes. Empty unless the run captured node state.
+    /// The events that nodes handled, such as messages and timers, each with the resulting state change.
+    /// Empty unless the run captured node state.
     pub turns: Vec<Turn>,
-    /// The probability of the failure over time, if `host why` has measured it.
+    /// The probability that the run's failure recurs when the run continues from a given time with new random
+    /// choices. Present only if `host why` has measured it.
     pub why: Option<Why>,
 }
 
 impl Recording {
-    /// The recording of a run that has just ended, with the text of its `results.json`.
+    /// Builds the report data for a run that has just ended. `results` is the text of its `results.json`.
     pub fn of(about: About, run: Run, results: String) -> Recording {
         let Run { history, journal, exchanges, faults, logs, turns, .. } = run;
         Recording {
@@ -126,15 +129,15 @@ impl Recording {
         Ok(Recording { about, results, history, messages, exchanges, faults, logs, turns, why })
     }
 
-    /// The end of the report's time axis, in nanoseconds since the load began. It is at least one
+    /// The end of the report's time axis, in nanoseconds since the client load began. It is at least one
     /// millisecond.
     pub fn end_ns(&self) -> u64 {
         self.about.load_ns().max(1_000_000)
     }
 }
 
-/// Reads and validates `spans.json`. Returns empty spans for a run of an older version, which lacks this
-/// file.
+/// Reads and validates `spans.json`, which holds the fault intervals and the client operation of each
+/// message. Returns empty data if the file is missing, as in runs that older versions stored.
 fn read_spans(folder: &Path, history: &History, messages: &Journal) -> Result<SpansFile<'static>> {
     let name = store::SPANS;
     if !store::file::find(&folder.join(name)).exists() {
@@ -161,7 +164,8 @@ fn read_spans(folder: &Path, history: &History, messages: &Journal) -> Result<Sp
     Ok(spans)
 }
 
-/// Reads and validates `turns.jsonl`, which exists only if the run captured node state.
+/// Reads and validates `turns.jsonl`, which lists the events that nodes handled and their state changes. The
+/// file exists only if the run captured node state.
 fn read_turns(folder: &Path, nodes: usize, messages: usize) -> Result<Vec<Turn>> {
     let path = folder.join(store::TURNS);
     if !store::file::find(&path).exists() {
@@ -199,10 +203,10 @@ fn read_json(folder: &Path, name: &str) -> Result<String> {
 pub(super) fn read_log(folder: &Path, node: &str) -> Result<Log> {
     let name = &store::log_name(node);
     let bytes = store::file::read(&folder.join(name)).with_context(|| read_error(folder, name))?;
-    // The report sorts the lines of all logs in memory, so even an empty line has a cost.
+    // The report sorts the lines of all logs in memory, so every line needs memory, even an empty one.
     let lines = bytes.iter().filter(|byte| **byte == b'\n').count();
     memory::ensure_room(LOG_LINE_BYTES * lines + bytes.len()).with_context(|| read_error(folder, name))?;
-    // A native node's log may contain invalid UTF-8.
+    // The log of a node that ran as a native process may contain invalid UTF-8.
     Ok(Log::Text(String::from_utf8_lossy(&bytes).into_owned()))
 }
 
@@ -214,7 +218,7 @@ fn read_history(folder: &Path) -> Result<History> {
     Ok(recorded.with_context(|| read_error(folder, store::HISTORY))?.history)
 }
 
-/// A line of `journal.jsonl`.
+/// A line of `journal.jsonl`: the sending, receipt or loss of one network message.
 #[derive(Deserialize)]
 struct Line<'a> {
     time: u64,

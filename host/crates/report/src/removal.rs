@@ -1,4 +1,5 @@
-//! Deletes a stored run: the files that the host wrote, and nothing that a user has added to its folder.
+//! Deletes a stored run. Only the files that `host` generated are deleted, so files that a user has added to
+//! the run's folder remain.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -16,7 +17,8 @@ pub fn remove_run(folder: &Path) -> io::Result<bool> {
         about.nodes.iter().try_for_each(|node| remove_file(&folder.join(store::log_name(node))))?;
         remove_if_empty(&logs)?;
     }
-    // Delete `test.json` last, so that a failed removal can be retried.
+    // Delete `test.json` last. This function starts by reading that file, so a retry after a failure needs
+    // it.
     let data = [
         page::NAME,
         why::NAME,

@@ -8,20 +8,21 @@ use serde::{Serialize, Serializer};
 /// The quantiles of latency that are drawn.
 pub const QUANTILES: [f64; 4] = [0.5, 0.95, 0.99, 1.0];
 
-/// Operation statistics for time windows of one length. Windows are numbered from the start of the load.
+/// Latency and throughput of client operations, in consecutive time windows of equal length. Window 0 begins
+/// when the client load starts.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Series {
-    /// The length of a window.
+    /// The length of each time window in nanoseconds.
     pub length_ns: u64,
-    /// Pairs of a window number and the latency [`QUANTILES`], in nanoseconds, of the successful operations
-    /// that began in that window.
+    /// Pairs of a time window's number and its latency [`QUANTILES`] in nanoseconds. The quantiles cover the
+    /// successful operations that began in that window.
     pub latencies: Vec<(u64, [u64; QUANTILES.len()])>,
     /// How many operations ended, by name and outcome.
     pub completions: Vec<Completions>,
 }
 
-/// How many operations of one name ended with one outcome.
+/// The number of operations with a given name and outcome that completed in each time window.
 #[derive(Debug, Serialize)]
 pub struct Completions {
     /// The operation's name.
@@ -29,7 +30,8 @@ pub struct Completions {
     /// The outcome of these operations: ok, fail or info.
     #[serde(serialize_with = "as_name")]
     pub outcome: Kind,
-    /// Pairs of a window number and the number of completions in it. Empty windows are omitted.
+    /// Pairs of a time window's number and the number of operations that completed in it. Empty windows are
+    /// omitted.
     pub counts: Vec<(u64, usize)>,
 }
 
@@ -40,7 +42,7 @@ fn as_name<S: Serializer>(outcome: &Kind, serializer: S) -> Result<S::Ok, S::Err
 /// Accumulates a [`Series`], one window at a time.
 struct SeriesBuilder {
     series: Series,
-    /// The number of the last window, and the latencies in it.
+    /// The number of the time window that is being filled, and the latencies collected for it so far.
     last: (u64, Vec<u64>),
 }
 
@@ -92,9 +94,9 @@ impl SeriesBuilder {
     }
 }
 
-/// Computes one series for each window length. `end_ns` is the end of the history, in nanoseconds since the
-/// load began. To tolerate damaged files, timestamps are clamped so that they never decrease or exceed
-/// `end_ns`.
+/// Computes a latency and throughput series for each time window length in `lengths_ns`. `end_ns` is the end
+/// of the history, in nanoseconds since the client load began. To tolerate damaged files, timestamps are
+/// clamped so that they never decrease or exceed `end_ns`.
 pub fn series(history: &History, end_ns: u64, lengths_ns: impl IntoIterator<Item = u64>) -> Vec<Series> {
     let mut all: Vec<SeriesBuilder> = lengths_ns.into_iter().map(SeriesBuilder::of).collect();
     let mut now_ns = 0;
@@ -113,13 +115,15 @@ pub fn series(history: &History, end_ns: u64, lengths_ns: impl IntoIterator<Item
     all.into_iter().map(SeriesBuilder::end).collect()
 }
 
-/// Computes a series for each zoom level of the report, shortest window first. Windows with only a few
-/// operations would give meaningless statistics, which limits the shortest length.
+/// Computes a latency and throughput series for each zoom level of the HTML report, shortest time window
+/// first. The shortest window length depends on the number of operations, because a window with only a few
+/// operations gives meaningless statistics.
 pub fn at_any_zoom(history: &History, end_ns: u64) -> Vec<Series> {
     const OPS_PER_FINEST_WINDOW: usize = 32;
-    /// The number of windows that the finest series may have even if the run has few operations.
+    /// The series with the shortest time windows may have up to this many, even if the run has few
+    /// operations.
     const FINEST_WINDOWS: u64 = 240;
-    /// The coarsest series has fewer windows than this.
+    /// The series with the longest time windows has fewer windows than this.
     const COARSEST_WINDOWS: u64 = 16;
     let most_windows =
         (history.completed().count() / OPS_PER_FINEST_WINDOW).max(FINEST_WINDOWS as usize) as u64;
@@ -129,7 +133,8 @@ pub fn at_any_zoom(history: &History, end_ns: u64) -> Vec<Series> {
     series(history, end_ns, lengths)
 }
 
-/// Returns the shortest round window length with which at most `most_windows` windows cover `end_ns`.
+/// Returns the shortest window length that divides a duration of `end_ns` into at most `most_windows`
+/// windows. The length is 1, 2 or 5 times a power of ten.
 pub fn length_for(end_ns: u64, most_windows: u64) -> u64 {
     let is_enough = |length_ns: &u64| length_ns.saturating_mul(most_windows) >= end_ns;
     lengths().find(is_enough).unwrap_or(u64::MAX)

@@ -1,5 +1,5 @@
-//! Defines `spans.json`, which stores the duration of each fault and the operation that each message belongs
-//! to. Neither the history nor the journal has this information.
+//! Defines `spans.json`, which stores the duration of each fault and the client operation that each message
+//! belongs to. Neither the operation history nor the message journal has this information.
 
 use std::borrow::Cow;
 use std::mem;
@@ -11,7 +11,7 @@ use glomers_simulator::nemesis::Span;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The contents of `spans.json`, without its notes.
+/// The faults and the message-to-operation mapping in `spans.json`. The file's `notes` field is left out.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Spans<'r> {
     /// The injected faults, ordered by start time.
@@ -37,13 +37,14 @@ impl<'r> From<&'r Run> for SpansFile<'r> {
     }
 }
 
-/// Pairs of a message ID and the history index of the invocation that the message belongs to, sorted by
-/// message ID.
+/// Maps messages to the client operations that they belong to. Each pair holds a message ID and the index of
+/// the operation's invocation in the history. The pairs are sorted by message ID.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(try_from = "Steps")]
 pub struct Exchanges(pub Arc<Vec<(MessageId, u32)>>);
 
-/// The stored form of [`Exchanges`]. Both lists are delta-encoded to keep the file small.
+/// The form in which `spans.json` stores [`Exchanges`]: parallel lists of message IDs and operation indices.
+/// Both lists are delta-encoded to keep the file small.
 #[derive(Deserialize)]
 struct Steps {
     messages: Vec<i64>,
@@ -72,7 +73,8 @@ impl Serialize for Exchanges {
     }
 }
 
-/// Serializes either the messages or the operations of the pairs as a delta-encoded list.
+/// Serializes one half of each (message ID, operation index) pair as a delta-encoded list. The function in
+/// the second field selects the half.
 struct Column<'e>(&'e [(MessageId, u32)], fn((MessageId, u32)) -> u32);
 
 impl Serialize for Column<'_> {

@@ -39,16 +39,17 @@ pub const SPANS: &str = "spans.json";
 /// line. It exists only if the run captured node state.
 pub const TURNS: &str = "turns.jsonl";
 
-/// The file with the scheduling decisions that are needed to replay the run.
+/// The file with the run's schedule: the decisions that the simulator needs to replay the run.
 pub const SCHEDULE: &str = "schedule.json";
 
 /// The folder of the nodes' logs.
 pub(super) const LOGS: &str = "node-logs";
 
-/// A run's folder is named after the time of the run.
+/// The `strftime` format of the name of a run's folder, which is the UTC time at which the folder was
+/// created.
 const FOLDER_FORMAT: &str = "%Y%m%dT%H%M%S%.3fZ";
 
-/// Whether a run's folder still has the name that the host gave it.
+/// Whether a run's folder still has its generated timestamp name, meaning that the user has not renamed it.
 pub fn has_generated_name(folder: &Path) -> bool {
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
     let (time, attempt) = name.split_once('-').unwrap_or((&name, "0"));
@@ -79,7 +80,7 @@ pub fn write(folder: &Path, nodes: &[String], run: &Run, results: &Results) -> i
     write_serialized(folder, nodes, run, &serde_json::to_string_pretty(results)?)
 }
 
-/// Like [`write()`], given the results as JSON.
+/// Writes a run's data files into `folder` like [`write()`], but takes `results` already serialized as JSON.
 #[doc(hidden)]
 pub fn write_serialized(folder: &Path, nodes: &[String], run: &Run, results: &str) -> io::Result<()> {
     let results = format!("{results}\n");
@@ -106,8 +107,9 @@ pub fn write_serialized(folder: &Path, nodes: &[String], run: &Run, results: &st
     Ok(())
 }
 
-/// Fails if the number of records `found` in a file differs from the number `counted` in `results.json`.
-/// `things` names the records in the error.
+/// Detects a truncated or mismatched `file`. Fails if `found`, the number of records in that file, differs
+/// from `counted`, the number that `results.json` states. `things` is the plural noun for the records in the
+/// error message.
 pub fn check_whole(file: &str, things: &str, counted: usize, found: usize) -> anyhow::Result<()> {
     ensure!(
         counted == found,
@@ -116,14 +118,15 @@ pub fn check_whole(file: &str, things: &str, counted: usize, found: usize) -> an
     Ok(())
 }
 
-/// Creates the store and checks that it is writable, so that a long run does not fail only when it is saved.
+/// Creates `store`, the directory of saved runs, and checks that it is writable. This reports a problem
+/// before a long run starts, instead of when its results are saved.
 pub fn prepare(store: &Path) -> io::Result<()> {
     create_ignored(store, "*")?;
     tempfile::tempfile_in(store).map(drop)
 }
 
-/// Points the `latest` links of the store and of the workload at a run. Call this after all of the run's
-/// files are written.
+/// Points the links `<store>/latest` and `<store>/<workload>/latest` at the run in `folder`. Call this after
+/// all of the run's files are written.
 pub fn make_latest(store: &Path, workload: &str, folder: &Path) -> io::Result<()> {
     link(&store.join("latest"), folder)?;
     link(&store.join(workload).join("latest"), folder)
@@ -170,7 +173,7 @@ fn write_line(out: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
     out.write_all(b"\n")
 }
 
-/// Points a symbolic link at a folder, replacing the old one in one step.
+/// Points the symbolic link `link` at the folder `target`. An existing link is replaced atomically.
 #[cfg(unix)]
 fn link(link: &Path, target: &Path) -> io::Result<()> {
     if link.symlink_metadata().is_ok_and(|existing| !existing.is_symlink()) {
@@ -180,7 +183,7 @@ fn link(link: &Path, target: &Path) -> io::Result<()> {
         )));
     }
     let folder = link.parent().expect("the link is in the store");
-    // A relative link still works after the project is renamed.
+    // Make the link relative, so that it still works after the user moves or renames the project directory.
     let target = target.strip_prefix(dunce::canonicalize(folder)?).unwrap_or(target);
     let new = tempfile::Builder::new().make_in(folder, |path| std::os::unix::fs::symlink(target, path))?;
     Ok(new.persist(link)?)

@@ -1,5 +1,6 @@
 //! Describes a run as a timeline of client operations, faults and node failures. The report omits the
-//! timeline of a long run, but always shows that of a shrunk run.
+//! timeline of a long run, but always shows the timeline of a failing run that was shrunk to a minimal
+//! example.
 
 mod segments;
 mod server_log;
@@ -22,20 +23,21 @@ use super::sockets::Addressed;
 use super::sockets::answers::Answers;
 use crate::participants::is_client;
 
-/// The maximum number of events with which a run counts as short enough for a timeline.
+/// A run with at most this many operations, faults and failures counts as short, and gets a timeline by
+/// default.
 const MAX_SHORT_RUN_EVENTS: usize = 30;
 
 /// If more messages than this are delayed, the timeline lists none of the delays.
 const MAX_LATE: usize = 20;
 
-/// The maximum number of events in a timeline. A longer timeline keeps its last events, because the anomaly
-/// appears there.
+/// The maximum number of events in a timeline. A longer timeline is cut to its last events, because a run's
+/// failure appears at the end.
 const MAX_TIMELINE: usize = 100;
 
 /// The maximum number of characters shown of a message body.
 const MAX_EXCERPT: usize = 120;
 
-/// The maximum number of digits of a number that a message excerpt shows in full.
+/// In an excerpt of a message body, a number with more digits than this is abbreviated.
 const MAX_DIGITS: usize = 12;
 
 /// One line of a timeline.
@@ -43,17 +45,18 @@ const MAX_DIGITS: usize = 12;
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct Event {
-    /// Nanoseconds since the load began.
+    /// The event's time in nanoseconds since the client load began.
     pub time_ns: u64,
-    /// The line, which starts with the time. It contains no message body, but may quote the first line of a
-    /// segment.
+    /// The text to display, which starts with the event's time. It contains no message body, but may quote
+    /// the first line of the data sent over a simulated socket.
     pub text: String,
-    /// The index of the invocation, if the event is an operation.
+    /// If the event is a client operation, the index of its invocation in the history.
     pub op: Option<usize>,
-    /// The message, if the event is a message fault or concerns a connection.
+    /// The ID of the affected message, if the event is a message fault (such as a loss or a delay) or
+    /// concerns a socket connection.
     pub message: Option<MessageId>,
-    /// Whether the event is background information from a server's log or about a connection. Such events are
-    /// indented.
+    /// Whether the event is only background information: a line from a server's log, or an incident on a
+    /// socket connection. The timeline indents such events.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_context: bool,
 }
@@ -73,7 +76,8 @@ impl Event {
         Event { is_context: true, ..Event::new(time_ns, &format!("  {text}")) }
     }
 
-    /// Creates an event about a message. `outcome` completes the sentence, as in `is lost`.
+    /// Creates a timeline event that says what happened to `message`. `outcome` is the predicate that follows
+    /// the description of the message, such as `is lost`.
     fn of_message(recording: &Recording, message: MessageId, time_ns: u64, outcome: &str) -> Event {
         let messages = &recording.messages;
         let (kind, src, dest) = (messages.kind(message), messages.src(message), messages.dest(message));
@@ -85,7 +89,8 @@ impl Event {
     }
 }
 
-/// The timeline of a short run, one line for each event. Empty if it would be too long.
+/// Returns the timeline of a short run, one line for each event. Returns no lines if the run has more than
+/// `MAX_SHORT_RUN_EVENTS` operations, faults and failures.
 pub fn of(recording: &Recording) -> Vec<String> {
     let load = recording.history.requests().filter(|op| !op.is_final).count();
     if load + recording.faults.len() > MAX_SHORT_RUN_EVENTS {
@@ -99,7 +104,8 @@ pub fn of(recording: &Recording) -> Vec<String> {
     }
 }
 
-/// The timeline of a run of any length: its [`events`], with an excerpt of each message.
+/// Returns the timeline of a run of any length, one line for each of its [`events`]. The line for an event
+/// about a message ends with an excerpt of the message's body.
 pub fn timeline(recording: &Recording) -> Vec<String> {
     lines(recording, events(recording))
 }
@@ -139,14 +145,15 @@ fn without_long_numbers(text: &str) -> String {
     pieces.map(piece).collect()
 }
 
-/// Returns a run's operations and faults in chronological order. If the list is truncated, its first event
-/// gives the number omitted. A run with sockets also gets connection incidents and selected server log lines.
+/// Returns a run's operations and faults in chronological order. A long list is cut to its last events, and
+/// then starts with an entry that counts the omitted ones. If the run used simulated sockets, the list also
+/// has connection incidents, such as resets, and selected lines from the servers' logs.
 pub fn events(recording: &Recording) -> Vec<Event> {
     with_context(recording, main_events(recording))
 }
 
-/// Truncates a long timeline to its last events, and adds connection incidents and server log lines from the
-/// same period.
+/// Cuts a long timeline to its last events. If the run used simulated sockets, also adds the connection
+/// incidents (such as resets) and server log lines from the period that the remaining events cover.
 fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     let omitted = if events.len() > MAX_TIMELINE { events.len() - MAX_TIMELINE + 1 } else { 0 };
     events.drain(..omitted);
@@ -165,8 +172,8 @@ fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     events
 }
 
-/// Returns the simulator's notes about damaged files and the nodes that stopped because of them. Yields
-/// nothing unless a fault damaged files.
+/// Returns the simulator's notes about files that injected faults damaged, and about nodes that stopped
+/// because of the damage. Yields nothing if the run had no fault that damages files.
 #[doc(hidden)]
 pub fn damage_notes(recording: &Recording) -> impl Iterator<Item = &Note> {
     let is_damage =
@@ -175,7 +182,8 @@ pub fn damage_notes(recording: &Recording) -> impl Iterator<Item = &Note> {
     recording.messages.notes.iter().filter(move |note| has_damage && note.message.is_none())
 }
 
-/// The [`damage_notes`] as events, for a run that is too long for a timeline.
+/// Converts the simulator's notes about damaged files ([`damage_notes`]) to timeline events. The report shows
+/// these events if the run is too long for a full timeline.
 pub(super) fn damage_events(recording: &Recording) -> Vec<Event> {
     damage_notes(recording).take(MAX_TIMELINE).map(|note| Event::new(note.time_ns, &note.text)).collect()
 }
@@ -208,21 +216,23 @@ fn main_events(recording: &Recording) -> Vec<Event> {
     events
 }
 
-/// The messages that violations name as evidence.
+/// Returns the IDs of the messages that the violations in `results` (the parsed `results.json`) cite as
+/// evidence.
 fn blamed_messages(results: &serde_json::Value) -> BTreeSet<MessageId> {
     let violations = results["violations"].as_array().into_iter().flatten();
     let messages = violations.filter_map(|violation| violation["messages"].as_array()).flatten();
     messages.filter_map(|message| message.as_u64()?.try_into().ok()).collect()
 }
 
-/// When the liveness check began, if the run failed it.
+/// Returns the time at which the faults ended and the liveness check began. Returns `None` unless the run
+/// failed that check.
 fn healed_ns(results: &serde_json::Value) -> Option<u64> {
     let liveness = results.get("liveness").filter(|liveness| liveness["valid?"] == false)?;
     liveness["healed"].as_u64()
 }
 
-/// Returns events for failed assertions, violated invariants and crashes that no fault injected. These often
-/// explain a client's wrong result.
+/// Returns timeline events for failed assertions, violated invariants, and node crashes other than injected
+/// ones. These failures often explain why a client got a wrong result.
 fn node_failures(results: &serde_json::Value) -> Vec<Event> {
     let lists = [
         ("/assertions/broken", "assertion", "assertion failed"),
@@ -243,7 +253,8 @@ fn node_failures(results: &serde_json::Value) -> Vec<Event> {
     events
 }
 
-/// Returns all invocations, except the earlier attempts of a final operation that was retried.
+/// Returns the invocations in the history. If a final read (a read after the main load has ended) failed and
+/// was retried, only its last attempt is included.
 fn without_retries(recording: &Recording) -> Vec<&Op> {
     let history = &recording.history;
     let mut kept: Vec<Option<&Op>> = Vec::new();
@@ -270,12 +281,12 @@ fn describe_operation(recording: &Recording, answers: &Answers, op: &Op) -> Stri
         return format!("process {process} crashes, and a new client replaces it");
     }
     let about = &recording.about;
-    // Worker `w` talks to node `w` mod `n`.
+    // With `n` nodes, client worker `w` sends its requests to node `w mod n`.
     let node = &about.nodes[(process % about.concurrency as u64) as usize % about.nodes.len()];
     let end = recording.history.completion_of(op.index);
     let until = end.map(|end| seconds(end.time_ns)).filter(|until| *until != seconds(op.time_ns));
     let until = until.map(|until| format!(", until {until}")).unwrap_or_default();
-    // Findings name an operation by the index of its completion.
+    // Show the index of the operation's completion, because checkers cite operations by that index.
     let index = end.unwrap_or(op).index;
     let server = answers.server(op.index).map(|server| &recording.messages.names()[server as usize]);
     let server = server.map(|server| format!(", answered by {server}")).unwrap_or_default();
@@ -337,9 +348,10 @@ fn describe_partition(effect: &str) -> Option<String> {
     Some(pairs.collect::<Vec<_>>().join("; "))
 }
 
-/// Returns events for the messages between servers that were lost at random, duplicated or unusually delayed.
-/// Delays are omitted if there are many, as with random latencies. A partition or a crash drops many
-/// messages, so only those in `blamed` are listed.
+/// Returns timeline events for the messages between servers that were lost at random, duplicated or unusually
+/// delayed. Delays are omitted if there are many, as with random latencies. A partition or a crash drops many
+/// messages, so such a message is listed only if it is in `blamed`, the set of messages that violations cite
+/// as evidence.
 fn message_faults(recording: &Recording, blamed: &BTreeSet<MessageId>) -> Vec<Event> {
     let messages = &recording.messages;
     let mut transits: BTreeMap<MessageId, Transit> = BTreeMap::new();
@@ -366,8 +378,8 @@ fn message_faults(recording: &Recording, blamed: &BTreeSet<MessageId>) -> Vec<Ev
         })
     };
     transits.retain(|message, transit| !has_waited(*message, transit));
-    // The latency of socket segments changes when network faults end, so segments are never reported as
-    // delayed.
+    // Never report a segment of a simulated socket as delayed, because the latency of segments changes when
+    // network faults end. Keep a segment only if it was dropped or duplicated.
     let is_disturbed = |transit: &Transit| transit.drop_reason.is_some() || transit.received_ns.len() > 1;
     transits.retain(|message, transit| is_disturbed(transit) || Addressed::of(messages, *message).is_none());
     let end_ns = recording.about.load_ns();
@@ -396,7 +408,7 @@ fn message_faults(recording: &Recording, blamed: &BTreeSet<MessageId>) -> Vec<Ev
     events.collect()
 }
 
-/// The delivery record of one message. Times are in nanoseconds since the load began.
+/// The times at which one message was sent and delivered, in nanoseconds since the client load began.
 struct Transit {
     sent_ns: u64,
     received_ns: Vec<u64>,

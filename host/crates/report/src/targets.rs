@@ -1,15 +1,16 @@
-//! The performance targets of a run, as `results.json` stores them. A missed target does not change `valid?`.
+//! The performance targets of a run, such as a limit on messages per operation, as `results.json` stores
+//! them. A missed target does not change that file's `valid?` field.
 
 use glomers_simulator::results::{Results, Verdict};
 use serde::Serialize;
 
-/// A target, and the value that a run measured for it.
+/// A performance target (an upper limit on a metric), and the value that a run measured for the metric.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Measurement {
     /// The metric, such as `msgs-per-op`.
     pub name: String,
-    /// `None` if the run did not measure the metric.
+    /// The measured value, or `None` if the run did not measure the metric.
     pub value: Option<f64>,
     /// The exclusive upper limit for the metric.
     pub below: f64,
@@ -19,7 +20,8 @@ pub struct Measurement {
 }
 
 impl Measurement {
-    /// Compares a value with its limit. A metric that was not measured misses its target.
+    /// Compares the measured `value` with the exclusive limit `below`. A `value` of `None` counts as missing
+    /// the target.
     pub fn new(name: String, value: Option<f64>, below: f64) -> Measurement {
         Measurement { name, value, below, is_met: value.is_some_and(|value| value < below) }
     }

@@ -22,9 +22,9 @@ use super::{payload, story};
 /// The filters and the line width of a trace.
 #[derive(Clone, Debug, Default)]
 pub struct Shown {
-    /// Hides events before this time, in seconds since the load began.
+    /// Hides events before this time, in seconds since the client load began.
     pub from: Option<f64>,
-    /// Hides events after this time, in seconds since the load began.
+    /// Hides events after this time, in seconds since the client load began.
     pub to: Option<f64>,
     /// Shows only messages from or to these nodes. An empty list shows all nodes.
     pub nodes: Vec<String>,
@@ -40,8 +40,8 @@ pub struct Shown {
     pub width: Option<usize>,
 }
 
-/// Writes the events that pass the filters, and returns the number of lines. The output has ANSI colours,
-/// which `anstream` can strip.
+/// Writes one line for each event that passes the filters in `shown`, and returns the number of lines. The
+/// output has ANSI colours, which `anstream` can strip.
 pub fn write(recording: &Recording, shown: &Shown, out: &mut impl Write) -> io::Result<usize> {
     let trace = Trace::new(recording, shown);
     let mut lines = 0;
@@ -107,8 +107,8 @@ impl<'a> Trace<'a> {
     }
 
     fn is_in_time_range(&self, time_ns: i64) -> bool {
-        // Compare the upper bound with the printed time, which is rounded down, so that a bound copied from
-        // the trace includes its event.
+        // The trace prints times rounded down to milliseconds. Compare the upper bound `to` with that rounded
+        // time, so that a user who copies an event's time into `to` still sees the event.
         let (seconds, printed) = (time_ns as f64 / 1e9, time_ns.div_euclid(1_000_000) as f64 / 1e3);
         self.shown.from.is_none_or(|from| seconds >= from) && self.shown.to.is_none_or(|to| printed <= to)
     }
@@ -141,7 +141,8 @@ impl<'a> Trace<'a> {
         Some(Line { time_ns, at, arrow, peer, kind, text, style })
     }
 
-    /// The operation that a client starts with this message, or that this reply completes.
+    /// Describes the client operation that begins or completes at `moment`, when a client sends a request or
+    /// receives the reply that ends the operation. Returns `None` for any other event.
     fn operation(&self, moment: &Moment, is_at_client: bool) -> Option<String> {
         let Recording { history, exchanges, about, .. } = self.recording;
         let position = is_at_client

@@ -1,6 +1,6 @@
-//! Encodes turns as columns of the HTML report. A turn is one event that a node handled, with the resulting
-//! messages and state change. If a message caused the turn, its time, node and first outgoing message are not
-//! stored, because the report derives them from the message's receipt.
+//! Encodes turns as compressed data columns for the HTML report. A turn is one event that a node handled,
+//! with the resulting messages and state change. If a message caused the turn, the turn's time, node and
+//! first outgoing message are not stored. The report derives them from the record of that message's delivery.
 
 use glomers_simulator::inspection::difference;
 use glomers_simulator::inspection::turns::{Cause, Turn};
@@ -10,24 +10,28 @@ use serde_json::Value;
 use super::packing::{Packed, Packing};
 use super::recording::Recording;
 
-/// The maximum total size of state changes and snapshots in bytes. Later events are omitted.
+/// The maximum total size in bytes of the node state changes and snapshots in the HTML report. Once they
+/// exceed it, the report omits the nodes' remaining events.
 const MAX_STATES: usize = 64 << 20;
 
-/// The minimum number of bytes of changes between two snapshots of a node's state. Snapshots let the report
-/// show any state without replaying the whole run.
+/// A new full snapshot of a node's state is written only after at least this many bytes of state changes.
+/// Snapshots let the report show any state without applying every change since the start of the run.
 const MIN_CHANGES: usize = 2 << 10;
 
-/// A new snapshot is written only once the changes since the previous snapshot are this many times its size.
+/// A new snapshot of a node's state is written only when the state changes since the previous snapshot are
+/// this many times as large as that snapshot.
 const CHANGES_PER_STATE: usize = 4;
 
-/// The codes in the column `turn-what`. Codes from `OTHERS` upwards combine a node's index with one of
-/// `CAUSES` causes other than a message.
+/// The codes in the column `turn-what`, which says what caused each event that a node handled. `RECEIPT` is a
+/// delivered message, and `RECEIPT_WITHOUT_TURN` is a delivery with no recorded event. Any other cause, such
+/// as a timer, is encoded as `OTHERS + CAUSES * node_index + cause_code(cause)`.
 const RECEIPT: u64 = 0;
 const RECEIPT_WITHOUT_TURN: u64 = 1;
 const OTHERS: u64 = 2;
 const CAUSES: u64 = 5;
 
-/// Encodes the node events. Returns the columns and the number of events omitted because of the size limit.
+/// Encodes the events that nodes handled, with their state changes, as compressed columns. Also returns the
+/// number of events omitted because the state data exceeded `MAX_STATES` bytes.
 pub(super) fn add(recording: &Recording) -> (Packed, usize) {
     let mut receipts = Receipts::default();
     if !recording.turns.is_empty() {
@@ -43,7 +47,7 @@ pub(super) fn add(recording: &Recording) -> (Packed, usize) {
             continue;
         }
         if let Cause::Message(message) = turn.cause {
-            // The receipt can be missing only if the stored files were edited.
+            // The journal records the delivery of every handled message, unless the stored files were edited.
             let Some((skipped, receipt)) = receipts.find(message) else { continue };
             (0..skipped).for_each(|_| kinds.push(RECEIPT_WITHOUT_TURN));
             kinds.push(RECEIPT);
@@ -95,7 +99,8 @@ struct Receipt {
     sent: u32,
 }
 
-/// All message receipts at nodes, in journal order. Those before `next` have been consumed.
+/// Every delivery of a message to a node, in chronological order. `find` has already returned or skipped the
+/// entries before index `next`.
 #[derive(Default)]
 struct Receipts {
     all: Vec<Receipt>,
@@ -118,7 +123,8 @@ impl Receipts {
         Receipts { all, next: 0 }
     }
 
-    /// Advances to the next receipt of `message`. Returns the number of receipts skipped, and the receipt.
+    /// Advances to the next delivery of `message`. Returns the number of other deliveries that were skipped,
+    /// and the matching delivery.
     fn find(&mut self, message: u32) -> Option<(usize, &Receipt)> {
         let from = self.next;
         let skipped = self.all[from..].iter().position(|receipt| receipt.message == message)?;
@@ -131,7 +137,8 @@ impl Receipts {
 struct States {
     lengths: Packing,
     changes: Packing,
-    /// For each snapshot, the number of changes since the previous snapshot.
+    /// For each state snapshot, the number of state changes, of all nodes, since the previous snapshot of any
+    /// node.
     steps: Packing,
     snapshot_lengths: Packing,
     snapshots: Packing,
@@ -140,11 +147,12 @@ struct States {
     last: u64,
 }
 
-/// The current state of one node, and the sizes that decide when its next snapshot is due.
+/// The current state of one node, and the byte counts that decide when to write the next full snapshot of
+/// that state.
 #[derive(Clone, Default)]
 struct NodeState {
     state: Option<Value>,
-    /// The size in bytes of the changes since the node's last snapshot.
+    /// The size in bytes of the node's state changes since its last full snapshot.
     changed_bytes: usize,
     /// The size in bytes of the node's last snapshot.
     length: usize,

@@ -9,19 +9,21 @@ use glomers_simulator::results::{Results, Verdict};
 
 use super::findings::{Groups, counted, line};
 
-/// The details of a run that its verdict shows in addition to the results.
+/// Facts about a run, such as its size and duration, that the terminal verdict prints alongside the checkers'
+/// results.
 pub struct Occasion<'a> {
     /// The workload's name.
     pub workload: &'a str,
     /// Number of nodes.
     pub nodes: usize,
-    /// Length of the run on its own clock, in seconds.
+    /// The duration of the run in seconds of simulated time, or of real time if `is_real_time` is set.
     pub seconds: f64,
     /// The wall-clock duration of the run, in seconds.
     pub wall_seconds: f64,
     /// Whether the run used real time rather than simulated time.
     pub is_real_time: bool,
-    /// The number of operations expected from `--rate`, if a rate applies.
+    /// The total number of operations that the run should have performed at the requested `--rate`, or `None`
+    /// if no rate applies.
     pub wanted: Option<f64>,
     /// How long a message takes between servers on average, in milliseconds.
     pub latency_ms: u64,
@@ -31,8 +33,8 @@ pub struct Occasion<'a> {
     pub replay: &'a str,
 }
 
-/// Returns the closing line that Maelstrom prints for a verdict. If `doubt` gives a reason why a valid run
-/// proves little, the line states that reason instead.
+/// Returns the closing line that Maelstrom prints for a verdict. If the run is valid but `doubt` gives a
+/// reason why it proves little, the line states that reason instead.
 pub fn last_words(valid: Valid, doubt: Option<&str>) -> String {
     match (valid, doubt) {
         (Valid::True, Some(doubt)) => format!("No anomalies found, but {doubt}. ಠ~ಠ"),
@@ -51,8 +53,8 @@ pub fn word(valid: Valid) -> &'static str {
     }
 }
 
-/// Formats a verdict for a heading. For a scenario, it gives the checkers' result and whether that result was
-/// expected.
+/// Formats a verdict for a heading. If the run replays a scenario that states an expected result, the text
+/// gives the checkers' result (`valid`) and says whether it was the expected one.
 pub fn heading(verdict: Verdict, valid: Valid) -> String {
     match verdict {
         Verdict::Expected => format!("{}, as expected", word(valid)),
@@ -67,13 +69,14 @@ pub fn tell(occasion: &Occasion<'_>, results: &Results) -> String {
     describe(occasion, results, None)
 }
 
-/// The verdict: the violated properties with their evidence, then the statistics and the command that replays
-/// the run.
+/// Formats a run's verdict: the violated properties with their evidence, then the statistics and the command
+/// that replays the run.
 pub fn describe(occasion: &Occasion<'_>, results: &Results, history: Option<&History>) -> String {
     describe_as(Verdict::of(results), occasion, results, history)
 }
 
-/// Like [`describe`], for a verdict that also depends on targets or on the expectation of a scenario.
+/// Formats a run's verdict like [`describe`], but takes `verdict` from the caller. Use this if the verdict
+/// also depends on performance targets, or on the result that a scenario expects.
 pub fn describe_as(
     verdict: Verdict,
     occasion: &Occasion<'_>,
@@ -108,7 +111,7 @@ pub fn describe_as(
         lines.push(format!("note: --rate asked for about {wanted:.0} operations, but {why}"));
     }
     text.extend(lines.iter().map(|text| line("  ", text)));
-    // A command is never wrapped, so that it can be copied.
+    // Print the replay command on a single line, so that the user can copy it.
     text + &format!("  replay: {}\n", excerpt(replay, usize::MAX))
 }
 
@@ -146,7 +149,8 @@ fn latency_note(latency_ms: u64) -> Option<&'static str> {
     }
 }
 
-/// Formats the first finding of each kind in each group, as a headline followed by its details.
+/// Formats violations, errors, unchecked properties (`unjudged`) and warnings, each as a headline followed by
+/// its details. Repeated findings of one kind are only counted.
 pub fn findings(
     violations: &[Finding],
     errors: &[Finding],
@@ -156,8 +160,8 @@ pub fn findings(
     Groups { violations, errors, unjudged, warnings, summary: None }.describe(None)
 }
 
-/// Counts the operations by outcome. Clients that the test crashed on purpose say nothing about the nodes, so
-/// they are left out.
+/// Formats the number of operations with each outcome. Operations that ended because the test deliberately
+/// crashed their client are left out, because they say nothing about the nodes.
 pub fn operation_counts(stats: &StatsResult) -> String {
     let (counts, staged) = (&stats.total, stats.staged_count);
     format!(
@@ -169,8 +173,8 @@ pub fn operation_counts(stats: &StatsResult) -> String {
     )
 }
 
-/// Formats the run's main statistics, one per line: operation counts, latencies, messages per operation and
-/// swaps.
+/// Formats the run's main statistics, one per line: operation counts, latencies, messages per operation, and
+/// how often a running node's plugin was swapped for another version.
 pub fn figures(results: &Results) -> Vec<String> {
     let crashes = match results.stats.staged_count {
         0 => String::new(),
