@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
-/// The name of the file in a run's directory.
+/// The name of the file, in a run's directory, that stores the results of the `host why` command.
 pub const NAME: &str = "why.json";
 
 /// The probability of a run's failure over time. It is estimated from continuations, which replay the run up
@@ -15,7 +15,8 @@ pub const NAME: &str = "why.json";
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Why {
-    /// The failure that was analysed, in the notation of the `expect` field of a schedule file.
+    /// The failure that was analysed. It has the same format as the `expect` field, which names the expected
+    /// failure in a saved test schedule.
     pub problem: String,
     /// The time at which the failure appears in the original run.
     pub shown_ns: u64,
@@ -44,14 +45,15 @@ pub struct Point {
     pub futures: usize,
     /// The number of replays that branched off at `time_ns` and reproduced the failure.
     pub wrong: usize,
-    /// The estimated failure probability. The estimate pools this point's samples with those of the
-    /// neighbouring points, as long as no change in probability was detected between them.
+    /// The estimated failure probability at `time_ns`. To reduce noise, the estimate includes the replays
+    /// from adjacent measurement times, unless the probability was found to change between those times.
     pub share: f64,
     /// The 95% confidence interval of the failure probability.
     pub between: [f64; 2],
 }
 
-/// An abrupt change in the failure probability, and the events at which it occurs.
+/// An abrupt change in the probability that a run fails, and the simulation events during which the change
+/// occurs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Jump {

@@ -1,6 +1,7 @@
-//! Builds a plugin automatically when a test or a running node needs it. The build always calls the compiler,
-//! and prints nothing. The caller gets the compiler's messages and the files to watch for changes. It also
-//! gets a warning if the Wasm component to run is old, or differs from the plugin's installed one.
+//! Builds a plugin automatically when a test or a running node needs it. Compiler messages are returned to
+//! the caller instead of being printed, along with the source files to watch for changes. The caller also
+//! gets a warning if the resulting Wasm component is out of date, or differs from the `.wasm` file that the
+//! user built earlier.
 
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
@@ -25,11 +26,11 @@ use super::{Freshness, Profile, concerns_sources, from_here, install, messages, 
 /// The kind of command that requests a build.
 #[derive(Clone, Copy)]
 pub enum Purpose<'a> {
-    /// A test requests the build. If the user gave the plugin's name rather than its directory, the field
-    /// holds the path of the Wasm component that the name resolved to.
+    /// The build is for a test run. If the user selected the plugin by name rather than by directory, the
+    /// field is the path of the `.wasm` file with that name.
     Test(Option<&'a Path>),
-    /// A running node requests the build. If another node's build of the same sources ended after the time in
-    /// this field, that build's result is reused.
+    /// The build is for a running node. The field is a timestamp. If another node finished building the same
+    /// sources after that time, its result is reused.
     Node(Duration),
 }
 
@@ -39,8 +40,8 @@ pub struct Build {
     /// The path of the Wasm component to run. If compilation failed, the error includes the compiler's first
     /// diagnostic.
     pub result: Result<PathBuf>,
-    /// A warning that the Wasm component to run may be out of date, or differs from the plugin's installed
-    /// component. A test must print this warning with its result.
+    /// A warning that the test must print with its result. It says that the tested Wasm component may be out
+    /// of date, or differs from the plugin's existing `.wasm` file.
     pub caveat: Option<String>,
     /// The warnings from the compiler and from this crate's own build steps, one line each.
     pub warnings: Vec<String>,
@@ -93,8 +94,8 @@ impl Build {
         let profile = if existing.as_ref().is_some_and(Existing::is_release) {
             Profile::Release
         } else if is_test && Language::marked(source).is_some_and(|language| language.name == PYTHON.name) {
-            // The draft profile produces the same Python component, but does not make the test wait until the
-            // CPython interpreter has been optimized.
+            // For Python, `Profile::Draft` produces the same Wasm component as the other profiles. It is
+            // faster, because it does not wait for the CPython interpreter to be optimized.
             Profile::Draft
         } else {
             profile
@@ -136,9 +137,9 @@ impl Existing<'_> {
     }
 
     /// Returns the reason why a test must not overwrite the existing component file with the newly built
-    /// `wasm`, or `None` if it may. Different bytes do not prove that the file is outdated: the same sources
-    /// compile to different bytes under other settings, and for JavaScript and Python also when the build
-    /// cache is empty.
+    /// `wasm`, or `None` if overwriting is allowed. The file may be up to date even if its bytes differ from
+    /// `wasm`, because the output depends on the build settings. JavaScript and Python builds are also not
+    /// reproducible from an empty cache.
     fn reason_to_keep(&self, wasm: &[u8], inputs: &Inputs) -> Option<&'static str> {
         let has_same_files = || match Inputs::recorded(self.source) {
             Some(recorded) => recorded.files().eq(inputs.files()),
@@ -202,9 +203,8 @@ pub fn staleness(source: &Path, component: &Path, edited: &Path, advice: &str) -
     )
 }
 
-/// Takes a shared lock on the plugin directory `source` until this process ends. The lock tells tests that a
-/// running node watches the plugin's component file, and would hot-swap to the new code if a test overwrote
-/// it.
+/// Takes a shared lock on the plugin directory `source` until this process ends. The lock tells tests not to
+/// overwrite the plugin's `.wasm` file, because a running node watches that file and would reload it.
 pub fn mark_watched(source: &Path) {
     std::mem::forget(File::open(source).inspect(|directory| _ = directory.try_lock_shared()));
 }

@@ -9,8 +9,8 @@ use anyhow::{Context, Result};
 use glomers_runtime::guest::{Cache, cache};
 use glomers_runtime::sandbox::file_lock::FileLock;
 
-/// A directory in the user's cache that holds the builds of one source path. The directory is locked until
-/// this value is dropped, and cache eviction skips it for the rest of the current command.
+/// A cache directory for the build outputs of one source file or source directory. It is locked until this
+/// value is dropped, and is protected from cache eviction until the current command ends.
 pub(super) struct BuildDirectory {
     pub path: PathBuf,
     /// The size of the directory before this build.

@@ -47,7 +47,7 @@ fn compile(source: &Source) -> Result<Compiled> {
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
     let mut cc = zig.command();
     cc.args(["cc", "--target=wasm32-wasi"]).args(COMPILE_FLAGS).args(TRAP_FLAGS).args(LINK_FLAGS);
-    // Limit cJSON's recursion, so that it fits on the stack.
+    // Limit the recursion depth of the cJSON parser, so that deeply nested JSON cannot overflow the stack.
     cc.arg("-DCJSON_NESTING_LIMIT=128").arg("-I").arg(&sdk);
     cc.arg(relative_places(source));
     cc.args(with_extension(&source.dir, "c")?)

@@ -129,7 +129,7 @@ pub(super) fn wants_checks(dir: &Path) -> bool {
     metadata.and_then(|metadata| metadata.get("glomers")?.get("checks")?.as_bool()).unwrap_or(true)
 }
 
-/// The fields of a `Cargo.toml` that the host reads.
+/// The parts of a `Cargo.toml` that this module needs.
 #[derive(Deserialize)]
 struct Manifest {
     package: Option<Package>,

@@ -19,8 +19,9 @@ const MAX_DELAY_NS: u64 = 50_000_000;
 #[derive(Default)]
 pub struct Answers(FxHashMap<usize, u32>);
 
-/// The pending requests of one client program, and when it last received data from each server. The map keys
-/// are indices into the message journal's table of names.
+/// The state of one client program, which performs operations over sockets: its pending requests, and when it
+/// last received data from each server. The map keys are indices into the journal's list of participant
+/// names.
 #[derive(Default)]
 struct Client {
     /// The requests that the client program has not yet answered, keyed by the sender of the request.
@@ -71,8 +72,9 @@ pub(super) fn replies(journal: &Journal, nodes: &[String]) -> FxHashMap<MessageI
     for (position, Moment { time_ns, happening, message }) in journal.moments().enumerate() {
         let ends = journal.message(message);
         let (src, dest) = (ends.src as usize, ends.dest as usize);
-        // Each node has a client program that handles the workload's requests. The journal records those
-        // requests and their replies under the node's name, not the client program's.
+        // The workload sends each request to a client program, which then contacts the servers over sockets.
+        // There is one such program per node, and the journal records the workload's requests and the
+        // program's replies under that node's name.
         match (happening, as_node[src], as_node[dest], as_client[dest]) {
             (Happening::Received, Some(_), _, Some(client)) if has_payload(message) => {
                 clients[client].last_received.insert(ends.src, (position, time_ns));
@@ -97,8 +99,8 @@ impl Client {
         self.open.insert(sender, Request { position, is_alone: self.open.is_empty() });
     }
 
-    /// Removes the pending request from `sender`. Returns the server that answered it, unless that is
-    /// unclear.
+    /// Removes the pending request from `sender`. Returns the server that answered the request, or `None` if
+    /// that server cannot be identified.
     fn end(&mut self, sender: u32, now_ns: u64) -> Option<u32> {
         let request = self.open.remove(&sender)?;
         let is_recent = |(position, time_ns): (usize, u64)| {

@@ -29,8 +29,8 @@ impl SegmentColumns<'_> {
         SegmentColumns { connections, connection: Packing::default(), size: Packing::default() }
     }
 
-    /// Adds the run's next message. If the message is a socket segment, returns the payload text that the
-    /// report shows instead of the message body.
+    /// Appends `message` to the columns. If it is a TCP segment or UDP datagram, returns the start of its
+    /// payload text, which the HTML report shows as the message body.
     pub fn push(&mut self, message: MessageId, body: &str) -> Option<String> {
         if self.connections.all.is_empty() {
             return None;

@@ -47,8 +47,8 @@ pub struct Connection {
     /// For each endpoint, a bitmask of the segment kinds that it has sent.
     #[serde(skip)]
     kinds_sent: [u16; 2],
-    /// For each endpoint, the kind and stream offset of a segment that it sent, that was lost, and whose
-    /// retransmission has not arrived yet.
+    /// For each endpoint, the lost segment that it still has to retransmit successfully, if any. The segment
+    /// is identified by its kind and stream offset.
     #[serde(skip)]
     missing: [Option<(Kind, u64)>; 2],
 }

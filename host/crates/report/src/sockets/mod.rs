@@ -18,8 +18,8 @@ const MAX_LINE: usize = 100;
 /// The maximum number of payload characters quoted in a diagram label.
 const MAX_LABEL: usize = 32;
 
-/// The minimum length at which the first line of a binary payload counts as text. Binary data often has a few
-/// printable bytes before a line feed by chance.
+/// The first line of a binary payload is shown as text only if it has at least this many bytes. Binary data
+/// often has a few printable bytes before a line feed by chance.
 const MIN_LINE_BEFORE_BINARY: usize = 4;
 
 /// A socket segment with the names of its sender and receiver.

@@ -159,9 +159,10 @@ fn a_trace_shows_sentences_and_values_are_not_traced_through_segments() {
     assert!(traffic.trace.is_none() && traffic.untraced.unwrap().contains("sockets"));
 }
 
-/// Builds a message journal from `steps`, and returns the server that `replies` infers for each reply of n0's
-/// client program. A step is a time in milliseconds and an event. The event is a request from `c1` or `c2`,
-/// data from server `n0` or `n1`, a keepalive `probe`, or a reply such as `to c1`.
+/// Simulates `steps`, and returns the server to which the function `replies` attributes each reply. A step is
+/// a time in milliseconds and an event at n0's client program: `c1` or `c2` (a request arrives), `n0` or `n1`
+/// (data arrives from that server), `probe` (an empty segment arrives), or `to c1` (the program replies to
+/// c1).
 fn attributed_servers(steps: &[(u64, &str)]) -> Vec<Option<String>> {
     let (mut journal, mut sent) = (Journal::default(), Vec::new());
     let data =

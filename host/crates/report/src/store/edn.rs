@@ -14,8 +14,8 @@ pub const RESULTS: &str = "results.edn";
 /// The file with the history of client operations, one EDN record per line.
 pub const HISTORY: &str = "history.edn";
 
-/// The size limits up to which `history.edn` is written by default. A larger file would slow down the run,
-/// and take more space than all other files together.
+/// By default, `history.edn` is written only if the history is within these two limits. A larger file would
+/// slow down the run, and take more space than all of the run's other files together.
 const MAX_RECORDS: usize = 200_000;
 const MAX_HISTORY_BYTES: usize = 32 << 20;
 

@@ -17,8 +17,8 @@ const SHORT_BYTES: usize = 1 << 20;
 /// data set, and the window is large enough to span many such replies.
 const WINDOW_BITS: u32 = 22;
 
-/// The size of an independently compressed block. Matches cannot cross blocks, so large blocks compress
-/// better.
+/// The size of an independently compressed block. Larger blocks compress better, because Zstandard only finds
+/// repeated data within a block.
 const BLOCK_BYTES: usize = 8 << 20;
 
 /// Writes one file of a run, and compresses it if it becomes large.

@@ -17,8 +17,8 @@ use crate::sockets::connections::{Connection, Connections, End};
 /// link.
 const MAX_DISTURBED: usize = 12;
 
-/// The maximum number of timeline lines about connections. The latest lines are kept, because a timeline ends
-/// with the failure that it explains.
+/// The maximum number of lines about connection problems in the timeline of a failed run. The latest lines
+/// are kept, because they are closest to the failure.
 const MAX_INCIDENT_LINES: usize = 10;
 
 /// If many segments were lost, delayed or duplicated, replaces their events with one summary per link.

@@ -1,6 +1,6 @@
 //! Selects the server log lines to show in a run's timeline, without assuming a log format. A line is
-//! relevant if it reports a problem, or if no similar line appeared before clients began to send requests.
-//! The second rule excludes the startup messages that a server repeats when it restarts.
+//! selected if it reports a problem, or if it differs from the lines logged during startup. This hides the
+//! routine messages that a server repeats when it restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -17,8 +17,8 @@ const MAX_LINES: usize = 10;
 /// The maximum number of characters shown of a log line.
 const MAX_TEXT: usize = 160;
 
-/// Log timestamps are truncated to milliseconds. Adding this offset sorts a line after the event that caused
-/// it.
+/// Log timestamps are truncated to milliseconds. Adding this offset moves a log line to the end of its
+/// millisecond, so that the line sorts after the event that caused it.
 const REST_OF_MILLISECOND_NS: u64 = 999_999;
 
 /// A group of log lines that differ only in numbers, addresses and IDs.
@@ -58,7 +58,8 @@ pub(super) fn lines(recording: &Recording, period_ns: &RangeInclusive<u64>) -> V
     let mut ranked: Vec<_> = ranked.collect();
     ranked.sort_by_key(|(rank, _)| *rank);
     ranked.truncate(MAX_LINES);
-    // Restore log order. The timeline's stable sort by time preserves it for lines in the same millisecond.
+    // Put the selected lines back in their original order. The caller's later sort by time is stable, so
+    // lines with the same timestamp stay in this order.
     ranked.sort_by_key(|(_, group)| group.position);
     ranked.into_iter().map(|(_, group)| group.event()).collect()
 }

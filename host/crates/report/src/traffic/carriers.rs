@@ -1,16 +1,16 @@
-//! Infers which message fields carry the values that clients asked the cluster to broadcast. The values are
-//! small integers, so counters, offsets and IDs look the same.
+//! Infers which message fields carry the values that clients asked the cluster to broadcast. These values are
+//! small integers, so they are easily confused with counters, offsets and IDs.
 //!
-//! A field is ruled out if a node or service ever sent a number in it without having received that number as
-//! a broadcast value. The remaining fields must account for every value that a client's read returned.
-//! Otherwise values also travel in an unknown encoding, and no reconstructed path can be trusted.
+//! A field is ruled out if a sender ever put a number in it that the sender had not received as a broadcast
+//! value. If a client then reads a value that none of the remaining fields delivered, the nodes must be using
+//! an unknown encoding, and the inference fails.
 
 use super::fields::{Field, READ, REQUEST};
 use super::sightings::{Log, Sighting};
 use super::value_set::ValueSet;
 
-/// The maximum number of message fields to test for whether they really carry broadcast values. Each test
-/// excludes one field and replays all recorded sends and receipts.
+/// The maximum number of suspicious message fields to test. Each test repeats the analysis without one field,
+/// to find out whether that field is needed to explain how the broadcast values spread.
 const MAX_TRIALS: usize = 32;
 
 /// Returns the first arrival of each broadcast value at each node and at each key of a key-value service, in
@@ -27,7 +27,8 @@ pub(super) fn first_arrivals(log: &Log) -> Option<Vec<Sighting>> {
         tried.push(field);
         let mut excluded = best.is_excluded.clone();
         excluded[field as usize] = true;
-        // Try to exclude the field. Keep it if a client read a value that no other field delivered.
+        // Repeat the analysis without this message field. If the other fields cannot explain the values that
+        // clients read, keep the previous result.
         best = Hypothesis::refine(log, excluded, best.unseen).unwrap_or(best);
     }
     Some(best.arrivals)
@@ -44,8 +45,8 @@ struct Hypothesis {
 }
 
 impl Hypothesis {
-    /// Rules out message fields as carriers of broadcast values, until every node and service sends only
-    /// values that it has received. Returns `None` if a client read a value that none of the remaining fields
+    /// Excludes each message field in which a sender sent a broadcast value before receiving it, and repeats
+    /// until no such field remains. Returns `None` if a client read a value that none of the remaining fields
     /// delivered.
     fn refine(log: &Log, mut is_excluded: Vec<bool>, unseen: Option<u32>) -> Option<Hypothesis> {
         loop {
@@ -72,10 +73,10 @@ impl Hypothesis {
         }
     }
 
-    /// Finds a message field, not in `tried`, that may only appear to deliver broadcast values. There are two
-    /// signs. If a node received a value in the field but omitted it from a later read, the field may be a
-    /// digest that only announces values. If the field held only values from the first half of those
-    /// broadcast, it may be a counter.
+    /// Finds a message field, not in `tried`, whose integers may be mistaken for delivered broadcast values.
+    /// The field may be a mere announcement if a node received a value in it but omitted that value from a
+    /// later read. It may be a counter if it never held a value that was broadcast in the second half of the
+    /// sequence `log.values`.
     fn doubtful_field(&self, log: &Log, tried: &[Field]) -> Option<Field> {
         let mut has_late_values = vec![false; self.is_excluded.len()];
         for sighting in

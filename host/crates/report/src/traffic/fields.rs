@@ -10,21 +10,21 @@ use rustc_hash::FxHashMap;
 /// The ID of a field, which is a path within the bodies of one message type.
 pub(super) type Field = u32;
 
-/// The pseudo-field for the value that a client asks a node to broadcast.
+/// A reserved field ID for the value in a client's broadcast request.
 pub(super) const REQUEST: Field = 0;
-/// The pseudo-field for the values in the reply to a client's read.
+/// A reserved field ID for the values in the reply to a client's read.
 pub(super) const READ: Field = 1;
-/// The pseudo-field for message IDs, and for new fields once [`MAX_FIELDS`] is reached. `Fields::scan` skips
-/// the integers in this field.
+/// A reserved field ID for integers that `Fields::scan` skips. It covers `msg_id`, `in_reply_to`, and any
+/// JSON path that first appears after the [`MAX_FIELDS`] limit is reached.
 const IGNORED: Field = 2;
-/// The root of the field tree. Its children are the message types.
+/// The root of the tree of JSON paths seen in message bodies. It has one child for each message type.
 pub(super) const ROOT: Field = 3;
 
 /// The maximum number of distinct fields. This bounds memory use if message bodies use data as keys.
 const MAX_FIELDS: usize = 4096;
 
-/// The path steps for the first elements of a list that is nested in a list or a map. Such a list may be a
-/// tuple such as `[value, ttl]`, so each of these positions counts as a separate field.
+/// The JSON path components for the first four elements of a nested list. A nested list may be a tuple such
+/// as `[value, ttl]`, whose elements have different meanings, so each position gets its own path.
 const POSITIONS: [&str; 4] = ["[0]", "[1]", "[2]", "[3]"];
 
 /// A tree of the fields (a message type plus a JSON path) seen in message bodies so far.
@@ -64,8 +64,8 @@ impl Fields {
         child
     }
 
-    /// Appends the integers of a JSON text to `found`. Malformed text yields some of its integers, and never
-    /// panics.
+    /// Appends the integers in the JSON `text` to `found`. If `text` is malformed, this function may miss
+    /// some integers, but does not panic.
     pub fn scan(&mut self, text: &str, mut field: Field, found: &mut Vec<(Field, i64)>) {
         let (bytes, mut at) = (text.as_bytes(), 0);
         let mut open = Vec::new();

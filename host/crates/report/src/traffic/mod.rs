@@ -1,10 +1,11 @@
 //! Analyses a run's messages: counts them by type and by link, and traces how broadcast values spread between
 //! nodes.
 //!
-//! The HTML report and the explanation of a missed performance target both show this analysis. It reads the
-//! journal once, and assumes no particular protocol: `fields` finds the integers in a body, `sightings`
-//! records where each was first sent and received, `carriers` infers which fields hold values, and `spread`
-//! assembles the paths.
+//! The results appear in the HTML report, and in the explanation that is printed when a run misses a
+//! performance target. The analysis works for any protocol, and has four submodules for tracing. `fields`
+//! finds the integers in a message body. `sightings` records when each node first sent and received each
+//! integer. `carriers` infers which message fields hold broadcast values. `spread` builds the path of a value
+//! from node to node.
 
 mod carriers;
 mod fields;
@@ -127,12 +128,14 @@ impl Traffic {
     }
 }
 
-/// Traces the broadcast values, and counts in `routes` each delivery that gave a node a new value.
+/// Reconstructs how the broadcast values spread between nodes. Also updates the counts in `routes` of the
+/// messages that gave their receiver a new value.
 fn trace(sightings: Sightings<'_>, routes: &mut Routes<'_>, checked: &str) -> Result<Trace, Untraced> {
     let log = sightings.finish()?;
     let arrivals = carriers::first_arrivals(&log).ok_or(Untraced::Opaque)?;
     let mut new_values = 0;
-    // Arrivals from the same message delivery are adjacent, so each chunk is one delivery.
+    // One message can deliver several broadcast values. Their entries in `arrivals` are adjacent, so each
+    // chunk corresponds to one delivered message.
     for delivered_values in arrivals.chunk_by(|a, b| a.delivery == b.delivery) {
         if routes.credit(log.delivery(delivered_values[0]).message) {
             new_values += delivered_values.len();

@@ -8,8 +8,8 @@ use glomers_simulator::journal::{Happening, Journal, Message, MessageId, Moment}
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 
-/// The maximum number of message types to report. A protocol with more probably encodes data in its type
-/// names.
+/// The maximum number of message types to report. A protocol that exceeds this limit probably encodes data in
+/// its type names.
 const MAX_TYPES: usize = 24;
 
 /// The maximum number of links to report. It covers 40 servers, the largest cluster that the report draws as
@@ -66,7 +66,8 @@ struct Route {
     is_to_node: bool,
     sent: usize,
     lost: usize,
-    /// The number of deliveries. It stays zero unless `is_to_node` is set.
+    /// The number of messages delivered on this route. Only deliveries from a node or service to a node are
+    /// counted.
     delivered: usize,
     /// The number of deliveries that gave the receiver a broadcast value that it did not have yet.
     useful: usize,
@@ -119,8 +120,8 @@ impl<'j> Routes<'j> {
         }
     }
 
-    /// Records that a delivery of `message` gave its receiver a new broadcast value. Only messages from a
-    /// node or service to a node count. Returns whether this message counted.
+    /// Counts `message` as useful, because it gave its receiver a new broadcast value. Does nothing and
+    /// returns `false` unless the message went from a node or service to a node.
     pub fn credit(&mut self, message: MessageId) -> bool {
         let route = self.route_mut(message);
         route.useful += usize::from(route.is_to_node);

@@ -18,9 +18,9 @@ use crate::participants::is_service;
 /// bytes each. A run of 25 nodes and 20,000 operations has about a million.
 const MAX_SIGHTINGS: usize = 8 << 20;
 
-/// Replies to client reads are all scanned for broadcast values until this many bytes have been scanned.
-/// After that, about one reply in `READ_SAMPLING` is scanned. The replies are large, and serve only to verify
-/// the reconstructed paths of the values.
+/// Every reply to a client read is scanned for broadcast values until the scanned replies total this many
+/// bytes. After that, about one reply in `READ_SAMPLING` is scanned. A sample is enough, because these large
+/// replies are only used to verify which nodes received each value.
 const ALL_READS_BYTES: usize = 16 << 20;
 const READ_SAMPLING: usize = 16;
 
@@ -34,7 +34,7 @@ pub(super) type Place = u32;
 pub(super) struct Sighting {
     pub field: Field,
     pub place: Place,
-    /// An index into [`Log::values`].
+    /// The broadcast value that was sent or received, as an index into [`Log::values`].
     pub value: u32,
     /// The index in `Log::deliveries` of the delivery that brought the value, or `SENT` if the value was sent
     /// rather than received.
@@ -65,11 +65,12 @@ struct Reads {
     /// The time at which the node received each read request. Only reads whose replies were scanned for
     /// broadcast values are listed.
     requested_ns: Vec<u64>,
-    /// For each broadcast value, the index in `requested_ns` of the first read that returned it. All earlier
-    /// reads missed the value.
+    /// Maps each broadcast value to the number of scanned reads that the node answered before it first
+    /// returned that value.
     misses: FxHashMap<u32, u32>,
-    /// The node's latest reply to a read, and the arrival time of the request. Set only if that reply was not
-    /// scanned for broadcast values, because large runs scan only a sample of the replies.
+    /// The ID of the node's latest reply to a read, and the time at which the read request arrived. Large
+    /// runs scan only a sample of the replies for broadcast values. This is `None` if the latest reply was
+    /// scanned.
     skipped: Option<(MessageId, u64)>,
     /// The number of `init` messages that the node received. More than one means that it restarted.
     inits: u32,
@@ -109,8 +110,8 @@ impl Log {
         self.reads.get(place as usize).is_some_and(|reads| reads.inits > 1)
     }
 
-    /// `arrival` records that a node received a broadcast value. If the node still omitted the value from
-    /// later reads, returns the time at which the last such read request arrived.
+    /// Returns the arrival time of the last read request that a node answered without a broadcast value that
+    /// it had already received, if there was such a read. `arrival` identifies the node and the value.
     pub fn late_read_ns(&self, arrival: Sighting) -> Option<u64> {
         let reads = self.reads.get(arrival.place as usize)?;
         let misses =
@@ -125,27 +126,29 @@ struct InFlight {
     from: Option<Place>,
     to: Place,
     sent_ns: u64,
-    /// The broadcast values in the message, each as its message field and its index in `Log::values`. Omits a
-    /// value if the receiver had already received it in that field when the message was sent.
+    /// The broadcast values in the message, as pairs of a message field and an index into `Log::values`. A
+    /// pair is left out if an earlier message had already delivered the same pair to the receiver.
     payload: Vec<(Field, u32)>,
-    /// The request's `msg_id` and key pattern, if the message is a request to a service such as `lin-kv` and
-    /// expects a reply.
+    /// The data needed to match this message with its reply. Set only for a request to a key-value service
+    /// such as `lin-kv`.
     call: Option<Call>,
 }
 
 struct Call {
     msg_id: i64,
-    /// The key that the request accesses in the key-value service, with its digits removed. The pattern
-    /// distinguishes kinds of key, such as the keys of a log's entries and the key of its counter.
+    /// The key that the request accesses in the key-value service, with its digits removed. For example,
+    /// `entry-1` and `entry-2` have the same pattern, but `counter` has a different one.
     key_pattern: String,
 }
 
 /// Builds a [`Log`] from the events of a journal.
 pub(super) struct Sightings<'j> {
     journal: &'j Journal,
-    /// The message type of a client's request to add a value, and the JSON key that holds the value.
+    /// The format of a client's request to broadcast a value: the message type, and the JSON key that holds
+    /// the value.
     add_request: (&'j str, &'j str),
-    /// Maps each index in the journal's name table to a node's index, or to `None` for clients and services.
+    /// For each participant name in the message journal, the index of the node with that name, or `None` if
+    /// the name belongs to a client or a service.
     nodes: Vec<Option<Place>>,
     log: Log,
     numbers: FxHashMap<i64, u32>,
@@ -189,7 +192,8 @@ impl<'j> Sightings<'j> {
         }
     }
 
-    /// Processes the next journal event. `page` is the journal page that contains it.
+    /// Records one event of the message journal: a message was sent, received or lost. `page` is the chunk of
+    /// the journal that contains the event.
     pub fn observe(&mut self, moment: &Moment, page: &Page, envelope: Envelope<'_>) {
         if self.log.sightings.len() > MAX_SIGHTINGS {
             self.failure = Some(Untraced::TooLarge);
@@ -288,8 +292,8 @@ impl<'j> Sightings<'j> {
         }))
     }
 
-    /// Records that `from` sent the broadcast values in `body`. Returns the values that `to` has not yet
-    /// received in the same message field.
+    /// Records that `from` sent the broadcast values in `body`. Returns each value paired with its message
+    /// field, except for the pairs that `to` has already received.
     fn record_sent_values(&mut self, body: &str, root: Field, from: Place, to: Place) -> Vec<(Field, u32)> {
         self.found.clear();
         self.fields.scan(body, root, &mut self.found);
@@ -304,7 +308,8 @@ impl<'j> Sightings<'j> {
             let received = self.received.entry((field, to)).or_default();
             for (_, number) in numbers {
                 let Some(&value) = self.numbers.get(number) else {
-                    // A negative number is a common way to say "no value".
+                    // This number was never broadcast, so the field does not carry broadcast values. Negative
+                    // numbers are exempt, because they often mean "no value".
                     self.log.is_refuted[field as usize] |= *number >= 0;
                     continue;
                 };
@@ -332,8 +337,9 @@ impl<'j> Sightings<'j> {
             };
         }
         let flight = self.flights.remove(&message).or_else(|| {
-            // The message is no longer in flight, so this is a duplicate. Process it only if the first copy
-            // was lost, or if a service will reply to it again.
+            // The message was already delivered or lost, so this is a duplicate. Process it only if the
+            // original was lost, or if the receiver is a service such as `lin-kv`, which replies to
+            // duplicates too.
             let again = is_service(self.name(dest)).then_some(arrived_ns);
             let sent_ns = self.log.lost.remove(&message).or(again)?;
             self.record_send(envelope, &self.journal.body(message), sent_ns)

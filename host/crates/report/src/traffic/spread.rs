@@ -20,12 +20,13 @@ const MAX_VALUES_PER_ROLE: usize = 3;
 pub enum Role {
     /// The broadcast value is missing from the clients' final reads.
     Lost,
-    /// Reads kept missing this broadcast value for longer than any other. If no read was stale, this is the
-    /// value that took longest to reach its last node.
+    /// The broadcast value that was missing from client reads for the longest time. If no read missed a
+    /// value, this is the value that took longest to propagate through the cluster.
     Slowest,
-    /// The broadcast value is among the slowest to appear in all reads, but ranks behind [`Role::Slowest`].
+    /// One of the broadcast values that were missing from client reads for the longest time, other than the
+    /// [`Role::Slowest`] one.
     Slow,
-    /// Among all broadcast values that were not lost, this one took the median time to reach its last node.
+    /// The broadcast value with the median propagation time, among the values that were not lost.
     Median,
 }
 
@@ -48,8 +49,8 @@ pub struct Spread {
     pub last: usize,
     /// The nodes that never received the value.
     pub unreached: Vec<String>,
-    /// The latest client read that missed the value even though the node being read had already received it.
-    /// Set only if that read came after the value's last arrival at any node.
+    /// The latest client read that omitted the value although the node had already received it. Set only if
+    /// the read came after the value had finished spreading between nodes.
     pub late_read: Option<LateRead>,
 }
 
@@ -60,8 +61,8 @@ pub struct Spread {
 pub struct Arrival {
     /// Where the value arrived: the name of a node, or of a service and a key, such as `lin-kv[log]`.
     pub place: String,
-    /// The index in [`Spread::arrivals`] of the value's arrival at the sender, or `None` if the sender is a
-    /// client.
+    /// The previous hop: the index in [`Spread::arrivals`] of the entry for the sender of this message.
+    /// `None` if the sender is a client.
     pub parent: Option<usize>,
     /// The message that delivered the value.
     pub message: MessageId,
@@ -74,7 +75,8 @@ pub struct Arrival {
     pub flight_ms: f64,
     /// The arrival time, in milliseconds since the first node received the value.
     pub at_ms: f64,
-    /// The number of messages lost on the same link while the sender held the value.
+    /// The number of messages from this sender to this receiver that were lost between the sender receiving
+    /// the broadcast value and forwarding it successfully.
     pub lost: usize,
 }
 
@@ -148,8 +150,8 @@ pub(super) fn notable(log: &Log, arrivals: &[Sighting], routes: &Routes<'_>, che
     chosen.map(spread).collect()
 }
 
-/// Returns the broadcast values in `arrivals`, sorted by the time that each took to get from its first node
-/// to its last, slowest first.
+/// Returns the broadcast values in `arrivals`, sorted by propagation time, slowest first. The propagation
+/// time runs from the first node's receipt of a value to the last node's.
 fn slowest_first(log: &Log, arrivals: &[Sighting]) -> Vec<i64> {
     let mut spans: Vec<Option<(u64, u64)>> = vec![None; log.values.len()];
     for arrival in arrivals.iter().filter(|arrival| (arrival.place as usize) < log.node_count()) {
@@ -162,8 +164,8 @@ fn slowest_first(log: &Log, arrivals: &[Sighting]) -> Vec<i64> {
     spans.into_iter().map(|(_, value)| value).collect()
 }
 
-/// Filters the first arrivals of one broadcast value. An arrival at a key of a key-value service is kept only
-/// if some node first learned the value from that key.
+/// Removes the entries of `arrivals` in which a broadcast value was written to a key-value service, unless
+/// some node first learned the value by reading the written key.
 fn without_dead_ends(log: &Log, mut arrivals: Vec<Sighting>) -> Vec<Sighting> {
     let senders: FxHashSet<_> = arrivals.iter().filter_map(|arrival| log.delivery(*arrival).from).collect();
     arrivals

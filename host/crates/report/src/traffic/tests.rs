@@ -8,8 +8,8 @@ use super::*;
 const MS: u64 = 1_000_000;
 const NODES: [&str; 4] = ["n0", "n1", "n2", "n3"];
 
-/// The number of broadcast values. It is large enough that values such as 1, 11 and 111 share digits and
-/// collide with counters.
+/// The number of broadcast values. It is large enough to include values that are easily confused, either with
+/// each other (1, 11 and 111) or with the counters in messages.
 const VALUES: i64 = 120;
 
 /// A fake cluster that records its messages in a journal, one event at a time.
@@ -82,8 +82,8 @@ fn line(mut pass: impl FnMut(&mut Cluster, usize, usize, i64)) -> Traffic {
     cluster.traffic(json!({}))
 }
 
-/// Simulates a line topology with one message per hop. `body` builds that message from the value and the
-/// sender's whole set.
+/// Simulates a chain of nodes, each of which forwards a broadcast value to the next in one message. `body`
+/// builds that message from the new value and the list of all values that the sender knows.
 fn pushed(body: impl Fn(i64, &[i64]) -> Value) -> Traffic {
     line(|cluster, from, to, value| {
         let mut body = body(value, &cluster.sets[from]);
