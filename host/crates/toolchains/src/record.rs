@@ -16,8 +16,8 @@ const FILE: &str = "build.json";
 #[derive(Serialize, Deserialize)]
 pub(super) struct Record {
     pub inputs: Inputs,
-    /// The hash of the built component. It is `None` for a stdio program, which is an ordinary executable
-    /// that talks over stdin and stdout.
+    /// The hash of the built WebAssembly component, or `None` if the build produced a standalone program
+    /// instead of a plugin.
     pub component: Option<String>,
 }
 
@@ -32,7 +32,7 @@ impl Record {
 }
 
 impl Inputs {
-    /// Saves these input files in the cache, as those of the latest build of the program at `source`.
+    /// Records these inputs in the host's cache as the files that the latest build of `source` read.
     pub(super) fn record(&self, source: &Path) {
         Record { inputs: self.clone(), component: None }.write(source);
     }
@@ -49,8 +49,8 @@ impl Inputs {
 pub enum Freshness {
     /// No recorded input has changed. A rebuild could still differ, for example because of other settings.
     Unchanged,
-    /// The component file differs from the output of the latest recorded build, for example because it was
-    /// copied here. No input has changed since the file was written.
+    /// The component file is not the output of the latest recorded build; for example, the user copied it
+    /// from elsewhere. None of that build's inputs has changed since the component file was written.
     CopiedIn,
     /// These inputs have changed. The list is not empty.
     Stale(Vec<PathBuf>),

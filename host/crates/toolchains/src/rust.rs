@@ -36,7 +36,7 @@ pub(super) const RUST: Language = Language {
     template,
 };
 
-/// How the host creates and builds Rust workloads.
+/// How the host creates and builds Rust workloads, which are plugins that generate a test's client requests.
 pub(super) const WORKLOAD: Language = Language {
     makes_workloads: true,
     template: |place| template_of(place, "workload-template", &["workload"]),
@@ -112,7 +112,8 @@ fn compile(source: &Source) -> Result<Compiled> {
     components.pop().map(|(_, compiled)| compiled).context("cargo built nothing")
 }
 
-/// Builds crates of one workspace with one call of cargo, and reads their components.
+/// Builds `crates`, which belong to the workspace at `root`, in one Cargo invocation. Returns each crate's
+/// directory with its compiled WebAssembly component.
 fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Vec<(PathBuf, Compiled)>> {
     let what = match crates {
         [only] => plugin_name(only)?,
@@ -152,8 +153,8 @@ pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProf
         let place = Url::from_file_path(dir)
             .ok()
             .with_context(|| format!("{} is not an absolute path", dir.display()))?;
-        // In `URL#name`, Cargo parses a name that starts with `_` as a version, so pass such a name without
-        // the URL.
+        // Cargo misreads the package spec `URL#name` if the name starts with `_`: it parses the name as a
+        // version. Select such a package by its name alone.
         let name = package_name(dir)?;
         cargo.arg("--package").arg(if name.starts_with('_') { name } else { format!("{place}#{name}") });
     }

@@ -40,8 +40,9 @@ const WITH_VALUE: [(&str, &str); 13] = [
 pub(super) struct Rustflags(Vec<String>);
 
 impl Rustflags {
-    /// Returns the rustc flags for building the project in `directory` for `target`. They are the flags of a
-    /// native build without the machine-specific ones, followed by the flags configured only for `target`.
+    /// Returns the rustc flags for compiling the project in `directory` to `target`. The list starts with the
+    /// user's flags for native builds, minus the machine-specific ones. The flags that the user configured
+    /// only for `target` follow.
     pub fn of_project(directory: &Path, target: &str) -> Result<Rustflags> {
         let read = || -> Result<Rustflags> {
             let config = Config::load_with_cwd(directory)?;

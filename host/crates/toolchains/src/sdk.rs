@@ -31,8 +31,8 @@ pub(super) fn template(path: &str, name: &str) -> Result<Vec<File>> {
     let mut files = folder(path)?;
     for file in &mut files {
         file.text = with_command_name(&file.text).replace("{{name}}", name);
-        // The template's manifest has the suffix `.in`, because Cargo parses every `Cargo.toml` in a Git
-        // dependency and would report the placeholder as an error.
+        // The template stores its manifest as `Cargo.toml.in`. Cargo parses every `Cargo.toml` in a Git
+        // dependency, and would reject the `{{name}}` placeholder.
         if file.path.ends_with("Cargo.toml.in") {
             file.path.set_extension("");
         }

@@ -47,8 +47,8 @@ impl Places {
             let mut location = [-1, 0];
             while let Some(token) = tokens.next_if(|token| token.get_dst_line() == line) {
                 let own = kept.get(token.get_src_id() as usize).copied().flatten();
-                // Use the mapping at the start of the line's code. A mapping within the indentation may still
-                // belong to the previous statement.
+                // Prefer the mapping at the line's first non-blank character. A mapping that starts earlier,
+                // in the indentation, may belong to the previous statement.
                 if location[0] < 0 || token.get_dst_col() as usize <= indentation {
                     location = own.map_or([-1, 0], |own| [own, i64::from(token.get_src_line()) + 1]);
                 }
@@ -58,8 +58,8 @@ impl Places {
         Ok(places)
     }
 
-    /// Rewrites the stack trace in an error message to point to the user's sources, and drops all other
-    /// frames.
+    /// Rewrites the stack trace in the error `message` so that its frames point to the user's source files
+    /// instead of the bundle. Drops the frames that are not in the user's code.
     pub fn authored(&self, message: &str) -> String {
         let lines = message.lines().filter_map(|line| match line.trim_start().strip_prefix("at ") {
             Some(frame) => self.frame(frame),

@@ -7,15 +7,14 @@ use std::path::{Path, PathBuf};
 use super::files;
 use super::local_dependencies::{self, with_local_dependencies};
 
-/// The maximum number of directories that a breadth-first search visits.
+/// The maximum number of directories that `directories_below` visits.
 const MAX_DIRECTORIES: usize = 10_000;
 
 /// The names of directories that normally contain no source files.
 const NOT_SOURCES: [&str; 7] =
     ["target", "build", "store", "plugins", "scenarios", "node_modules", "__pycache__"];
 
-/// The suffixes of source files. Files that hold test settings or invariants are left out, because they do
-/// not affect the compiled component.
+/// The file name suffixes that identify source files.
 pub(super) const SOURCES: [&str; 17] = [
     ".rs", ".c", ".h", ".cc", ".cpp", ".hpp", ".zig", ".go", ".mod", ".js", ".mjs", ".cjs", ".ts", ".mts",
     ".cts", ".py", ".wit",
@@ -94,8 +93,8 @@ pub fn concerns_sources(path: &Path) -> bool {
     })
 }
 
-/// Whether a directory contains Rust or Go files. Such a directory is source even if it has a name like
-/// `store`.
+/// Whether `dir` directly contains Rust or Go files. If so, it counts as a source directory even if its name
+/// is in `NOT_SOURCES`.
 fn is_module(dir: &Path) -> bool {
     ["rs", "go"]
         .iter()

@@ -21,9 +21,9 @@ const SIGNAL_STATUSES: [i32; 3] = [130, 137, 143];
 
 static IS_EXITING: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
-/// Returns the flag that a `host` subcommand must set on Ctrl-C, if it handles that signal itself. Once the
-/// flag is set, no further build tool starts. The flag is needed because Go and pip catch the signal, so
-/// their exit status does not show the interruption.
+/// Returns the flag that prevents further build tools from starting. A `host` subcommand with its own Ctrl-C
+/// handler must set this flag. A tool's exit status does not always reveal a Ctrl-C, because Go and pip catch
+/// the signal.
 pub fn exit_flag() -> Arc<AtomicBool> {
     IS_EXITING.clone()
 }
@@ -101,8 +101,8 @@ fn communicate(
     Ok(Finished { status: child.wait()?, output: output.join().expect("reading does not panic")?, messages })
 }
 
-/// Reads a tool's output lines until the tool closes the pipe. Progress lines and waits for a lock go to
-/// `diagnostics`. All other lines go to `on_message`, and are also returned as one string.
+/// Reads a tool's output lines until the tool closes the pipe. Progress lines and messages about waiting for
+/// a lock go to `diagnostics`. All other lines go to `on_message`, and are also returned as one string.
 fn dispatch(lines: &Receiver<String>, on_message: &mut dyn FnMut(&str)) -> String {
     let (mut messages, mut next) = (String::new(), None);
     while let Some(line) = next.take().or_else(|| lines.recv().ok()) {
@@ -133,7 +133,7 @@ pub(super) fn ensure_not_exiting() -> Result<()> {
     Ok(())
 }
 
-/// Fails if a signal ended the tool, or a compiler that the tool started.
+/// Returns an error if `command`, or a compiler that it started, was killed by a signal.
 pub(super) fn ensure_not_interrupted(command: &Command, status: ExitStatus, messages: &str) -> Result<()> {
     if status.success() {
         return Ok(());

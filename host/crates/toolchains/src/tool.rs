@@ -1,5 +1,5 @@
-//! Finds and installs the tools that each language needs. A [`Tool`] pins the version that `host build`,
-//! `host toolchains` and the tests use.
+//! Finds and installs the build tools that each language needs. A [`Tool`] pins one version of a tool, which
+//! `host build`, `host toolchains` and the tests all use.
 
 mod losses;
 
@@ -30,7 +30,7 @@ pub struct Tool {
     pub package: &'static str,
     /// The version that the host installs, and that the tests use.
     pub version: &'static str,
-    /// Other versions that are known to work.
+    /// The versions of the tool, besides `version`, that are known to work.
     pub also_tried: &'static [&'static str],
     /// The oldest version that can work, if that is known. An older tool counts as missing.
     pub oldest: Option<&'static str>,
@@ -82,20 +82,21 @@ impl Found {
     }
 }
 
-/// The error for a missing tool. Its one line names the tool and how to install it.
+/// The error for a missing tool. Its one-line message names the tool and says how to install it.
 #[derive(Debug)]
 pub struct Missing {
-    /// The tool's name, with its oldest usable version.
+    /// The tool's name, followed by its minimum version if it has one.
     tool: String,
-    /// The start of the message, such as `C plugins need`.
+    /// The words that precede the tool's name in the error message, such as `C plugins need`.
     prefix: String,
     /// How to install the tool.
     remedy: String,
 }
 
 impl Missing {
-    /// Creates the error for a missing `tool`. The message starts with `prefix`. If the host can install the
-    /// tool, the message suggests `host toolchains --install <kit>`.
+    /// Creates the error for a missing `tool`. The message starts with `prefix`. `kit` names the toolchain
+    /// that contains the tool, such as `go`, and appears in the suggested command
+    /// `host toolchains --install <kit>`.
     pub(super) fn new(tool: &Tool, kit: &'static str, prefix: String) -> Missing {
         let remedy = match tool.is_installed_here() {
             true => format!("run `{HOST} toolchains --install {kit}`, or: {}", tool.install_line()),
@@ -229,9 +230,9 @@ impl Tool {
 }
 
 impl Registry {
-    /// Fails if this registry's installation directory in `toolchains` holds files that the host did not
-    /// install, and otherwise marks the directory as the host's. Installing could damage such files: `venv`
-    /// overwrites scripts, and npm rewrites manifests and prunes packages.
+    /// Checks that this registry's subdirectory of `toolchains` is empty or was created by the host, and
+    /// writes a marker file there. Any other directory is an error, because `venv` or npm could overwrite or
+    /// delete the user's files in it.
     fn check_folder(&self, toolchains: &Path) -> Result<()> {
         let (name, own): (&str, &[&str]) = match self {
             Registry::PyPi => ("python", &["bin/python-zig", "bin/componentize-py"]),
@@ -241,8 +242,8 @@ impl Registry {
         let folder = toolchains.join(name);
         let marker = folder.join(".glomers");
         let is_empty = std::fs::read_dir(&folder).map_or(true, |mut entries| entries.next().is_none());
-        // Earlier releases of the host wrote no `.glomers` marker file, so their directories are recognised
-        // by the tools in them.
+        // Also accept a directory that has no `.glomers` marker file but contains a tool that the host
+        // installs. Earlier releases of the host did not write the marker.
         ensure!(
             is_empty || marker.exists() || own.iter().any(|tool| folder.join(tool).exists()),
             "{} holds files that the host did not install; move them, or set GLOMERS_TOOLCHAINS to another directory",

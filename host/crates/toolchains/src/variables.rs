@@ -1,8 +1,8 @@
 //! Code shared by the Go and JavaScript builds. Both list a plugin's top-level variables, so that a hot swap
 //! (replacing the code of a running node) can warn when it resets one of them.
 
-/// The text with which a user's comment marks a variable as a cache. A hot swap of the plugin's code may
-/// reset such a variable without a warning.
+/// A user writes this marker in a comment to declare that a variable is only a cache. The host then does not
+/// warn when replacing a running plugin's code resets that variable.
 const CACHE_MARK: &str = "glomers:cache";
 
 /// Whether the variable declared at `line` (1-based) of `source` is marked as a cache. [`CACHE_MARK`] may be

@@ -40,9 +40,9 @@ pub(super) fn embedded(folders: &[&str]) -> Result<Vec<File>> {
     Ok(found)
 }
 
-/// Returns the files of a new project: the template from the last of `folders`, and a copy of the SDK. In a
-/// workspace that contains the SDK, the copy is omitted, and references to `./glomers/` point to the
-/// workspace's SDK.
+/// Returns the files of a new project: a template and a copy of the SDK. `folders` are subdirectories of
+/// `guest-sdk`, and the last one contains the template. If the enclosing workspace already has the SDK, the
+/// project refers to that SDK and gets no copy.
 pub(super) fn project(place: &Place, folders: &[&str]) -> Result<Vec<File>> {
     let language = folders.last().context("a template has a language")?;
     let mut files = sdk::template(&format!("{language}/template"), &place.name)?;

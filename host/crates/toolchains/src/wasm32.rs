@@ -7,9 +7,9 @@ use std::process::Command;
 /// The Rust target that produces WebAssembly components.
 pub const TARGET: &str = "wasm32-wasip2";
 
-/// The rustc flags for plugins. The stack is only 128 KiB, because every instance and every memory snapshot
-/// of a plugin contains it. serde_json needs 64 KiB at its recursion limit, which leaves 64 KiB for the
-/// plugin. The SIMD instructions are deterministic, and speed up the scanning of long strings.
+/// The rustc flags for plugins. The stack is limited to 128 KiB, because it adds to the size of every plugin
+/// instance and memory snapshot. serde_json uses up to 64 KiB of it on deeply nested input. SIMD speeds up
+/// the scanning of long strings, and keeps execution deterministic.
 pub const FLAGS: [&str; 2] = ["-Clink-arg=-zstack-size=131072", "-Ctarget-feature=+simd128"];
 
 /// Returns the rustup command that installs `target`, or `None` if the toolchain used in `root` already has

@@ -42,9 +42,9 @@ pub(super) const COMPILER: Tool = Tool {
 /// bindings.
 const FOLDERS: &[&str] = &["zig"];
 
-/// The compiler flags for each Zig module. `-O safe` turns a wrong result into a trap with a message. In the
-/// example plugin `echo`, its checks cost 3 to 13% more time per event and 50% more code. SIMD is enabled
-/// because Zig's standard library searches text with it, and every engine that runs components supports it.
+/// The compiler flags for each Zig module. `-O safe` enables runtime safety checks, which make the example
+/// plugin `echo` 3 to 13% slower and 50% larger. SIMD speeds up text searches in Zig's standard library, and
+/// every WebAssembly engine that runs components supports it.
 const MODULE_FLAGS: &[&str] = &["-target", "wasm32-wasi", "-mcpu=lime1+simd128", "-O", "safe"];
 
 /// The linker's flags. The stack has the same size as that of a C plugin.

@@ -74,8 +74,8 @@ impl<'a> Compiler<'a> {
         command
     }
 
-    /// Locks a cache directory that projects share, and copies the SDK files `inputs` into it. The
-    /// directory's key covers the compiler command, the versions of zig and the JSON library, and `inputs`.
+    /// Locks a cache directory that all projects share, and copies the SDK files `inputs` into it. The cache
+    /// key is a hash of the compiler command, the zig version, the JSON library's version, and `inputs`.
     fn shared_directory(&self, inputs: &[File]) -> Result<BuildDirectory> {
         let command = self.command();
         let words = [command.get_program()].into_iter().chain(command.get_args());
@@ -102,7 +102,8 @@ impl<'a> Compiler<'a> {
         if !finished.is_file() {
             let mut command = self.command();
             command.args(PRECOMPILE_FLAGS).arg(directory.path.join(SDK_DIR).join(JSON_HEADER));
-            // Pass the directory with `-I`, so that zig's own cache also misses when the directory moves.
+            // `-I` makes the directory's path part of zig's cache key, so that zig does not reuse a header
+            // that was precompiled at another location.
             command.arg("-I").arg(&directory.path);
             subprocess::run(command.arg("-o").arg(&unfinished).current_dir(&directory.path))?
                 .map_err(anyhow::Error::msg)?;
@@ -111,8 +112,9 @@ impl<'a> Compiler<'a> {
         Ok(finished)
     }
 
-    /// Returns the SDK's object files from the shared cache, and compiles them if necessary. Returns `None`
-    /// if the cache is unusable or the SDK is modified, because a modified SDK may include project files.
+    /// Returns the SDK's object files from the cache that all projects share, compiling them if necessary.
+    /// Returns `None` if the cache is unusable. Also returns `None` if the user has edited the SDK, because
+    /// it might then include project-specific headers.
     fn shared_sdk(&self, source: &Source, sdk: &Path) -> Result<Option<Vec<PathBuf>>> {
         let embedded = vendored_sdk::embedded(FOLDERS)?;
         let is_intact =

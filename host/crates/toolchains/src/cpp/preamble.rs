@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-/// The maximum depth of includes to follow. It ends the search if headers include each other.
+/// The maximum depth of nested `#include`s to follow. The limit prevents an endless loop on cyclic includes.
 const MAX_DEPTH: usize = 8;
 
 /// Whether `file` includes the SDK's `header`, directly or indirectly, before any code or macro definition

@@ -1,6 +1,6 @@
-//! Decides whether the Go SDK may use `//go:linkname` to reach private functions and variables of Go's
-//! runtime. The list of supported Go versions is in the host, because each project has its own copy of the
-//! SDK. Updating the host is then enough to support a newer Go.
+//! Decides whether the Go SDK may use `//go:linkname` to access private symbols of Go's runtime. The host,
+//! not the SDK, lists the supported Go versions, so that users can move to a newer Go without updating the
+//! copy of the SDK in each project.
 
 use std::fs;
 use std::ops::RangeInclusive;
@@ -22,8 +22,7 @@ pub(super) const VERSIONS: RangeInclusive<u32> = 26..=27;
 pub(super) const LOSS: &str = "signal.Notify and signal.NotifyContext crash the plugin; the node polls for Go's timers, so they \
     fire up to 10 ms late; a hot swap also waits for leaked goroutines, and cannot load a state above 64 MiB";
 
-/// Warns if the project's copy of the SDK is too old to use the private symbols of the Go 1.`minor` runtime,
-/// although the host supports that Go version.
+/// Warns if the project's copy of the SDK, in `sdk`, is too old to support Go 1.`minor` fully.
 pub(super) fn warn_of_old_sdk(sdk: &Path, minor: u32) {
     let text = fs::read_to_string(sdk.join("runtime_known.go")).unwrap_or_default();
     if excludes(&text, minor) {

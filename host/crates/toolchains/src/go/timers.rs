@@ -1,6 +1,6 @@
-//! Patches Go's runtime so that the SDK can postpone Go's timers during a hot swap of the plugin's code.
-//! Editing the runtime's timer heap from the SDK would not be enough, because a ticker that is already due
-//! never enters that heap.
+//! Patches Go's runtime so that the SDK can postpone timers while the host replaces a running plugin's code.
+//! The SDK cannot do this by editing the runtime's timer heap, because a ticker that is already due never
+//! enters that heap.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,8 +15,8 @@ pub(super) const TAG: &str = "glomers_timers";
 
 pub(super) const LOSS: &str = "a hot swap stops the plugin's monotonic clock instead of deferring its timers";
 
-/// The text that ends both "timer is not due yet" conditions in Go's `runtime/time.go`. The runtime checks
-/// one for a timer in the timer heap, and the other when a timer's channel is read.
+/// The end of the condition with which Go's `runtime/time.go` tests that a timer is not yet due. The
+/// condition occurs twice: for timers in the timer heap, and for reads from a timer's channel.
 const NOT_DUE: &str = " t.when > now {";
 const NOT_DUE_OR_DEFERRED: &str = " t.when > now || t.when <= timersDeferredUntil {";
 const VARIABLE: &str = "\n//go:linkname timersDeferredUntil\nvar timersDeferredUntil int64\n";
@@ -26,8 +26,8 @@ impl Compiler {
     /// `None` if the patch cannot be applied to this Go toolchain. The plugin then does not export the WIT
     /// interface `timers`.
     pub(super) fn patch_timers(&mut self, directory: &Path) -> Result<Option<(PathBuf, String)>> {
-        // Skip the patch if the SDK may not use the runtime's private symbols. It needs them to expire each
-        // `context.Context` whose deadline timer is postponed.
+        // Skip the patch unless `//go:linkname` access to Go's runtime is enabled. When the SDK postpones the
+        // timer of a `context.Context`, it needs that access to expire the context itself.
         if !self.tags.contains(&links::TAG) {
             return Ok(None);
         }

@@ -21,8 +21,8 @@ pub(super) fn files(directory: &Path) -> Vec<(PathBuf, String)> {
         |file: &&SourceFile| file.path.parent().and_then(|dir| enclosing(dir, "go.mod")) == Some(module);
     let generate = |file: &SourceFile| {
         let shown = file.path.strip_prefix(directory).or(file.path.strip_prefix(module)).ok()?;
-        // The generated file's name keeps any suffix of the source file, such as `_linux`, so that Go
-        // compiles both files or neither.
+        // End the generated file's name with the source file's name. A suffix such as `_linux.go` is a build
+        // constraint, and must apply to both files.
         let name = format!("zz-glomers-{}", file.path.file_name()?.to_str()?);
         Some((file.path.with_file_name(name), registration(file, shown.to_str()?)?))
     };

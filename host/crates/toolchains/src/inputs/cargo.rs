@@ -9,8 +9,8 @@ use anyhow::Result;
 
 use super::{Inputs, dep_info};
 
-/// Lists the inputs of `artefact` from the `.d` file that Cargo wrote next to it. `root` is the workspace in
-/// which it was built. If that workspace is a copy of the user's project, `original` maps each path in the
+/// Lists the inputs of `artefact` from the `.d` file that Cargo wrote next to it. `root` is the directory of
+/// the Cargo workspace. If that workspace is a copy of the user's project, `original` maps each path in the
 /// copy to the user's file.
 pub(crate) fn of(artefact: &Path, root: &Path, original: impl Fn(&Path) -> PathBuf) -> Result<Inputs> {
     let rules = fs::read_to_string(artefact.with_extension("d"))?;

@@ -16,8 +16,8 @@ use crate::subprocess::capture;
 /// rustc escape.
 pub(crate) fn prerequisites(rules: &str) -> Vec<PathBuf> {
     let rules = rules.replace("\\ ", "\0");
-    // Also read rules of the form `file:`. rustc writes one for each prerequisite, and writes no other rules
-    // if it emits only dependency information.
+    // Also treat the target of a rule without prerequisites (`file:`) as an input. rustc writes such a rule
+    // for each source file, and with `--emit=dep-info` alone it writes no other rules.
     let lines = rules.lines().filter(|line| !line.starts_with("# "));
     let lists =
         lines.filter_map(|line| line.split_once(": ").map(|(_, list)| list).or(line.strip_suffix(':')));
@@ -38,8 +38,8 @@ pub(crate) fn of_clang(
     extension: &str,
 ) -> Result<(Inputs, String)> {
     let directory = &source.dir;
-    // With `-MG`, a missing header is not an error, so the caller can leave large libraries off the include
-    // path. The compiler also continues after an `#error`.
+    // `-MM` prints the headers that each source file includes, even after an `#error`. `-MG` tolerates
+    // missing headers, so the caller can leave large libraries off the include path.
     compiler.args(["-MM", "-MG", "-I"]).arg(sdk).args(with_extension(directory, extension)?);
     let rules = capture(compiler.current_dir(directory), |_| {})?.output;
     let rules = rules.replace("\\\r\n", "").replace("\\\n", "").replace("\\#", "#").replace("$$", "$");

@@ -52,8 +52,9 @@ pub(crate) fn of(metafile: &Path, directory: &Path) -> Result<Inputs> {
 }
 
 impl Import {
-    /// Returns the files to which a relative import may resolve. For a package import, returns the package's
-    /// symbolic links in `node_modules`.
+    /// Returns the paths that affect how this import resolves from the file `importer`. For a relative
+    /// import, these are the files that it may refer to. For a package import, they are the symbolic links to
+    /// the package in `node_modules` directories.
     fn candidates(&self, importer: &Path) -> Vec<PathBuf> {
         let name = self.original.as_deref().unwrap_or_default();
         let packages = importer.ancestors().map(|above| above.join("node_modules").join(name));

@@ -46,8 +46,8 @@ impl Inputs {
         let own = source_dirs(source);
         let directories = [above, directories_below(beside, &concerns_sources), own.clone()].concat();
         inputs.add_sources(&directories, &[]);
-        // The build may have failed because of a missing JSON file, or a missing npm package that the
-        // messages name.
+        // Also watch for new JSON files, and for the npm packages that the compiler's messages name. Adding
+        // one of them may fix the build.
         directories.iter().for_each(|directory| inputs.add_scan(directory, &[".json"]));
         for name in messages.split('"').skip(1).step_by(2).filter(|name| !name.starts_with(['.', '/'])) {
             let package = Path::new("node_modules").join(name.split('/').next().unwrap_or(name));

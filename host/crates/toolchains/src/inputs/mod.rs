@@ -1,7 +1,6 @@
-//! Tracks the files that a build read, and their state at build time. The host uses this list to watch for
-//! edits, and to warn that a component is out of date. Normally the compiler's own cache decides whether to
-//! skip a build; only `compiler::unless_unchanged` uses the list for that. Most submodules get the list from
-//! one toolchain.
+//! Tracks the files that a build read, and their state at build time. The host uses this information to watch
+//! for edits, to warn that a component is out of date, and to skip rebuilds with tools that have no cache of
+//! their own. Most submodules list the input files for one build tool.
 
 pub(super) mod cargo;
 pub(super) mod dep_info;
@@ -27,7 +26,8 @@ use super::sources::concerns_sources;
 /// How many of the most recently modified input files a file watcher checks in every poll.
 const RECENT_FILES: usize = 8;
 
-/// A special suffix that makes a directory scan match new subdirectories.
+/// A special value for `Scan::suffixes`. It makes the scan report new subdirectories that may contain
+/// sources.
 pub(super) const DIRECTORY: &str = "/";
 
 /// The input files of a build. Paths are absolute, but symbolic links are not resolved, so that a retargeted
@@ -48,8 +48,8 @@ struct Version {
     hash: Option<String>,
 }
 
-/// A directory that is watched for new files, because the next build would read a new file with one of
-/// `suffixes`.
+/// The state of a directory that is watched for new input files. A new file counts as an input if its name
+/// ends in one of `suffixes`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Scan {
     suffixes: BTreeSet<String>,
@@ -108,8 +108,8 @@ impl Inputs {
         scan.suffixes.extend(suffixes.iter().map(|suffix| (*suffix).to_owned()));
     }
 
-    /// Merges in the inputs of a later build. A file that is in both keeps the version recorded by the
-    /// earlier build.
+    /// Adds the inputs of a `later` build to `self`. A file that is already in `self` keeps its recorded
+    /// state.
     pub fn merge(&mut self, later: &Inputs) {
         for (path, version) in &later.versions {
             self.versions.entry(path.clone()).or_insert_with(|| version.clone());
@@ -143,9 +143,9 @@ impl Inputs {
                 (version.stamp, version.hash) = (None, None);
             }
         }
-        // Also treat a file that was saved in a watched directory during the build as new. Skip the
-        // directories in which every file name is watched, because a growing log file there would look like a
-        // new source.
+        // If a file in a watched directory was saved during the build, forget its name, so that it is
+        // reported as new. Skip directories whose suffix filter matches every file: there, a log file written
+        // during the build would be reported as a new source.
         for (directory, scan) in self.scans.iter_mut().filter(|(_, scan)| !scan.suffixes.contains("")) {
             let count = scan.known.len();
             scan.known.retain(|name| !is_late(&directory.join(name)));
@@ -154,7 +154,7 @@ impl Inputs {
         self
     }
 
-    /// Returns a copy of these inputs with the current version of each file.
+    /// Returns the same set of inputs, with each file's metadata read again from disk.
     pub fn refreshed(&self) -> Inputs {
         let mut inputs = Inputs::from_iter(self.versions.keys());
         for (directory, scan) in &self.scans {

@@ -36,7 +36,8 @@ pub(crate) fn are_complete(inputs: &Inputs) -> bool {
     })
 }
 
-/// Whether the text after the name of a function starts like `("name")`.
+/// Whether `call`, the text after `@import` or `@embedFile`, starts with a parenthesised string literal that
+/// has no escapes.
 fn has_plain_argument(call: &str) -> bool {
     let literal = call.strip_prefix("(\"").and_then(|rest| rest.split_once('"'));
     literal.is_some_and(|(name, rest)| !name.contains('\\') && rest.starts_with(')'))

@@ -64,9 +64,9 @@ pub(crate) fn plugin(directory: &Path, probes: &mut Probes) -> Result<Vec<u8>> {
     componentize(&module, "plugin")
 }
 
-/// Writes the JSON file for `go build -overlay`, and returns its path. The overlay has the entries of the
-/// overlay file `base`, and replaces the user's sources with copies that have coverage probes. `go` creates a
-/// `go` command that targets WebAssembly, and `selection` lists the build flags and packages.
+/// Writes the JSON file for `go build -overlay`, and returns its path. This overlay extends the overlay file
+/// `base`: it replaces the user's sources with copies that have coverage probes. The closure `go` creates a
+/// `go` command for WebAssembly. `selection` holds the build flags and package names.
 pub(crate) fn overlay(
     go: &dyn Fn() -> Command,
     selection: &[String],
@@ -91,10 +91,11 @@ pub(crate) fn overlay(
     let directory = cache.join("probes");
     for package in go_list::parse(&list)?.into_iter().filter(is_user_code) {
         for path in package.go_files.iter().map(|file| package.dir.join(file)) {
-            // The `base` overlay may replace a file with a version that the host adapted to WASI. That
-            // version keeps the original's line numbers, but its text differs, and its name may end in
-            // `_ported.go`.
+            // Instrument the file that Go will compile. If the host has rewritten a source file for WASI,
+            // that is the rewritten copy in the `base` overlay, which has the same line numbers as the
+            // original.
             let compiled = overlay.replace.get(&path).unwrap_or(&path).clone();
+            // The overlay renames `x_linux.go` to `x_linux_ported.go`, so that Go compiles it for WASI.
             let unported = path.with_file_name(
                 path.file_name().unwrap_or_default().to_string_lossy().replace("_ported.", "."),
             );
@@ -110,8 +111,8 @@ pub(crate) fn overlay(
             probes.count += blocks.len() as u32;
             let (copy, profile) = (directory.join(format!("{first}.go")), directory.join("profile"));
             update(&copy, with_probes(code, first, blocks.len()).with_context(unreadable)?.as_bytes())?;
-            // `go tool cover -func` lists the functions of every file in a profile, so write a minimal
-            // profile for this file.
+            // Write a dummy coverage profile that names this file, so that `go tool cover -func` lists the
+            // file's functions.
             update(&profile, format!("mode: set\n{}:1.1,1.1 0 0\n", compiled.display()).as_bytes())?;
             let functions = cover(&["-func".as_ref(), &profile])?;
             probes.files.push(SourceFile {

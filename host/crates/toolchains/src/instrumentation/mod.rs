@@ -41,7 +41,7 @@ pub struct Function {
     pub entry: Line,
 }
 
-/// A source line, paired with a coverage probe. A hit of the probe means that the line ran.
+/// A source line and a coverage probe on that line. The line counts as covered if the probe runs.
 #[derive(Clone, Copy)]
 pub struct Line {
     /// The line's number, from 1.

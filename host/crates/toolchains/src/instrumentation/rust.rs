@@ -66,8 +66,7 @@ macro_rules! hit {
 
 /// The state of a Rust build with coverage probes.
 pub(crate) struct Build<'a> {
-    /// A cache directory that only builds with coverage probes use. Compiler output goes to its `target`
-    /// subdirectory.
+    /// The cache directory reserved for coverage builds. Compiler output goes to its `target` subdirectory.
     cache: &'a Path,
     target: &'a str,
     probes: &'a mut Probes,
@@ -120,11 +119,12 @@ impl<'a> Build<'a> {
         ]);
         command.args(["--package", &package_name(directory)?]).args(features);
         let tree = run(&mut command)?.map_err(|error| compile_error(&mirror.restore_paths(&error)))?;
-        // Find the local packages: `cargo tree` prints a directory only for path dependencies. Files outside
-        // all packages are instrumented too, because they may be `#[path]` modules.
+        // Collect the directories of the path dependencies. `cargo tree` prints a local package's directory
+        // in parentheses after its name.
         let listed =
             tree.lines().filter_map(|line| line.trim_end_matches(" (*)").strip_suffix(')')?.split_once(" ("));
         let listed: BTreeSet<_> = listed.filter_map(|(_, path)| dunce::canonicalize(path).ok()).collect();
+        // Files outside all packages count as user code, because they may be `#[path]` modules.
         let is_user_code = |directory: &Path| match (package_name(directory), dunce::canonicalize(directory))
         {
             (Ok(name), Ok(directory)) => name != SDK && listed.contains(&directory),
@@ -188,8 +188,8 @@ impl<'a> Build<'a> {
     /// Compiles `glomers_coverage`, the crate that probes call, with the Rust toolchain that is active in
     /// `root`. Returns the rustc flags that make this crate available to the user's code.
     fn flags(&self, root: &Path) -> Result<Vec<String>> {
-        // Remove old dependency files that list probes, so that crates outside this build are not counted.
-        // The instrumented crates are recompiled, and write new ones.
+        // Delete the `.d` files of earlier coverage builds, because `finish` reads all `.d` files to learn
+        // which probes were compiled. rustc writes new ones for the crates in this build.
         for (path, text) in self.dependency_files() {
             if text.contains(VARIABLE) {
                 fs::remove_file(path)?;
@@ -213,7 +213,8 @@ impl<'a> Build<'a> {
         Ok(vec![
             format!("--extern=glomers_coverage={}", directory.join("libglomers_coverage.rlib").display()),
             format!("-Ldependency={}", directory.display()),
-            // A probe may be unreachable, and the user's crate may deny warnings.
+            // Coverage probes can trigger the `unreachable_code` lint, which must not fail the build of a
+            // crate that denies warnings.
             "--cap-lints=warn".to_owned(),
         ])
     }
@@ -270,8 +271,8 @@ impl<'a> Build<'a> {
     }
 }
 
-/// The entries of a directory in the cache, sorted so that probes keep their numbers from one build to the
-/// next.
+/// Lists the entries of `directory` in sorted order, so that every build numbers the coverage probes in the
+/// same way.
 fn entries(directory: &Path) -> BTreeSet<PathBuf> {
     fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }

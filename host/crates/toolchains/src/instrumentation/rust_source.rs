@@ -1,6 +1,6 @@
-//! Inserts probes into one Rust file: before each statement, match arm and closure body. Line numbers do not
-//! change. Code that may run at compile time gets no probes, and neither do the arguments of macros, which
-//! need not be Rust.
+//! Inserts coverage probes into one Rust file, before each statement, match arm body and closure body. Line
+//! numbers do not change. It skips code that may run at compile time. It also skips macro arguments, because
+//! they may not be valid Rust.
 
 use std::mem;
 
@@ -20,7 +20,7 @@ pub(super) fn instrument(text: &str, next_probe: &mut u32) -> Option<(String, So
     let mut visitor =
         Visitor { next_probe, insertions: Vec::new(), file: SourceFile::default(), owner: None };
     visitor.visit_file(&syntax);
-    // The sort is stable: at one offset, an outer probe stays before an inner one.
+    // Use a stable sort, so that insertions at the same offset stay in the order in which they were added.
     visitor.insertions.sort_by_key(|(offset, _)| *offset);
     let (mut output, mut copied) = (String::new(), 0);
     for (offset, insertion) in &visitor.insertions {
@@ -40,8 +40,8 @@ struct Visitor<'a> {
 }
 
 impl Visitor<'_> {
-    /// Inserts `prefix` and a coverage probe before `place`. A hit of the probe marks the first line of
-    /// `code` as covered.
+    /// Inserts the text `prefix` and a coverage probe before `place`. When the probe runs, the first line of
+    /// `code` counts as covered.
     fn probe(&mut self, place: Span, prefix: &str, code: Span) -> Line {
         let line = Line { number: code.start().line as u32, probe: *self.next_probe };
         *self.next_probe += 1;
@@ -77,7 +77,8 @@ impl Visitor<'_> {
         }
         let span = body.span();
         self.probe(span, "{ ", span);
-        // Without parentheses, `unsafe { a } == b` would be read as a statement.
+        // Parenthesise the body. Otherwise, in a body such as `unsafe { a } == b`, rustc would parse the
+        // leading block as a complete statement.
         self.insertions.push((span.byte_range().start, "(".to_owned()));
         self.visit_expr(body);
         self.insertions.push((span.byte_range().end, ") }".to_owned()));

@@ -9,7 +9,7 @@ pub(super) struct Pattern<'a> {
     /// Each variable name that the pattern binds, with the number of line breaks between the start of the
     /// pattern and that name.
     pub names: Vec<(&'a str, usize)>,
-    /// The number of line breaks in the pattern.
+    /// The number of line breaks in the source text of this declaration target.
     pub line_breaks: usize,
 }
 
