@@ -34,8 +34,9 @@ pub struct Adoption {
 pub fn adopt(path: &Path) -> Result<Option<Adoption>> {
     let Some(dir) = program_at(path)? else { return Ok(None) };
     let source = NodeSource::read(&dir);
-    // A path that is only a name (`host new foo`) usually asks for a new project, and may match an unrelated
-    // program by accident. Skip the program unless it uses standard I/O or the SDK, as a node does.
+    // A bare name (`host new foo`) usually asks for a new project, and may match an unrelated program by
+    // accident. Accept that program only if it uses standard I/O or the SDK, which suggests that it
+    // implements a cluster node.
     if is_bare_name(path) && !source.uses_stdio() && !source.imports_sdk {
         return Ok(None);
     }
@@ -126,7 +127,8 @@ impl Plan {
             "{}: the module has the SDK's name, `{SDK}`; rename it there and in its imports, and run this command again",
             from_here(&file)
         );
-        // Since Go 1.17, `go.mod` must list indirect dependencies too.
+        // Advise `go mod tidy` if `go.sum` is missing, or if the module predates Go 1.17. From that version
+        // on, `go.mod` must also list indirect dependencies.
         if source.has_dependencies && (module.is_older_than("1.17") || !root.join("go.sum").exists()) {
             let vendor = if root.join("vendor").is_dir() { " and `go mod vendor`" } else { "" };
             self.remaining
@@ -188,7 +190,8 @@ impl Plan {
         if text.starts_with("## workspace") || text.lines().any(|line| line == SDK) {
             return Ok(());
         }
-        // `go mod vendor` lists a module without its package if nothing imports it yet.
+        // `vendor` may list the SDK's module but lack its package, because `go mod vendor` omits packages
+        // that nothing imports. In that case, ask the user to run the command again.
         if text.lines().any(|line| line.starts_with(&format!("# {SDK} "))) || !is_free(&package) {
             self.remaining.push("after the edits, run `go mod vendor`".to_owned());
             return Ok(());

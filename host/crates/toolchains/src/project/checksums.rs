@@ -8,8 +8,8 @@ use crate::files::File;
 /// The name of the file that lists the checksums in a project's copy of the SDK.
 pub(super) const LIST: &str = "checksums.txt";
 
-/// The checksums of the SDK releases that predate [`LIST`], with one column per release and one row per
-/// `FOLDER/PATH`. Newer releases need no entry.
+/// A table of file checksums for the old SDK releases that did not include a `checksums.txt`. It has one row
+/// per file and one column per release.
 const RELEASED: &str = include_str!("released_sdks.txt");
 
 /// The checksums of one version of an SDK, by path.

@@ -78,7 +78,7 @@ fn imports(code: &Code<'_>, source: &NodeSource, directory: &Path) -> Vec<String
 struct Setup<'s> {
     functions: &'s [Function<'s>],
     visited: BTreeSet<&'s str>,
-    /// The source positions at which the setup code starts goroutines.
+    /// The position (`file:line`) of each statement that starts a goroutine during the program's startup.
     goroutines: Vec<String>,
 }
 
@@ -129,7 +129,8 @@ fn functions<'s>(code: &'s Code<'s>) -> Vec<Function<'s>> {
     found
 }
 
-/// Counts the tokens up to the end of the current statement or the enclosing bracket.
+/// Returns the number of tokens before the end of the current statement or the first unmatched closing
+/// bracket, whichever comes first.
 fn extent(tokens: &[&str]) -> usize {
     let mut depth = 0;
     for (at, token) in tokens.iter().enumerate() {

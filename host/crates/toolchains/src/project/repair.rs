@@ -18,7 +18,7 @@ use crate::program::go::node_source::SDK;
 use crate::vendored_sdk::SDK_DIR;
 use crate::{Language, cargo};
 
-/// A plugin's path to its SDK that no longer leads to a directory.
+/// A broken reference from a plugin to its SDK: the referenced directory does not exist.
 pub(crate) struct LostSdk {
     /// The manifest or symbolic link that holds the broken path to the SDK.
     pub file: PathBuf,
@@ -35,7 +35,8 @@ impl LostSdk {
             }
             _ => {
                 let file = Some(project.join(SDK_DIR)).filter(|link| !link.is_dir())?;
-                // With `core.symlinks=false`, Git writes the link's target into a file.
+                // With `core.symlinks=false`, Git checks out a symbolic link as a plain file that contains
+                // the target path.
                 let is_link = |text: &String| Path::new(text).parent().is_some_and(|it| it.ends_with(SHARED));
                 let target = fs::read_link(&file).ok().map(|target| target.display().to_string());
                 let path = target.or_else(|| fs::read_to_string(&file).ok().filter(is_link))?;

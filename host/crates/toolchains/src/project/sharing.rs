@@ -46,7 +46,7 @@ pub(super) fn link(copy: &Path, dir: &Path, sdk: Vec<File>) -> Result<()> {
     write_directory(&dir.join(SDK_DIR), sdk)
 }
 
-/// A plugin that has not been written yet.
+/// A new plugin project whose files have not yet been written to disk.
 struct Project {
     /// The canonical path of the plugin's directory.
     dir: PathBuf,
@@ -102,7 +102,8 @@ fn resolved(dir: &Path) -> Result<PathBuf> {
 }
 
 impl Project {
-    /// Finds the nearest ancestor of the plugin that satisfies `is_root`, within its repository.
+    /// Returns the nearest directory at or above the plugin's directory for which `is_root` is true. The
+    /// search stops at the repository's root.
     fn root_with(&self, is_root: impl Fn(&Path) -> bool) -> Option<PathBuf> {
         let repository = repository::root_of(&self.dir).unwrap_or_default();
         self.dir.ancestors().find(|dir| dir.starts_with(&repository) && is_root(dir)).map(Path::to_owned)

@@ -26,7 +26,7 @@ pub struct Update {
     pub dir: PathBuf,
     /// Whether the update changed any file.
     pub is_changed: bool,
-    /// One line for each thing that the user must know or do.
+    /// Messages for the user about the update, one line each.
     pub notes: Vec<String>,
 }
 
@@ -49,8 +49,8 @@ pub fn update_sdk(project: &Path, language: &Language) -> Result<Option<Update>>
     let is_obsolete =
         |path: &&PathBuf| files.iter().all(|file| file.path != **path) && copy.came_with_sdk(path);
     let obsolete: Vec<_> = copy.texts.keys().filter(is_obsolete).collect();
-    // Write the options file first. Its contents depend on the old SDK's version, which cannot be detected
-    // once the other files are updated.
+    // Write the SDK's `options` source file first. Its settings depend on which SDK version the project had
+    // before, and that cannot be detected once the other files are updated.
     for options in files.extract_if(.., |file| file.path.with_extension("").ends_with("options")) {
         update.set_options(&copy, options)?;
     }
@@ -98,7 +98,8 @@ pub(crate) fn sdk_of(project: &Path, language: &Language) -> Option<PathBuf> {
 
 /// A project's copy of the SDK before the update.
 struct SdkCopy {
-    /// The contents of the copy's files, limited to paths that exist in some version of the SDK.
+    /// The text of each file in the project's SDK directory, by relative path. Files that belong to no
+    /// version of the SDK are omitted.
     texts: BTreeMap<PathBuf, String>,
     /// The checksums of all known versions of the SDK.
     versions: Vec<Version>,
@@ -123,8 +124,8 @@ impl SdkCopy {
         let matches =
             |version: &Version| version.iter().filter(|(path, sum)| found.get(*path) == Some(sum)).count();
         let best_match_count = versions.iter().map(matches).max().unwrap_or_default();
-        // Trust the copy's checksum list only if no other version matches better. The user may have replaced
-        // the files with those of another release.
+        // Prefer the version that the SDK directory's `checksums.txt` describes, unless another version
+        // matches more files. The user may have replaced the files with those of another release.
         let origins = match listed {
             Some(listed) if matches(&listed) == best_match_count => vec![listed],
             _ => versions.iter().filter(|version| matches(version) == best_match_count).cloned().collect(),
@@ -132,8 +133,8 @@ impl SdkCopy {
         Ok(SdkCopy { texts, versions, origins })
     }
 
-    /// Whether the directory has most files of some SDK version. This rules out a user's own package with the
-    /// same name.
+    /// Whether the directory contains more than half of the files of any one SDK version. This distinguishes
+    /// the SDK from a user's own package that has the same directory name.
     fn is_sdk(&self) -> bool {
         let present =
             |version: &Version| version.keys().filter(|path| self.texts.contains_key(*path)).count();
@@ -150,9 +151,9 @@ impl SdkCopy {
         !self.is_edited(path) || self.origins.iter().any(|origin| origin.contains_key(path))
     }
 
-    /// Whether this copy of the SDK can run `init` again in a hot swap (the WIT parameter `with-init`). This
-    /// searches the files for the parameter's name instead of comparing checksums, because the user may have
-    /// reformatted the files.
+    /// Whether this copy of the SDK can run `init` again when a running plugin is replaced by a new build.
+    /// Such a copy mentions the WIT parameter `with-init`. A text search is used instead of checksums,
+    /// because the user may have reformatted the files.
     fn can_repeat_init(&self) -> bool {
         self.texts.values().any(|text| text.contains("with_init") || text.contains("withInit"))
     }
@@ -163,9 +164,10 @@ impl SdkCopy {
 }
 
 impl Update {
-    /// Writes the SDK's options file, which decides whether a hot swap calls `init` before it loads the saved
-    /// state. The project keeps its current behavior. C, C++ and Zig have no such file, because the plugin's
-    /// source makes that choice.
+    /// Writes the SDK's options file, with a setting that preserves the project's current behavior. The
+    /// setting controls whether a plugin that replaces a running version calls `init` before loading the
+    /// saved state. The C, C++ and Zig SDKs have no options file, because the plugin's own source makes that
+    /// choice.
     fn set_options(&mut self, copy: &SdkCopy, mut options: File) -> Result<()> {
         let has_setting = |text: &String| text.contains("REPEAT_INIT") || text.contains("repeatInit");
         if !copy.can_repeat_init() {

@@ -27,7 +27,7 @@ type Listing = BTreeMap<PathBuf, PathBuf>;
 pub(super) struct Inputs {
     /// The contents of the project's and the SDK's files, keyed by path relative to the project.
     pub project: BTreeMap<PathBuf, Vec<u8>>,
-    /// The directories of packages, in the order in which Python searches them.
+    /// The file listing of each directory of third-party packages, in Python's search order.
     pub packages: Vec<Listing>,
     /// A fingerprint of each package file's metadata before the build, keyed by the file's [`mounted`] path
     /// (its path as the build sees it). Packages can be too large to hash their contents.
@@ -41,7 +41,8 @@ pub(super) struct Inputs {
 pub(super) struct Reads {
     /// The paths of the files as the build sees them (see [`mounted`]). The files need not exist.
     pub paths: BTreeSet<String>,
-    /// Whether the top-level code was able to list directories.
+    /// Whether the plugin's top-level code could list directories during the build. If so, the build result
+    /// also depends on the names of files that the code did not read.
     pub sees_names: bool,
 }
 
@@ -87,7 +88,7 @@ impl Inputs {
         Ok(Inputs { project, packages, stamps, installed })
     }
 
-    /// The user's files on which the component of the project in `dir` depends.
+    /// Returns the user's files to watch for changes: those that affect the build of the project in `dir`.
     pub fn watched(&self, dir: &Path, reads: &Reads) -> crate::Inputs {
         let own =
             self.project.keys().filter(|path| reads.include(&mounted(0, path))).map(|path| dir.join(path));
@@ -238,7 +239,8 @@ fn collect(
         if file.is_dir() {
             collect(&file, &path, &[], &above, listing)?;
         } else if file.is_file() {
-            // Skip special files such as pipes, because reading one might never end.
+            // Only regular files are listed, because reading a special file such as a pipe could block
+            // forever.
             listing.insert(path, file);
         }
     }

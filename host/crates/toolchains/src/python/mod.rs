@@ -81,7 +81,8 @@ const FOR_NODES: Sdk = Sdk { folders: &["python"], contract, world: WHOLE_WORLD 
 const FOR_WORKLOADS: Sdk =
     Sdk { folders: &["python-workload"], contract: |_| WORKLOAD_CONTRACT.to_owned(), world: "full-workload" };
 
-/// The module `_glomers_sources`, which lets a running node import modules.
+/// The source of the Python module `_glomers_sources`. It keeps source files in memory, so that a plugin can
+/// import modules at run time without a file system.
 const SOURCES: &str = include_str!("sources.py");
 
 /// The main Python module of a build that runs componentize-py instead of reusing the prebuilt interpreter.
@@ -103,7 +104,8 @@ fn contract(inputs: &Inputs) -> String {
 
 fn compile(source: &Source) -> Result<Compiled> {
     let (wasm, inputs) = compile_with(source, &FOR_NODES)?;
-    // The cached component may come from a test, which has left the interpreter unoptimized.
+    // A `Draft` build skips optimizing the Python interpreter. The cached component may come from such a
+    // build, so every other profile optimizes it here.
     if source.profile != Profile::Draft {
         snapshot::optimize(&Cache::for_user(), &wasm)?;
     }
@@ -112,8 +114,9 @@ fn compile(source: &Source) -> Result<Compiled> {
 
 fn compile_with(source: &Source, sdk: &Sdk) -> Result<Compiled> {
     let tool = PYTHON.require(&COMPONENTIZE)?;
-    // The fast build (`loader.py`) reads sources through the `disk` interface, which workloads do not have.
-    // It also depends on how the pinned version of componentize-py calls exports.
+    // The fast build loads the sources into a prebuilt interpreter through the WIT interface `disk`, which
+    // only plugins have. It also requires the pinned version of componentize-py, because `loader.py` depends
+    // on how that version calls exports.
     let has_disk = sdk.world == WHOLE_WORLD;
     let has_loader = has_disk && tool.version == COMPONENTIZE.version;
     let loss =
@@ -123,8 +126,8 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Compiled> {
     let contract = (sdk.contract)(&inputs);
     let (cache, key) =
         (Cache::for_user(), |reads: &Reads| inputs.key(&[&tool.version, &contract, SOURCES], reads));
-    // Load the cached list of files that the previous build read. An outdated list is harmless: a component's
-    // cache key covers the files that its own build read, so the lookup below just misses.
+    // The cache key depends on which files the build reads, so load the list of files that the previous build
+    // read. An outdated list is harmless, because it only causes a cache miss.
     let list = blake3::hash(key(&Reads::default()).as_bytes());
     let reads =
         record::load(&cache, &list).and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default();

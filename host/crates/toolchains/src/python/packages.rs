@@ -68,9 +68,9 @@ fn install(
     let _ = fs::remove_dir_all(&packages);
     fs::create_dir_all(&packages).with_context(|| format!("cannot create {}", packages.display()))?;
     pip::install(directory, tool, &packages)?;
-    // Prefer the checksum from before pip ran, so that the next build notices an edit made in the meantime.
-    // Recompute it if the set of input files changed: a new requirement's sources are known only after pip
-    // ran.
+    // Store the checksum that was computed before pip ran, so that the next build notices a file that was
+    // edited during the installation. If pip's run revealed a different set of input files, such as the
+    // sources of a new requirement, compute a new checksum instead.
     let used = inputs(file, &packages);
     files::write(&stamp, &if used == known { requirements } else { checksum(&used) })?;
     Ok(Some(packages))
@@ -80,7 +80,8 @@ fn requirements_file<'a>(directories: &[&'a Path]) -> Option<(&'a Path, PathBuf)
     directories.iter().map(|dir| (*dir, dir.join("requirements.txt"))).find(|(_, file)| file.is_file())
 }
 
-/// The files from which [`of_requirements`] has installed its packages.
+/// Returns the files that determine which packages are installed for the first `requirements.txt` in
+/// `directories`, including that file itself.
 pub(super) fn requirement_sources(directories: &[&Path]) -> BTreeSet<PathBuf> {
     let sources =
         |(_, file): (_, PathBuf)| Some(inputs(&file, &BuildDirectory::path_of(&file).ok()?.join(PACKAGES)));

@@ -17,11 +17,11 @@ const VERSION: &str = "3.14";
 
 const INSTALL: &str = "install --quiet --disable-pip-version-check --no-input --no-compile --no-user --requirement requirements.txt";
 
-/// Installs the `requirements.txt` of `directory` into `target`. `tool` is componentize-py, whose Python has
-/// pip.
+/// Installs the packages of `directory/requirements.txt` into `target`. `tool` is componentize-py, whose
+/// Python installation provides pip.
 pub(super) fn install(directory: &Path, tool: &Found, target: &Path) -> Result<()> {
-    // Run the script from a file in the cache, which keeps the project's modules off pip's module search
-    // path.
+    // Python puts a script's directory on the module search path. Write the script that starts pip to the
+    // cache directory, so that the project's modules cannot shadow pip's imports.
     let script = target.with_file_name("run_pip.py");
     files::update(&script, include_bytes!("run_pip.py"))?;
     let python = tool.program().with_file_name("python3");

@@ -1,6 +1,7 @@
-//! Warns if a Python plugin has `on_start` and `on_load` hooks but no `on_init` hook. In a hot swap, its
-//! `on_start` then runs before `on_load` has restored the state. The order stays, because released plugins
-//! may rely on it. The check reads the sources, so that a cached build warns too.
+//! Warns if a Python plugin has `on_start` and `on_load` hooks but no `on_init` hook. When such a plugin
+//! replaces a running version (a hot swap), `on_start` runs before `on_load` has restored the state. The host
+//! cannot change this order, because existing plugins may rely on it. The check reads the source files, so it
+//! also warns when the build is cached.
 
 use std::fs;
 use std::path::Path;

@@ -1,12 +1,12 @@
-//! Builds the warnings for an untested version of a build tool, and for a patch of the host's that does not
-//! apply to the installed version. `PATCHES.md` lists the patches. A build reports one line for each tool,
-//! even if the build's result is cached.
+//! Formats warnings about the installed version of a build tool: either the version is untested, or one of
+//! the host's patches (listed in `PATCHES.md`) cannot be applied to it. A build prints at most one warning
+//! for each tool, and does so even if the build's result is cached.
 
 use glomers_protocol::diagnostics;
 
 use super::{Registry, Tool, numbers_of};
 
-/// What may go wrong with an untested tool that the host does not patch.
+/// The warning text for an untested version of a build tool that the host does not patch.
 pub(crate) const SDK_RISK: &str = "the SDK may not compile, or may behave differently";
 
 impl Tool {

@@ -20,7 +20,7 @@ use crate::tool::Found;
 const BUNDLE_FLAGS: &[&str] = &[
     "--bundle",
     "--platform=node",
-    // Programs use the names of functions and classes as message types.
+    // Preserve the names of functions and classes, because a program may use them as message type names.
     "--keep-names",
     // esbuild does not know this built-in module without the prefix `node:`.
     "--external:readline/promises",
@@ -41,7 +41,7 @@ pub(super) struct Bundle {
     pub source: String,
     /// The JavaScript runtime that the program needs (Bun or Deno), or `None` for Node.js.
     pub runtime: Option<Runtime>,
-    /// The host patches esbuild's output. This describes the consequence of each patch that failed to apply.
+    /// One warning for each of the host's edits to esbuild's output that could not be applied.
     pub losses: Vec<&'static str>,
 }
 
@@ -95,8 +95,8 @@ pub(super) fn make(esbuild: &Found, source: &Path, entry: &Path, model: ProcessM
     let is_module = metadata["inputs"][&*name]["format"] == "esm";
     losses.extend(strict::loss(&text));
     let (text, sloppy) = strict::separate(&runtime::redirect(&text), &name, is_module);
-    // Match tsx, which runs TypeScript natively: it converts a `.ts` module to CommonJS, unless
-    // `package.json` has `"type": "module"`.
+    // Decide whether the entry point would run as an ES module outside the simulator. The TypeScript runner
+    // `tsx` converts a `.ts` file to CommonJS, unless `package.json` has `"type": "module"`.
     let is_native_module = is_module && (!name.ends_with(".ts") || is_module_package(&project));
     let source = json!({ "name": name, "text": text, "places": places, "sloppy": sloppy, "isModule": is_native_module });
     Ok(Bundle { source: source.to_string(), runtime, losses })
@@ -107,9 +107,9 @@ fn is_module_package(project: &Path) -> bool {
     serde_json::from_slice::<Value>(&manifest).is_ok_and(|manifest| manifest["type"] == "module")
 }
 
-/// Closes the async function that esbuild's `--banner` opens at the top of `module`. Moves the imports after
-/// the function and drops the exports. All other lines keep their numbers, so the source map stays valid. In
-/// esbuild's output, only these statements have `import ` or `export ` in the first column.
+/// Closes the async function that esbuild's `--banner` opens at the top of `module`. Moves the import
+/// statements to after that function, and drops the export statements. All other lines keep their numbers, so
+/// the source map stays valid. These statements are recognized by an unindented `import ` or `export `.
 fn close_function(module: &str) -> String {
     let (mut body, mut imports) = (String::new(), String::new());
     let mut keyword = None;

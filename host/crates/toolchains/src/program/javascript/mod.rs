@@ -1,7 +1,7 @@
 //! Builds JavaScript and TypeScript programs for the simulator. The interpreter is QuickJS plus the modules
 //! in `shim/`, which emulate a part of Node.js. The interpreter is built once, so each program only needs
-//! bundling. `compat/shim-v1/` holds the emulation for version 1 of the simulator's process model. It must
-//! not change, because saved runs depend on its order of events to replay.
+//! bundling. `compat/shim-v1/` holds the first version of the emulation. That directory must not change,
+//! because runs that were saved with it replay correctly only if events keep their order.
 
 mod bundle;
 mod runtime;
@@ -34,8 +34,8 @@ static SHIM_V1: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascri
 /// The files and directories of the plugin SDK that the Node.js emulation in `shim/` imports.
 const FROM_SDK: &[&str] = &["encoding.js", "owner.js", "places.js", "promise.js", "utf8.js", "web"];
 
-/// The esbuild flags that rewrite syntax for QuickJS. Nothing runs the job queue of QuickJS's built-in
-/// promises, so esbuild turns `async` code into generators, which use the SDK's promises.
+/// The esbuild flags that rewrite syntax for QuickJS. Callbacks of QuickJS's built-in promises never run
+/// here, so esbuild turns `async` code into generators that use the SDK's own promise implementation.
 const LOWERING: &[&str] = &[
     "--target=esnext",
     "--supported:async-await=false",
@@ -78,8 +78,8 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     let sdk = sdk.filter(|file| FROM_SDK.iter().any(|name| file.path.starts_with(name)));
     inputs.extend(sdk.map(|file| {
         let text = match file.path.file_name().and_then(|name| name.to_str()) {
-            // Export the SDK's `unhandled` for the Node.js emulation. An unhandled rejection crashes a
-            // plugin, but a Node.js program may listen for the rejection and continue.
+            // Export `unhandled`, the set of rejected promises without a handler. The SDK treats these as
+            // fatal, but the Node.js emulation must let a program listen for them and continue.
             Some("promise.js") => file.text + "export { unhandled };",
             Some("platform.js") => "export * from '../../platform.js';".to_owned(),
             _ => file.text,
@@ -88,7 +88,8 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     }));
     let commands =
         [(&esbuild, &[SHIM_FLAGS, LOWERING, naming].concat()[..]), (&componentize, COMPONENT_FLAGS)];
-    // `inputs` determine the interpreter's cache key, so a new engine revision forces a rebuild.
+    // The interpreter's cache key is computed from `inputs`. Add the revision of the host's QuickJS patch, so
+    // that changing the patch forces a rebuild.
     inputs.push(("engine-revision".into(), engine::REVISION.to_owned()));
     let interpreter =
         LANGUAGE.interpreter(&inputs, &commands, |work| Ok(vec![engine::flag(&componentize, work)?]))?;

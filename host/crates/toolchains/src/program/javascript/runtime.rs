@@ -83,9 +83,9 @@ pub(super) fn flags(model: ProcessModel) -> &'static [&'static str] {
     }
 }
 
-/// Corrects esbuild's replacement of the globals `Bun` and `Deno` (see [`flags`]), so that an expression ends
-/// the run only if it would throw in Node.js. For example, `typeof Bun` does not throw, but
-/// `globalThis.Bun.stdin` does.
+/// Adjusts the bundled `text`, in which esbuild has replaced the globals `Bun` and `Deno` with properties
+/// that end the run when read. After the adjustment, only expressions that would throw in Node.js end the
+/// run: `globalThis.Bun.stdin` does, but `typeof Bun` does not.
 pub(super) fn redirect(text: &str) -> String {
     Runtime::ALL.into_iter().map(Runtime::name).fold(text.to_owned(), |text, name| {
         text.replace(&format!("typeof {TRAP}.{name}"), &format!("typeof globalThis.{name}"))

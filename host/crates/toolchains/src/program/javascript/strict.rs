@@ -17,7 +17,7 @@ const DIRECTIVE: &str = "\"use strict\";";
 pub(super) struct Sloppy {
     /// The number of lines that precede this module in the bundle.
     line: usize,
-    /// A method definition whose body is the module.
+    /// The module's source code, wrapped in a JavaScript method definition.
     text: String,
 }
 

@@ -85,9 +85,10 @@ fn interpreter_files() -> Result<Vec<(PathBuf, Vec<u8>)>> {
     Ok(shim.map(|(path, text)| (path, text.into_bytes())).chain([extension]).collect())
 }
 
-/// Returns the package directories for a program in `directory`, and notes for the user. The first directory
-/// belongs to the active virtual environment, or else to the project's. The next holds the packages of
-/// `requirements.txt`. The program may not need those, so a failed installation only produces a note.
+/// Returns the directories of third-party packages for the program in `directory`, and notes for the user.
+/// The first directory is that of the active virtual environment, or of the project's environment if none is
+/// active. The second holds the packages of `requirements.txt`. The program may not need those packages, so a
+/// failure to install them only produces a note.
 fn packages_of(directory: &Path, tool: &Found) -> (Vec<PathBuf>, Vec<String>) {
     let directories = [directory, project_of(directory)];
     let active = std::env::var_os("VIRTUAL_ENV").and_then(|path| packages::site_packages(Path::new(&path)));

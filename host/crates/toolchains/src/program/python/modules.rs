@@ -1,6 +1,6 @@
 //! Collects the modules that a Python program may import. Python resolves imports at run time, so the search
-//! errs on the side of too many. It adds every module and directory of the project whose name occurs in an
-//! already collected file.
+//! deliberately overestimates. It adds a module or directory of the project if its name occurs anywhere in a
+//! file that has already been collected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -17,7 +17,8 @@ use crate::python::project::project_of;
 const PROJECT: &str = "/program";
 const PACKAGES: &str = "/site-packages";
 
-/// The limit on the total size of the sources. Every node holds a copy of them.
+/// The limit on the total size of a program's Python source files. Every simulated node holds a copy of them
+/// in memory.
 const MAX_BYTES: usize = 32 << 20;
 
 #[derive(Default)]

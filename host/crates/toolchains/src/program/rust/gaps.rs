@@ -1,10 +1,10 @@
-//! Handles calls of functions that Rust's standard library does not implement on WASI. The simulator finds
+//! Handles calls to functions that Rust's standard library does not implement on WASI. The simulator finds
 //! these functions by name in the compiled module. It either redirects a call to a replacement, or ends the
 //! run without reporting a pass or a failure.
 //!
 //! Most of these functions only return an error, so even light optimization inlines them and removes their
-//! names. The host therefore builds a program that may call one a second time, without optimization. It uses
-//! the unoptimized module if that module does contain the function.
+//! names. If a program may call such a function, the host therefore builds the program again without
+//! optimization. The host uses the unoptimized module only if the function's name appears in it.
 
 use std::fs;
 use std::path::Path;
@@ -21,13 +21,13 @@ use crate::tool::version_in;
 
 const REPLACEMENTS: &str = include_str!("replacements.rs.txt");
 
-/// A part of the mangled name of `std::env::temp_dir`. Of the functions that need a replacement on WASI, it
-/// is the only one that is never inlined.
+/// A substring of the mangled name of `std::env::temp_dir`, which does not work on WASI. This function is
+/// never inlined, so its name appears even in an optimized module.
 const TEMP_DIR: &str = "3env8temp_dir";
 
-/// The standard library functions that WASI lacks and that the optimizer inlines. Each entry has the strings
-/// that all occur in the source of a program that calls the function, and a part of the function's mangled
-/// name.
+/// The standard library functions that WASI lacks and that the optimizer inlines. Each entry is a pair: a
+/// list of search strings, and a substring of the function's mangled name. A program may call the function if
+/// its source contains all of the search strings.
 const INLINED: [(&[&str], &str); 13] = [
     (&["available_parallelism"], "21available_parallelism"),
     (&["home_dir"], "3env8home_dir"),
@@ -44,8 +44,8 @@ const INLINED: [(&[&str], &str); 13] = [
     (&["fs::", "try_lock_shared("], "4File15try_lock_shared"),
 ];
 
-/// The standard library functions that WASI lacks and that a program may call, as parts of their mangled
-/// names.
+/// Substrings of mangled function names. Each identifies a standard library function that the program may
+/// call, but that WASI does not support.
 pub(super) struct Suspects(Vec<&'static str>);
 
 impl Suspects {

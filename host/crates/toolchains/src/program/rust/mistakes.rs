@@ -1,5 +1,5 @@
-//! Recognizes errors of a WebAssembly build that a native build would certainly have too. The host can report
-//! these errors without running a native build to confirm them.
+//! Recognizes compile errors that are not specific to WebAssembly. The host can report these errors without
+//! first checking whether a native build fails too.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,8 +14,8 @@ const PORTABLE_CODES: &str = "E0061 E0106 E0308 E0373 E0381 E0382 E0384 E0499 E0
 const SYNTAX_ERRORS: [&str; 4] =
     ["expected ", "unexpected ", "mismatched closing", "this file contains an unclosed"];
 
-/// Source fragments that suggest that code may compile differently on another platform. `PORTABLE_CODE` lists
-/// the harmless exceptions.
+/// Source text that contains one of these strings may compile differently on another platform. Matches inside
+/// the strings of `PORTABLE_CODE` do not count.
 const PLATFORM_CODE: [&str; 10] =
     ["cfg", "::*", "libc", "nix::", "rustix", "ffi::", "os::", "size_of", "include!", "#[path"];
 const PORTABLE_CODE: [&str; 5] = ["cfg(test)", "super::*", "crate::*", "prelude::*", "collections::*"];

@@ -49,8 +49,9 @@ const PROFILE: [(&str, &str); 5] =
 /// a WebAssembly-only warning into an error.
 const IGNORED_FLAGS: &str = "-O -g -Copt-level -Clto -Cembed-bitcode -Cstrip -Cdebuginfo -D -F";
 
-/// Enables overflow checks in the workspace's own crates, because `usize` has only 32 bits on WebAssembly. An
-/// overflow then ends the run as a limitation of the simulator, instead of producing a wrong number.
+/// Enables overflow checks in the workspace's own crates, because `usize` has only 32 bits on WebAssembly. On
+/// an overflow, the simulator then stops and reports the program as unsupported, instead of continuing with a
+/// wrong number.
 const OVERFLOW_CHECKS: [&str; 2] =
     ["profile.release.overflow-checks=true", r#"profile.release.package."*".overflow-checks=false"#];
 
@@ -62,7 +63,7 @@ const ASSERTIONS: [&str; 2] =
 /// The oldest version of tokio that is known to run threads and timers on WASI.
 const TOKIO: (u32, u32) = (1, 54);
 
-/// Reads the workspace around `source`.
+/// Reads the Cargo metadata of the workspace that contains `source`.
 fn metadata(source: &Path) -> Result<Metadata> {
     Metadata::of_workspace(directory_of(source))?.map_err(|error| compile_error(source, &error))
 }
@@ -176,8 +177,9 @@ fn build_target(
     };
     let root = &metadata.workspace_root;
     let inputs = Inputs::recorded(source).filter(|_| probes.is_some());
-    // Cargo builds a copy of the project, but the copy only links to files outside the project. Cargo sees
-    // their original modification times, so it would miss a file that was replaced by an older one.
+    // Cargo detects changes by modification time, so it would miss a source file that was replaced by an
+    // older one. This affects files outside the project, because the host's copy of the project links to them
+    // instead of copying them.
     let backdating = Backdating::check(cache.path.join("sources.json"));
     if backdating.is_suspected() {
         Mirror::empty(&cache.path).touch_sources();
@@ -283,8 +285,8 @@ struct Project<'a> {
     selection: Vec<&'a str>,
     /// The values for Cargo's `--config` flag.
     settings: Vec<String>,
-    /// The rustc flags, including the project's own. `None` for version 1 of the simulator's process model,
-    /// which ignores the project's flags.
+    /// The rustc flags, including those that the user's project configures. `None` when building for version
+    /// 1 of the process simulation, which ignores the project's flags.
     flags: Option<Rustflags>,
 }
 
@@ -323,8 +325,9 @@ impl Project<'_> {
         match &self.flags {
             Some(flags) => {
                 flags.apply(&mut command);
-                // Fix `CARGO_INCREMENTAL`, which overrides Cargo's profile and configuration. Another value
-                // would change the generated code, and so the points at which threads switch.
+                // Always set `CARGO_INCREMENTAL`, which overrides Cargo's profile and configuration. Its
+                // value affects the generated code, and therefore the points at which simulated threads
+                // switch.
                 command.env("CARGO_INCREMENTAL", "1");
             }
             None => rustflags::append(&mut command, TARGET, &FLAGS.map(str::to_owned)),
@@ -342,7 +345,8 @@ impl Project<'_> {
         Ok(command)
     }
 
-    /// Runs a build. The inner result is the module or Cargo's messages.
+    /// Runs the Cargo `command`. The inner result holds the compiled WebAssembly module, or Cargo's error
+    /// messages if the build failed.
     fn compile(&self, command: &mut Command) -> Result<Result<Vec<u8>, String>> {
         // Restore `Cargo.lock` after the build. Cargo removes the registry source of a patched crate from the
         // lock file, so the next build could choose another version of that crate.
@@ -390,8 +394,9 @@ fn tokio_version(root: &Path) -> Option<(u32, u32)> {
 }
 
 /// Handles the error `messages` of a failed WebAssembly build. Returns an error if a native build would
-/// certainly fail in the same way. Otherwise prints the first error now, because the caller's check with a
-/// native build may be slow. `directories` hold all of the user's sources, if they are known.
+/// certainly fail in the same way. Otherwise prints the first error immediately, because the caller next
+/// tries a native build, which may be slow. `directories` lists the directories of all the user's sources, or
+/// is `None` if they are unknown.
 fn report_failure(source: &Path, messages: &str, directories: Option<&[PathBuf]>) -> Result<()> {
     ensure!(
         !directories.is_some_and(|directories| mistakes::are_certain(messages, directories)),
@@ -464,8 +469,8 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
         return Ok(Module { wasm, native, notes: Vec::new() });
     }
     let failure = |messages: String| {
-        // A file with `mod` declarations could have sources anywhere below its directory, so the directories
-        // of its sources are known only if it has no such declaration.
+        // A `mod` declaration can load sources from other directories. Without one, `directory` is known to
+        // contain all of the program's sources.
         let is_alone = fs::read_to_string(&file).is_ok_and(|text| !text.contains("mod "));
         report_failure(source, &messages, is_alone.then_some(&[directory.to_owned()]))?;
         Err(match run(rustc(&relative, &cache.path.join("native")).arg("--emit=metadata"))? {

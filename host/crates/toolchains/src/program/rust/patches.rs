@@ -20,13 +20,15 @@ const CRATES_IO: &str = "registry+https://github.com/rust-lang/crates.io-index";
 struct Patch {
     package: &'static str,
     file: &'static str,
-    /// The patch fits a version of the crate only if the file contains this text.
+    /// The text that identifies the code to patch. The patch applies only if `file` contains this text.
     marker: &'static str,
     edit: Edit,
-    /// What can go wrong without the patch. The user sees this text if the patch cannot be applied.
+    /// A description of the failure that the patch prevents. The host shows it in a warning if the patch
+    /// cannot be applied.
     loss: &'static str,
-    /// Whether a version of the simulator's process model uses this patch. A patch changes the program's
-    /// behavior, so it must stay off when replaying a run that was saved with an older version.
+    /// Tests whether the patch is enabled, given the properties of one version of the process simulation. A
+    /// patch changes the program's behavior, so it must stay off when replaying a run that was saved before
+    /// the patch existed.
     is_enabled: fn(&Properties) -> bool,
 }
 
@@ -50,7 +52,8 @@ const PATCHES: [Patch; 4] = [
         loss: "a thread that waits for a lock may panic",
         is_enabled: |model| model.patches_parking_lot,
     },
-    // A tokio runtime without an I/O driver sleeps until its next timer, and input cannot wake it.
+    // On WebAssembly, an unpatched tokio runtime without an I/O driver sleeps until its next timer fires,
+    // even if input arrives earlier.
     Patch {
         package: "tokio",
         file: "src/runtime/park.rs",
@@ -59,7 +62,8 @@ const PATCHES: [Patch; 4] = [
         edit: Edit::ReplaceMarker(NEVER),
         is_enabled: |model| model.patches_async_runtimes,
     },
-    // smol's thread pool panics instead of starting a thread.
+    // On WebAssembly, the unpatched `blocking` crate (smol's thread pool) panics instead of starting a
+    // thread.
     Patch {
         package: "blocking",
         file: "src/lib.rs",
@@ -91,12 +95,12 @@ pub(super) struct Patched {
     pub notes: Vec<String>,
 }
 
-/// Whether this version of the simulator's process model enables any of the crate patches.
+/// Whether any crate patch is enabled for `model`, the version of the process simulation.
 pub(super) fn are_enabled(model: ProcessModel) -> bool {
     PATCHES.iter().any(|patch| (patch.is_enabled)(properties(model)))
 }
 
-/// Writes a patched copy of each affected package to `cache`.
+/// Writes a patched copy of each package in `packages` that needs a patch to the directory `cache`.
 pub(super) fn apply(packages: &[Package], model: ProcessModel, cache: &Path) -> Result<Patched> {
     let mut patched = Patched::default();
     for patch in PATCHES.iter().filter(|patch| (patch.is_enabled)(properties(model))) {
@@ -132,7 +136,8 @@ pub(super) fn apply(packages: &[Package], model: ProcessModel, cache: &Path) -> 
 }
 
 impl Patch {
-    /// The new contents of the file, if this patch fits the crate in `directory`.
+    /// Returns the patched contents of `self.file` in the crate at `directory`. Returns `None` if the file is
+    /// unreadable or does not contain `self.marker`.
     fn edited_file(&self, directory: &Path) -> Option<String> {
         let text = fs::read_to_string(directory.join(self.file)).ok()?;
         text.contains(self.marker).then(|| match self.edit {
