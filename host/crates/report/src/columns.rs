@@ -63,14 +63,15 @@ struct Header<'a> {
     /// Latency and throughput, aggregated in time windows. There is one series for each window length,
     /// shortest first.
     series: Vec<Series>,
-    /// The probability that the run's failure recurs when the run continues from a given time with new random
-    /// choices. Present only if `host why` has measured it.
+    /// For several points in time, the estimated probability that the run fails in the same way if it is
+    /// continued from that point with new random choices. Present only after `host why` has analysed the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     why: Option<&'a Why>,
     /// The client operations and faults in chronological order. Empty unless the run is short, was replayed
     /// from a schedule file or comes from the debugger.
     timeline: Vec<story::Event>,
-    /// Events that describe the files that injected faults damaged. Filled only if `timeline` is empty.
+    /// One event for each report of file damage caused by an injected fault. Empty if `timeline` is not,
+    /// because `timeline` covers those events.
     damage: Vec<story::Event>,
     /// The connections of simulated sockets.
     connections: &'a [Connection],
@@ -80,8 +81,8 @@ struct Header<'a> {
     flow: Option<Traffic>,
     /// Notes that tell the reader which data the report omits.
     notes: Vec<String>,
-    /// The number of node events (such as a handled message or timer) at the end of the run that the report
-    /// omits to limit its size.
+    /// How many of the last events that nodes handled (messages, timers and so on) are left out of the report
+    /// to limit its size.
     #[serde(rename = "turns-omitted")]
     turns_omitted: usize,
     /// The name and compressed size in bytes of each column.
@@ -154,8 +155,8 @@ fn is_scenario(about: &About) -> bool {
     arguments.peek() == Some(&"debug") || arguments.any(|word| word.split('=').next() == Some("--schedule"))
 }
 
-/// Analyses the messages between servers. Returns `None` if there were none. Also returns `None` unless the
-/// workload broadcasts values to all nodes or the run has performance targets.
+/// Computes statistics on the messages between servers. They are needed only for broadcast-style workloads
+/// and for runs with performance targets. Returns `None` for other runs, and if servers sent no messages.
 fn traffic(Recording { about, results, messages, .. }: &Recording) -> Option<Traffic> {
     #[derive(Deserialize)]
     struct Results<'a> {
@@ -282,9 +283,9 @@ fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<
     ]
 }
 
-/// Encodes a column that gives the client operation of each message, or 0 if the message belongs to none.
-/// Otherwise the entry is `1 + 2 * abs(step)`, plus 1 if `step` is negative. `step` is the operation's row
-/// number minus the row number of the operation encoded before it.
+/// Encodes a column that maps each message to the client operation that it belongs to. An entry of 0 means no
+/// operation. Other entries are delta-encoded: if `step` is the change in the operation's row number since
+/// the previous nonzero entry, the entry is `1 + 2 * abs(step)`, plus 1 if `step` is negative.
 fn add_exchanges(recording: &Recording) -> Vec<u8> {
     let rows = Rows::of(&recording.history);
     let mut exchanges = recording.exchanges.iter().peekable();
@@ -305,8 +306,9 @@ fn add_exchanges(recording: &Recording) -> Vec<u8> {
 /// Maps the index of an invocation in the history to its row in the report's table of operations. The row
 /// number is the number of client invocations before that index.
 struct Rows {
-    /// One pair for each block of 64 history records. The bitmap marks the block's client invocations, and
-    /// the count is the number of client invocations in all earlier blocks.
+    /// One `(bitmap, count)` pair for each block of 64 history records. A bit of `bitmap` is set if the
+    /// corresponding record is a client invocation. `count` is the number of client invocations in all
+    /// earlier blocks.
     blocks: Vec<(u64, u32)>,
 }
 

@@ -93,10 +93,11 @@ struct Perf {
 }
 
 impl Counted {
-    /// Parses the text of `results.json`. The error names a missing field or a wrong type.
+    /// Parses the text of `results.json`. If a field is missing or has the wrong type, the error message says
+    /// so.
     pub fn of(results: &str) -> anyhow::Result<Counted> {
         ensure!(!results.trim().is_empty(), "it is empty");
-        // Serde would also accept a JSON array as a struct.
+        // Reject JSON arrays explicitly, because Serde can deserialize a struct from an array too.
         ensure!(results.trim_start().starts_with('{'), "it is not a JSON object");
         Ok(serde_json::from_str(results)?)
     }

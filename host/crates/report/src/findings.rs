@@ -11,8 +11,8 @@ use glomers_protocol::{excerpt, without_numbers};
 use glomers_simulator::rejection::is_protocol_violation;
 use glomers_simulator::results::Results;
 
-/// The maximum number of extra findings printed after the main reason for a failure. It also limits how many
-/// differently worded warnings of one kind are printed. `results.json` lists all findings.
+/// The maximum number of additional findings (such as warnings) printed after the main reason for a run's
+/// failure. Also used as the maximum number of printed warnings of each kind.
 const MAX_LEADS: usize = 5;
 /// The maximum number of client operations that are printed as evidence for one finding.
 const MAX_OPERATIONS: usize = 12;
@@ -34,8 +34,9 @@ pub struct Groups<'a> {
 }
 
 impl Groups<'_> {
-    /// Formats the violations, unchecked properties, errors and warnings. Repeated findings of one kind are
-    /// only counted. If `history` is given, each violation also lists the operations that it involves.
+    /// Formats the violations, unchecked properties, errors and warnings. If several findings are alike, the
+    /// first is printed and the rest appear as "… and N more". If `history` is given, each violation also
+    /// lists the operations that it involves.
     pub fn describe(&self, history: Option<&History>) -> String {
         let mut text = group(self.violations, "", 1, |finding| violation("  ", finding, history));
         text.extend(self.summary.map(|summary| line("  ", summary)));
@@ -50,9 +51,9 @@ impl Groups<'_> {
     }
 }
 
-/// Formats a list of findings, such as all warnings, and ends with the count of those omitted. Findings of
-/// the same kind can describe unrelated problems. So up to `max_variants` findings of each kind are printed,
-/// provided that their texts differ in more than numbers.
+/// Formats a list of findings, such as all warnings. Prints at most `max_variants` findings of each kind, and
+/// skips a finding whose text matches an earlier one apart from numbers. A final line gives the number of
+/// findings that were left out.
 fn group(
     findings: &[Finding],
     label: &str,
@@ -99,9 +100,9 @@ pub fn reason(prefix: &str, results: &Results, history: &History) -> String {
     text
 }
 
-/// Formats further findings that may help to locate the bug, beyond the main failure that [`reason`] prints.
-/// These are the warnings and the errors that nodes returned. If the most serious violation is a breach of
-/// the message protocol, the other violations are included too.
+/// Formats additional findings that may help to locate the bug: warnings, and errors that nodes returned.
+/// They supplement the main failure, which [`reason`] formats. If the main failure is a protocol violation,
+/// the run's other violations are included too.
 pub fn leads(results: &Results) -> String {
     if results.aborted.is_some() {
         return String::new();
@@ -156,8 +157,8 @@ fn operations(involved: &[Involved], history: &History) -> String {
     text
 }
 
-/// Returns the table cells for an operation that a finding involves: its index, time span, node, description,
-/// and the part that it plays in the finding, such as `acknowledged`.
+/// Returns the table row for one operation that a checker's finding cites. The cells are the operation's
+/// index, time span, node, description and role in the finding (such as `acknowledged`).
 fn row(part: &Involved, history: &History) -> Option<[String; 5]> {
     let op = history.op(part.op_index)?;
     let partner = history.partner(op.index).and_then(|index| history.op(index));

@@ -28,15 +28,15 @@ const STEP_NS: u64 = 1_000_000;
 /// suggests that the timestamps are counters, or are not in nanoseconds.
 const MIN_MEAN_GAP_NS: u64 = 1_000;
 
-/// One year. If the first timestamp is larger, timestamps are assumed to count from the Unix epoch rather
-/// than from the start of the test.
+/// One year, in nanoseconds. If a history's first timestamp exceeds this value, its timestamps are assumed to
+/// count from the Unix epoch rather than from the start of the test.
 const LATEST_START_NS: u64 = 365 * 24 * 3_600 * 1_000_000_000;
 
 /// The metadata and check results of a history that another tool, such as Jepsen or Maelstrom, wrote.
 pub struct Imported {
     /// The name of the workload or checker.
     pub workload: String,
-    /// The program that was tested, or else the history's name.
+    /// The name of the program under test. If that is unknown, the name of the imported history.
     pub subject: String,
     /// The command that checks the history again.
     pub command: String,
@@ -163,9 +163,10 @@ impl Imported {
     }
 }
 
-/// Extracts the faults from a history's nemesis actions, by Jepsen's conventions: `start-x` lasts until
-/// `stop-x`, `kill` until `start`, and `pause` until `resume`. Other actions are instantaneous. Jepsen
-/// records each action twice, and the second record holds the action's effect.
+/// Extracts the injected faults from the records of a history's nemesis (Jepsen's fault injector). By
+/// Jepsen's conventions, a fault lasts from `start-x` to `stop-x`, from `kill` to `start`, or from `pause` to
+/// `resume`. Other actions are instantaneous. Jepsen records each action twice, and the second record holds
+/// the action's result.
 fn faults(history: &History) -> Vec<Span> {
     let mut spans: Vec<Span> = Vec::new();
     let mut open: HashMap<&str, usize> = HashMap::new();
@@ -199,8 +200,9 @@ enum Edge {
     Moment,
 }
 
-/// Returns the kind of fault that the nemesis action named `f` concerns, and whether the action starts the
-/// fault, ends it or is instantaneous. `is_killed` is true while a `kill` fault is active.
+/// Classifies the fault injection action named `f`, such as `start-partition`. Returns the kind of fault, and
+/// whether the action starts the fault, ends it or is instantaneous. `is_killed` is true while a `kill` fault
+/// is active.
 fn edge_of(f: &str, is_killed: bool) -> (&str, Edge) {
     match (f, f.split_once('-')) {
         (_, Some(("start", family))) => (family, Edge::Begin),

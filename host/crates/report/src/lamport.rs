@@ -21,9 +21,10 @@ const MAX_LABEL: usize = 48;
 const ROW: usize = 20;
 const COLUMN: usize = 100;
 const TOP: usize = 50;
-/// The gap in pixels between a label and the arrows. It also serves as half the height of a label.
+/// The horizontal gap in pixels between a message's label and the nearest arrow. The layout also assumes that
+/// a label extends this far above and below its row.
 const LABEL_GAP: usize = 8;
-/// The width of the right margin in pixels, which fits the longest label.
+/// The width of the right margin in pixels. It fits a label of `MAX_LABEL` characters at 7 pixels each.
 const LABEL_MARGIN: usize = 7 * MAX_LABEL;
 
 const STYLE: &str = "text{font:10px sans-serif;fill:#000}.name{font-weight:bold;font-size:13px;text-anchor:middle}\

@@ -1,5 +1,5 @@
-//! Stored runs, terminal verdicts and HTML reports. This crate reads results and recordings, and runs
-//! nothing.
+//! Saves and loads test runs, and presents them as terminal verdicts and HTML reports. This crate does not
+//! run tests.
 
 pub mod abort;
 pub mod browse;

@@ -6,7 +6,8 @@ use std::io::{self, Write};
 use super::page;
 use super::recording::Recording;
 
-/// Returns the debugger's HTML page, which embeds one or two reports and the debugger's controls.
+/// Returns the HTML page of the interactive debugger. The page contains the debugger's controls and embeds
+/// the HTML reports of up to two runs.
 pub fn desk() -> String {
     let style = [include_str!("html/report.css"), include_str!("html/desk.css")].concat();
     include_str!("html/desk.html").replacen("/*style*/", &style, 1).replacen(
@@ -21,7 +22,8 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     write_with(include_str!("html/live.js"), recording, out)
 }
 
-/// Writes the report of run `number`, with a script that reloads the page when a newer run is available.
+/// Writes the HTML report of a run, with a script that reloads the page when a newer run is available.
+/// `number` is the run's sequence number.
 pub fn write_passing(recording: &Recording, number: u64, out: &mut impl Write) -> io::Result<()> {
     let script = include_str!("html/passing.js").replacen("/*number*/", &number.to_string(), 1);
     write_with(&script, recording, out)

@@ -54,8 +54,8 @@ pub fn merged<'a>(nodes: &'a [String], logs: &'a [Log], load_began_ns: u64) -> M
     Merged { omitted: total - lines.len(), lines }
 }
 
-/// Returns a log line's level if it is a warning or an error. Servers under test log plain text without a
-/// level, so words such as "warn" and "error" in the text count too.
+/// Returns a log line's level if it is a warning or an error. Some programs under test write plain-text logs
+/// without levels, so this also infers the level from words such as "warn" and "error" in the text.
 pub fn severity(line: &log::Line) -> Option<Level> {
     matches!(line.level, Level::Warn | Level::Error)
         .then_some(line.level)

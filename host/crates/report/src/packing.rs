@@ -92,7 +92,7 @@ pub(super) struct Texts {
     /// The length of each string in bytes.
     pub lengths: Packing,
     max_bytes: usize,
-    /// The number of strings omitted because they would have exceeded `max_bytes` in total.
+    /// The number of strings that were left out to keep the list's total size within `max_bytes`.
     pub omitted: usize,
     /// A reusable buffer in which `push_value` serializes its argument as JSON.
     value: Vec<u8>,

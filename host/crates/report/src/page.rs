@@ -108,8 +108,8 @@ const PARTS: [(&str, Render); 4] = [
     ("/*script*/", |_, out| write_script(out)),
 ];
 
-/// Writes the report's JavaScript. The placeholder `/*crashes*/` in it is replaced with the name and display
-/// label of each kind of fault that crashes a node.
+/// Writes the report's JavaScript, replacing the placeholder `/*crashes*/` with a JSON list of
+/// `[name, label]` pairs. The list has one pair for each kind of fault that crashes a node.
 fn write_script(out: &mut dyn Write) -> io::Result<()> {
     let crashes: Vec<_> = TABLE.iter().filter_map(|row| Some((row.name, row.crash_label?))).collect();
     let crashes = serde_json::to_string(&crashes)?;

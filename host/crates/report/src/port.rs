@@ -53,8 +53,8 @@ impl Port {
         }
         let mut parts = request.url().trim_start_matches('/').splitn(2, '/');
         let token = parts.next().unwrap_or_default();
-        // Compare BLAKE3 hashes, which are compared in constant time, so that timing does not leak the secret
-        // token.
+        // Compare the tokens' hashes instead of the tokens. `blake3::Hash` equality takes constant time,
+        // which prevents timing attacks on the secret token.
         if blake3::hash(token.as_bytes()) != blake3::hash(self.token.as_bytes()) {
             return Err(refused(
                 403,

@@ -86,8 +86,8 @@ pub struct Recording {
     /// The events that nodes handled, such as messages and timers, each with the resulting state change.
     /// Empty unless the run captured node state.
     pub turns: Vec<Turn>,
-    /// The probability that the run's failure recurs when the run continues from a given time with new random
-    /// choices. Present only if `host why` has measured it.
+    /// For several points in time, the estimated probability that the run fails in the same way if it is
+    /// continued from that point with new random choices. Present only after `host why` has analysed the run.
     pub why: Option<Why>,
 }
 
@@ -203,7 +203,8 @@ fn read_json(folder: &Path, name: &str) -> Result<String> {
 pub(super) fn read_log(folder: &Path, node: &str) -> Result<Log> {
     let name = &store::log_name(node);
     let bytes = store::file::read(&folder.join(name)).with_context(|| read_error(folder, name))?;
-    // The report sorts the lines of all logs in memory, so every line needs memory, even an empty one.
+    // Check the available memory by line count as well as by size. The report sorts all log lines in memory,
+    // and each line has a fixed overhead.
     let lines = bytes.iter().filter(|byte| **byte == b'\n').count();
     memory::ensure_room(LOG_LINE_BYTES * lines + bytes.len()).with_context(|| read_error(folder, name))?;
     // The log of a node that ran as a native process may contain invalid UTF-8.
@@ -213,7 +214,7 @@ pub(super) fn read_log(folder: &Path, node: &str) -> Result<Log> {
 fn read_history(folder: &Path) -> Result<History> {
     let path = store::file::find(&folder.join(store::HISTORY));
     let file = File::open(path).with_context(|| read_error(folder, store::HISTORY))?;
-    // A run that could not begin has no operations.
+    // The history file has no records if the run failed to start. Treat that as an empty history.
     let recorded = read_histories(file).next().unwrap_or(Ok(Recorded::default()));
     Ok(recorded.with_context(|| read_error(folder, store::HISTORY))?.history)
 }

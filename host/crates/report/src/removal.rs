@@ -17,8 +17,8 @@ pub fn remove_run(folder: &Path) -> io::Result<bool> {
         about.nodes.iter().try_for_each(|node| remove_file(&folder.join(store::log_name(node))))?;
         remove_if_empty(&logs)?;
     }
-    // Delete `test.json` last. This function starts by reading that file, so a retry after a failure needs
-    // it.
+    // Delete `test.json` (`TEST`) last. `remove_run` reads that file first, so the file must still exist if
+    // the deletion fails partway and is retried.
     let data = [
         page::NAME,
         why::NAME,

@@ -120,10 +120,10 @@ pub fn series(history: &History, end_ns: u64, lengths_ns: impl IntoIterator<Item
 /// operations gives meaningless statistics.
 pub fn at_any_zoom(history: &History, end_ns: u64) -> Vec<Series> {
     const OPS_PER_FINEST_WINDOW: usize = 32;
-    /// The series with the shortest time windows may have up to this many, even if the run has few
-    /// operations.
+    /// The lower bound for `most_windows`, the limit on the number of time windows in a series. It keeps the
+    /// charts detailed for runs with few operations.
     const FINEST_WINDOWS: u64 = 240;
-    /// The series with the longest time windows has fewer windows than this.
+    /// Series with ever longer time windows are generated until one has fewer windows than this.
     const COARSEST_WINDOWS: u64 = 16;
     let most_windows =
         (history.completed().count() / OPS_PER_FINEST_WINDOW).max(FINEST_WINDOWS as usize) as u64;

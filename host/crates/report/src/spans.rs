@@ -11,7 +11,8 @@ use glomers_simulator::nemesis::Span;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The faults and the message-to-operation mapping in `spans.json`. The file's `notes` field is left out.
+/// The injected faults of a run, and the mapping from its messages to its client operations, as stored in
+/// `spans.json`.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Spans<'r> {
     /// The injected faults, ordered by start time.
@@ -20,8 +21,8 @@ pub struct Spans<'r> {
     pub exchanges: Exchanges,
 }
 
-/// The full contents of `spans.json`. This is a separate type because adding `notes` to [`Spans`] would break
-/// the public API.
+/// The full contents of `spans.json`: the fields of [`Spans`], and the simulator's notes on events in the
+/// run. `Spans` is public, so adding a field to it would be a breaking change.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct SpansFile<'r> {
     pub faults: Cow<'r, [Span]>,
@@ -58,7 +59,8 @@ impl<'r> From<&'r Run> for Spans<'r> {
 }
 
 impl Exchanges {
-    /// Iterates over pairs of a message ID and the history index of its operation's invocation.
+    /// Iterates over `(message ID, index)` pairs. `index` identifies the client operation that the message
+    /// belongs to, as the position of the operation's invocation in the history.
     pub fn iter(&self) -> impl Iterator<Item = (MessageId, usize)> {
         self.0.iter().map(|(message, operation)| (*message, *operation as usize))
     }
@@ -73,8 +75,8 @@ impl Serialize for Exchanges {
     }
 }
 
-/// Serializes one half of each (message ID, operation index) pair as a delta-encoded list. The function in
-/// the second field selects the half.
+/// Serializes either the message IDs or the operation indices of a slice of pairs, as a delta-encoded list.
+/// The function extracts the wanted element from each pair.
 struct Column<'e>(&'e [(MessageId, u32)], fn((MessageId, u32)) -> u32);
 
 impl Serialize for Column<'_> {

@@ -27,12 +27,17 @@ pub const RESULTS: &str = "results.json";
 pub const HISTORY: &str = "history.jsonl";
 /// The file with the message journal: one send, receipt or loss per line.
 pub const JOURNAL: &str = "journal.jsonl";
-/// The file with fault intervals and the mapping from messages to operations. Runs of older versions lack it.
+/// The file with fault intervals and the mapping from messages to operations. It is absent from runs that
+/// older versions of this tool stored.
 ///
-/// Its format is `{"faults": […], "exchanges": {"messages": […], "operations": […]}}`. A fault has a
-/// `family`, the times `from` and `to` in nanoseconds since the load began, the affected `nodes`, its
-/// `effect` from the history as JSON, and any `losses` of disk data. The two lists in `exchanges` pair
-/// message IDs with the indices of invocations, and are delta-encoded.
+/// Its format is `{"faults": […], "exchanges": {"messages": […], "operations": […]}}`.
+///
+/// Each fault has the fields `family` (the kind of fault), `from` and `to` (nanoseconds since the client load
+/// began), `nodes` (the affected nodes), `effect` (the JSON value recorded for the fault in the history) and
+/// `losses` (any disk data that was lost).
+///
+/// The two delta-encoded lists in `exchanges` are parallel. They map each message ID to the history index of
+/// the invocation of the message's client operation.
 pub const SPANS: &str = "spans.json";
 
 /// The file with node events and state changes, one [`Turn`](glomers_simulator::inspection::turns::Turn) per
@@ -189,8 +194,9 @@ fn link(link: &Path, target: &Path) -> io::Result<()> {
     Ok(new.persist(link)?)
 }
 
-/// Points a junction at a directory. Unlike a symbolic link, a junction needs no privileges, but its
-/// replacement is not atomic. Does nothing on a file system without junctions.
+/// Creates `link` as an NTFS junction to the directory `target`, replacing any existing junction
+/// non-atomically. Junctions are used because symbolic links need privileges on Windows. Does nothing if the
+/// file system does not support junctions.
 #[cfg(windows)]
 fn link(link: &Path, target: &Path) -> io::Result<()> {
     let _ = fs::remove_dir(link);

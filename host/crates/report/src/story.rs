@@ -1,6 +1,5 @@
-//! Describes a run as a timeline of client operations, faults and node failures. The report omits the
-//! timeline of a long run, but always shows the timeline of a failing run that was shrunk to a minimal
-//! example.
+//! Describes a run as a timeline of client operations, faults and node failures. The HTML report includes the
+//! timeline if the run is short, was replayed from a schedule file or comes from the debugger.
 
 mod segments;
 mod server_log;
@@ -23,8 +22,8 @@ use super::sockets::Addressed;
 use super::sockets::answers::Answers;
 use crate::participants::is_client;
 
-/// A run with at most this many operations, faults and failures counts as short, and gets a timeline by
-/// default.
+/// The maximum total number of client operations, injected faults and node failures in a "short" run. By
+/// default, only short runs get a timeline.
 const MAX_SHORT_RUN_EVENTS: usize = 30;
 
 /// If more messages than this are delayed, the timeline lists none of the delays.
@@ -47,8 +46,8 @@ const MAX_DIGITS: usize = 12;
 pub struct Event {
     /// The event's time in nanoseconds since the client load began.
     pub time_ns: u64,
-    /// The text to display, which starts with the event's time. It contains no message body, but may quote
-    /// the first line of the data sent over a simulated socket.
+    /// The text to display, which starts with the event's time. For an event on a simulated socket, the text
+    /// may quote the first line of the transmitted data. Other message bodies are not included.
     pub text: String,
     /// If the event is a client operation, the index of its invocation in the history.
     pub op: Option<usize>,
@@ -76,8 +75,8 @@ impl Event {
         Event { is_context: true, ..Event::new(time_ns, &format!("  {text}")) }
     }
 
-    /// Creates a timeline event that says what happened to `message`. `outcome` is the predicate that follows
-    /// the description of the message, such as `is lost`.
+    /// Creates a timeline event for `message`. `outcome` is the end of the event's text and describes what
+    /// happened to the message, for example `is lost`.
     fn of_message(recording: &Recording, message: MessageId, time_ns: u64, outcome: &str) -> Event {
         let messages = &recording.messages;
         let (kind, src, dest) = (messages.kind(message), messages.src(message), messages.dest(message));
@@ -120,8 +119,8 @@ fn lines(recording: &Recording, events: Vec<Event>) -> Vec<String> {
     events.into_iter().map(line).collect()
 }
 
-/// Returns a message body without its type and IDs, or `None` if nothing else remains. A binary payload is
-/// decoded.
+/// Returns a message body for display, without the fields `type`, `msg_id` and `in_reply_to`. Returns `None`
+/// if the body has no other fields. A binary payload is decoded to readable text.
 fn content(body: &str) -> Option<String> {
     payload::content(body).or_else(|| {
         let mut members = Vec::new();
@@ -145,15 +144,15 @@ fn without_long_numbers(text: &str) -> String {
     pieces.map(piece).collect()
 }
 
-/// Returns a run's operations and faults in chronological order. A long list is cut to its last events, and
-/// then starts with an entry that counts the omitted ones. If the run used simulated sockets, the list also
-/// has connection incidents, such as resets, and selected lines from the servers' logs.
+/// Returns a run's operations and faults in chronological order. If there are too many, a single entry such
+/// as "(12 earlier events …)" replaces the earliest ones. If the run used simulated sockets, the list also
+/// includes connection events, such as resets, and selected lines from the servers' logs.
 pub fn events(recording: &Recording) -> Vec<Event> {
     with_context(recording, main_events(recording))
 }
 
-/// Cuts a long timeline to its last events. If the run used simulated sockets, also adds the connection
-/// incidents (such as resets) and server log lines from the period that the remaining events cover.
+/// Drops the earliest events of a timeline that exceeds `MAX_TIMELINE`. If the run used simulated sockets,
+/// then adds connection events (such as resets) and server log lines for the remaining time span.
 fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     let omitted = if events.len() > MAX_TIMELINE { events.len() - MAX_TIMELINE + 1 } else { 0 };
     events.drain(..omitted);
@@ -172,8 +171,8 @@ fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     events
 }
 
-/// Returns the simulator's notes about files that injected faults damaged, and about nodes that stopped
-/// because of the damage. Yields nothing if the run had no fault that damages files.
+/// Returns the notes that the simulator recorded when a fault damaged a file, or when a node stopped because
+/// of a damaged file. The iterator is empty if the run injected no such fault.
 #[doc(hidden)]
 pub fn damage_notes(recording: &Recording) -> impl Iterator<Item = &Note> {
     let is_damage =
@@ -224,8 +223,8 @@ fn blamed_messages(results: &serde_json::Value) -> BTreeSet<MessageId> {
     messages.filter_map(|message| message.as_u64()?.try_into().ok()).collect()
 }
 
-/// Returns the time at which the faults ended and the liveness check began. Returns `None` unless the run
-/// failed that check.
+/// If the run failed its liveness check (that the cluster makes progress once faults stop), returns the time
+/// at which that check began. Otherwise returns `None`.
 fn healed_ns(results: &serde_json::Value) -> Option<u64> {
     let liveness = results.get("liveness").filter(|liveness| liveness["valid?"] == false)?;
     liveness["healed"].as_u64()
@@ -253,8 +252,8 @@ fn node_failures(results: &serde_json::Value) -> Vec<Event> {
     events
 }
 
-/// Returns the invocations in the history. If a final read (a read after the main load has ended) failed and
-/// was retried, only its last attempt is included.
+/// Returns the invocations in the history, without superseded retries. Clients retry failed reads at the end
+/// of a run, and only the last attempt of each such read is kept.
 fn without_retries(recording: &Recording) -> Vec<&Op> {
     let history = &recording.history;
     let mut kept: Vec<Option<&Op>> = Vec::new();
@@ -293,8 +292,8 @@ fn describe_operation(recording: &Recording, answers: &Answers, op: &Op) -> Stri
     format!("{node}: {} (operation {index}, process {process}{until}{server})", notation::operation(op, end))
 }
 
-/// Describes a fault and the nodes that it affects. Returns `None` if the fault has no direct effect to
-/// report.
+/// Describes an injected fault and the nodes that it affects. Returns `None` for a fault that gets no
+/// timeline entry, such as random message loss, where the lost messages are listed instead.
 fn describe_fault(fault: &Span) -> Option<String> {
     if fault.hits_nobody() {
         return None;
@@ -348,10 +347,11 @@ fn describe_partition(effect: &str) -> Option<String> {
     Some(pairs.collect::<Vec<_>>().join("; "))
 }
 
-/// Returns timeline events for the messages between servers that were lost at random, duplicated or unusually
-/// delayed. Delays are omitted if there are many, as with random latencies. A partition or a crash drops many
-/// messages, so such a message is listed only if it is in `blamed`, the set of messages that violations cite
-/// as evidence.
+/// Returns timeline events for messages between servers that were lost at random, duplicated or unusually
+/// delayed. If more than `MAX_LATE` messages were delayed, no delays are listed.
+///
+/// Messages dropped by a partition or a crash are too numerous to list, so they are included only if they are
+/// in `blamed`. That set holds the messages that a checker cited as evidence of a violation.
 fn message_faults(recording: &Recording, blamed: &BTreeSet<MessageId>) -> Vec<Event> {
     let messages = &recording.messages;
     let mut transits: BTreeMap<MessageId, Transit> = BTreeMap::new();
@@ -378,8 +378,8 @@ fn message_faults(recording: &Recording, blamed: &BTreeSet<MessageId>) -> Vec<Ev
         })
     };
     transits.retain(|message, transit| !has_waited(*message, transit));
-    // Never report a segment of a simulated socket as delayed, because the latency of segments changes when
-    // network faults end. Keep a segment only if it was dropped or duplicated.
+    // Keep a packet sent over a simulated socket only if it was dropped or duplicated. The normal latency of
+    // such packets changes when network faults end, so they could wrongly appear delayed.
     let is_disturbed = |transit: &Transit| transit.drop_reason.is_some() || transit.received_ns.len() > 1;
     transits.retain(|message, transit| is_disturbed(transit) || Addressed::of(messages, *message).is_none());
     let end_ns = recording.about.load_ns();

@@ -20,8 +20,8 @@ pub struct Measurement {
 }
 
 impl Measurement {
-    /// Compares the measured `value` with the exclusive limit `below`. A `value` of `None` counts as missing
-    /// the target.
+    /// Creates a measurement. The target is met if `value` is strictly less than `below`, and is not met if
+    /// `value` is `None`.
     pub fn new(name: String, value: Option<f64>, below: f64) -> Measurement {
         Measurement { name, value, below, is_met: value.is_some_and(|value| value < below) }
     }

@@ -1,8 +1,9 @@
 //! Prints a run as a chronological trace, with one line per event.
 //!
 //! A line looks like `0.100  n1 -> n2  gossip  {"type":"gossip",…}`. The symbol `->` marks a send, `<-` a
-//! receipt, `-x` a loss, and `!!` the start or end of a fault. A client's line shows the operation before the
-//! message, as in `read key 0 → 1  {…}`. A socket segment has a description instead of its body.
+//! receipt, `-x` a loss, and `!!` the start or end of a fault. When a client sends a request or receives a
+//! reply, the line also describes the operation, as in `read key 0 → 1  {…}`. For a packet on a simulated
+//! socket, the line shows a summary instead of the raw body.
 
 use std::io::{self, Write};
 use std::iter;
@@ -32,7 +33,7 @@ pub struct Shown {
     pub types: Vec<String>,
     /// Hides the sending of messages.
     pub without_sends: bool,
-    /// Hides the receipt and the loss of messages.
+    /// Hides the lines that report a message as received or as lost.
     pub without_ends: bool,
     /// Hides injected faults.
     pub without_faults: bool,
@@ -141,8 +142,8 @@ impl<'a> Trace<'a> {
         Some(Line { time_ns, at, arrow, peer, kind, text, style })
     }
 
-    /// Describes the client operation that begins or completes at `moment`, when a client sends a request or
-    /// receives the reply that ends the operation. Returns `None` for any other event.
+    /// If `moment` is a client sending a request or receiving the final reply to one, returns a description
+    /// of that client's operation. Otherwise returns `None`.
     fn operation(&self, moment: &Moment, is_at_client: bool) -> Option<String> {
         let Recording { history, exchanges, about, .. } = self.recording;
         let position = is_at_client

@@ -1,6 +1,8 @@
-//! Encodes turns as compressed data columns for the HTML report. A turn is one event that a node handled,
-//! with the resulting messages and state change. If a message caused the turn, the turn's time, node and
-//! first outgoing message are not stored. The report derives them from the record of that message's delivery.
+//! Encodes turns as compressed data columns for the HTML report. A turn is a node's handling of one event
+//! (such as a message or a timer), including the messages that it sent and the change to its state.
+//!
+//! To save space, a turn that handles a message omits its time, its node and the ID of the first message that
+//! it sent. The report derives these three values from the delivery of the handled message.
 
 use glomers_simulator::inspection::difference;
 use glomers_simulator::inspection::turns::{Cause, Turn};
@@ -10,21 +12,25 @@ use serde_json::Value;
 use super::packing::{Packed, Packing};
 use super::recording::Recording;
 
-/// The maximum total size in bytes of the node state changes and snapshots in the HTML report. Once they
-/// exceed it, the report omits the nodes' remaining events.
+/// The size limit in bytes for all node state data (changes and snapshots) in the HTML report. After the
+/// limit is reached, the report omits all later events that nodes handled.
 const MAX_STATES: usize = 64 << 20;
 
 /// A new full snapshot of a node's state is written only after at least this many bytes of state changes.
 /// Snapshots let the report show any state without applying every change since the start of the run.
 const MIN_CHANGES: usize = 2 << 10;
 
-/// A new snapshot of a node's state is written only when the state changes since the previous snapshot are
-/// this many times as large as that snapshot.
+/// Limits how often a node's full state is written. The next snapshot is written only after the state changes
+/// since the last snapshot total at least `CHANGES_PER_STATE` times that snapshot's size.
 const CHANGES_PER_STATE: usize = 4;
 
-/// The codes in the column `turn-what`, which says what caused each event that a node handled. `RECEIPT` is a
-/// delivered message, and `RECEIPT_WITHOUT_TURN` is a delivery with no recorded event. Any other cause, such
-/// as a timer, is encoded as `OTHERS + CAUSES * node_index + cause_code(cause)`.
+/// Codes for the report's data column `turn-what`, which records the cause of each event on a node.
+///
+/// `RECEIPT`: the node received and handled a message.
+///
+/// `RECEIPT_WITHOUT_TURN`: the node received a message, but the run has no record that it handled it.
+///
+/// Any other cause, such as a timer, is encoded as `OTHERS + CAUSES * node_index + cause_code(cause)`.
 const RECEIPT: u64 = 0;
 const RECEIPT_WITHOUT_TURN: u64 = 1;
 const OTHERS: u64 = 2;
@@ -47,7 +53,8 @@ pub(super) fn add(recording: &Recording) -> (Packed, usize) {
             continue;
         }
         if let Cause::Message(message) = turn.cause {
-            // The journal records the delivery of every handled message, unless the stored files were edited.
+            // The message log has a delivery for every message that a node handled. This lookup fails only if
+            // someone edited the run's stored files.
             let Some((skipped, receipt)) = receipts.find(message) else { continue };
             (0..skipped).for_each(|_| kinds.push(RECEIPT_WITHOUT_TURN));
             kinds.push(RECEIPT);
@@ -95,7 +102,7 @@ fn cause_code(cause: Cause) -> u64 {
 struct Receipt {
     message: u32,
     time_ns: u64,
-    /// The number of messages sent in the run before this receipt.
+    /// The total number of messages that had been sent in the run when this message was delivered.
     sent: u32,
 }
 
@@ -137,8 +144,8 @@ impl Receipts {
 struct States {
     lengths: Packing,
     changes: Packing,
-    /// For each state snapshot, the number of state changes, of all nodes, since the previous snapshot of any
-    /// node.
+    /// The position of each snapshot in the combined sequence of all nodes' state changes. Each position is
+    /// stored as the difference from the previous one.
     steps: Packing,
     snapshot_lengths: Packing,
     snapshots: Packing,

@@ -27,14 +27,15 @@ pub struct Occasion<'a> {
     pub wanted: Option<f64>,
     /// How long a message takes between servers on average, in milliseconds.
     pub latency_ms: u64,
-    /// A summary of problems in the nodes' logs, if they may explain the result.
+    /// A one-line summary of the first error or warning that a node logged, if it may explain the verdict.
     pub complaint: Option<String>,
     /// The command that replays the run.
     pub replay: &'a str,
 }
 
-/// Returns the closing line that Maelstrom prints for a verdict. If the run is valid but `doubt` gives a
-/// reason why it proves little, the line states that reason instead.
+/// Returns the last line of the terminal output, in Maelstrom's wording, such as "Everything looks good!".
+/// `doubt` is an optional reason why a passing run is weak evidence. If the run passed and `doubt` is given,
+/// the line is "No anomalies found, but …" followed by that reason.
 pub fn last_words(valid: Valid, doubt: Option<&str>) -> String {
     match (valid, doubt) {
         (Valid::True, Some(doubt)) => format!("No anomalies found, but {doubt}. ಠ~ಠ"),
@@ -53,8 +54,8 @@ pub fn word(valid: Valid) -> &'static str {
     }
 }
 
-/// Formats a verdict for a heading. If the run replays a scenario that states an expected result, the text
-/// gives the checkers' result (`valid`) and says whether it was the expected one.
+/// Formats a run's verdict for a heading. If the user specified an expected result for the run, the text is
+/// the checkers' result (`valid`) followed by "as expected" or "which is unexpected".
 pub fn heading(verdict: Verdict, valid: Valid) -> String {
     match verdict {
         Verdict::Expected => format!("{}, as expected", word(valid)),
@@ -75,8 +76,8 @@ pub fn describe(occasion: &Occasion<'_>, results: &Results, history: Option<&His
     describe_as(Verdict::of(results), occasion, results, history)
 }
 
-/// Formats a run's verdict like [`describe`], but takes `verdict` from the caller. Use this if the verdict
-/// also depends on performance targets, or on the result that a scenario expects.
+/// Formats a run's verdict like [`describe`], but takes `verdict` from the caller instead of deriving it from
+/// `results`. Use this if the run has performance targets or a user-specified expected result.
 pub fn describe_as(
     verdict: Verdict,
     occasion: &Occasion<'_>,
@@ -150,7 +151,7 @@ fn latency_note(latency_ms: u64) -> Option<&'static str> {
 }
 
 /// Formats violations, errors, unchecked properties (`unjudged`) and warnings, each as a headline followed by
-/// its details. Repeated findings of one kind are only counted.
+/// its details. If several are alike, the first is printed and the rest appear as "… and N more".
 pub fn findings(
     violations: &[Finding],
     errors: &[Finding],
