@@ -17,13 +17,13 @@ use super::inputs::Inputs;
 use super::local_dependencies::with_local_dependencies;
 use super::sources::files_below;
 
-/// The name of the cache subdirectory that holds the copy of the user's project. It must not be `source`: an
-/// older release of the host may share the cache, and that release follows symbolic links in `source` and
-/// deletes the files that it finds.
+/// The name of the cache subdirectory that holds the copy of the user's project. Do not rename it to
+/// `source`: older releases of the host clean that subdirectory and follow symbolic links, so they would
+/// delete the user's files.
 const DIRECTORY: &str = "mirror";
 
-/// A project file larger than this many bytes is symlinked into the cache instead of copied. Such files are
-/// common, because users often keep the Maelstrom test tool and its results in their repository.
+/// The size limit, in bytes, for copying a project file into the cache. Larger files, such as a checked-in
+/// Maelstrom distribution or its test results, are symlinked instead.
 const MAX_FILE: u64 = 8 << 20;
 
 /// A copy, in the host's cache, of one Cargo workspace and of the local packages that it depends on.
@@ -43,8 +43,8 @@ impl Mirror {
     /// if they lie outside the workspace, so that the host can instrument them.
     pub fn of(root: &Path, cache: &Path, inputs: Option<&Inputs>) -> Result<Mirror> {
         let mirror = Mirror::empty(cache);
-        // The local dependencies include the `[patch]` entries of Cargo configurations in the workspace's
-        // parent directories. The loop pops from the end, so reverse the list to copy `root` first.
+        // This list includes the directories named by `[patch]` entries in ancestor Cargo configuration
+        // files. It is used as a stack, so reverse it to process `root` first.
         let mut pending: Vec<_> = with_local_dependencies(root).into_iter().rev().collect();
         let mut copied = Vec::<PathBuf>::new();
         let Listing { mut files, mut links } = Listing::default();
@@ -79,7 +79,7 @@ impl Mirror {
         // Do not copy the configuration in `~/.cargo`: Cargo reads it anyway, and it may contain tokens.
         let home = dirs::home_dir().unwrap_or_default().join(".cargo");
         files.retain(|file| file.parent() != Some(&home));
-        // Skip paths that lead through a symbolic link. Those files are copied under the link's target.
+        // Skip files that are below a symlinked directory. They are copied under their real paths instead.
         files.retain(|file| !file.ancestors().any(|above| links.contains_key(above)));
         files.insert(lock.clone());
         mirror.create_layout(&files, &links)?;
@@ -104,16 +104,16 @@ impl Mirror {
         Ok(mirror)
     }
 
-    /// Creates the directories in the cache that will hold the copies of `files`. The other entries of the
-    /// original directories become symbolic links there, and stale entries are removed. Afterwards no path of
-    /// a copy leads through a symbolic link, so writing a copy cannot change the user's file.
+    /// Creates the cache directories that will hold copies of `files`, and removes stale entries. Files that
+    /// are not copied are represented by symbolic links to the originals. The destination of a copy never
+    /// passes through such a link, so writing a copy cannot modify the user's file.
     fn create_layout(&self, files: &BTreeSet<PathBuf>, links: &BTreeMap<PathBuf, PathBuf>) -> Result<()> {
         let originals: BTreeSet<_> =
             files.iter().chain(links.keys()).flat_map(|file| file.ancestors().skip(1)).collect();
         let directories: BTreeSet<_> = originals.iter().map(|directory| self.path(directory)).collect();
         let copies: BTreeSet<_> = files.iter().map(|file| self.path(file)).collect();
-        // Create no symbolic link to `.cargo`, because Cargo would read its configuration twice. Create none
-        // to output directories either, because a build script must not modify them.
+        // Do not symlink `.cargo`, because Cargo would read its configuration twice. Do not symlink build
+        // output directories, because a build script could then modify them.
         let is_omitted = |path: &Path| {
             path.ends_with(".cargo") || path.ends_with("target") && is_output(path) || is_cache(path)
         };
@@ -194,8 +194,9 @@ impl Mirror {
         has_changed.then(|| table.to_string())
     }
 
-    /// Copies the user's `Cargo.lock` into the cache, but only if the copy is missing or the user's file has
-    /// changed since it was saved in `last_seen`. This preserves the updates that Cargo has made to the copy.
+    /// Copies the user's `Cargo.lock` into the cache if the copy is missing or the user's file has changed.
+    /// The file `last_seen` holds the contents at the last copy. Copying every time would discard the updates
+    /// that Cargo has made in the cache.
     fn sync_lock_file(&self, lock: &Path, last_seen: &Path) -> Result<()> {
         let Ok(current) = fs::read(lock) else { return Ok(()) };
         if fs::read(last_seen).ok().as_ref() != Some(&current) || !self.path(lock).is_file() {
@@ -210,8 +211,8 @@ impl Mirror {
 #[derive(Default)]
 struct Listing {
     files: BTreeSet<PathBuf>,
-    /// Maps each symbolic link to a directory to its target. These are recreated as links instead of being
-    /// copied as directories, because `link/..` must still resolve to the parent of the target.
+    /// The symbolic links that point to directories, each mapped to its target. They are recreated as links
+    /// in the cache, because `link/..` must still resolve to the parent of the target.
     links: BTreeMap<PathBuf, PathBuf>,
 }
 
@@ -254,8 +255,8 @@ fn copy_permissions(original: &Path, copy: &Path) -> std::io::Result<()> {
     fs::set_permissions(copy, fs::Permissions::from_mode(original.metadata()?.permissions().mode() | 0o600))
 }
 
-/// Whether a directory holds files that a tool has generated, such as Cargo's `target`, Maelstrom's `store`
-/// or `.git`. The names `store` and `target` are not enough to decide, because source modules use them too.
+/// Whether a directory holds tool-generated files, as `.git`, Cargo's `target` and Maelstrom's `store` do.
+/// The last two are recognized by their contents, because source directories can have the same names.
 pub(super) fn is_output(directory: &Path) -> bool {
     let has = |name: &str| directory.join(name).symlink_metadata().is_ok();
     let name = directory.file_name().unwrap_or_default();
@@ -280,9 +281,9 @@ fn local_paths(file: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// Parses `file` if it is a Cargo manifest or configuration, and returns the parsed table. For each `path`
-/// value or workspace member that names a directory, calls `visit` with the editable string and the canonical
-/// path of the directory.
+/// Parses `file` if it is a Cargo manifest or configuration, and returns the parsed table. Calls `visit` for
+/// each `path` value or workspace member that names a directory. The arguments are the TOML string, which
+/// `visit` may change, and the directory's canonical path.
 fn visit_directories(file: &Path, mut visit: impl FnMut(&mut String, PathBuf)) -> Option<toml::Table> {
     let is_configuration = file.ends_with(".cargo/config.toml") || file.ends_with(".cargo/config");
     if !is_configuration && !file.ends_with("Cargo.toml") {

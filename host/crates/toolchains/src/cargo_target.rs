@@ -1,9 +1,8 @@
-//! Removes stale build output that Cargo would wrongly consider up to date from Cargo's target directory.
+//! Cleans Cargo's target directory of stale output that Cargo would wrongly reuse.
 //!
-//! Cargo identifies a workspace member by its name and its path within the workspace, and detects changes
-//! only by modification times. It therefore misses a backdated source, which is a file that has changed
-//! without getting a newer modification time. It also confuses the crates of different workspaces that share
-//! one target directory.
+//! Cargo detects changes only by modification times, so it misses a file that changed without getting a newer
+//! time. Cargo also identifies a workspace member only by its name and relative path, so it confuses crates
+//! from different workspaces that share a target directory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -69,8 +68,8 @@ impl Claim {
                     anyhow!("Cargo cannot prepare {}:\n{error}", target_directory.display())
                 })?;
             }
-            // Clean the other packages one at a time and ignore failures, because Cargo rejects the name of
-            // an unused patch.
+            // Clean the remaining packages (local dependencies) one at a time and ignore failures. The list
+            // may include unused `[patch]` entries, which `cargo clean` rejects.
             suspects.into_iter().try_for_each(|name| clean(&[name]).map(drop))?;
         }
         owners.extend(packages.into_iter().map(|member| (member.name, member.manifest_path)));

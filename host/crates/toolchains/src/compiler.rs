@@ -26,7 +26,8 @@ pub(super) const TOP_LEVEL_LIMIT: Duration = Duration::from_secs(300);
 #[derive(Debug)]
 pub(crate) struct SourceError {
     pub text: String,
-    /// The names of the files that also fail to compile on their own, if they are known.
+    /// The files of a Go `main` package that would fail to compile even without the package's other files.
+    /// The set is empty if they are unknown, or if the program is not written in Go.
     pub files: BTreeSet<String>,
 }
 
@@ -60,16 +61,17 @@ pub(crate) fn is_final(error: &anyhow::Error) -> bool {
     error.is::<SourceError>() || error.is::<subprocess::Interrupted>()
 }
 
-/// Runs a compiler and shows its messages. `name` is the plugin's name, for the error when it fails.
+/// Runs a compiler and shows its messages. If the compiler fails, the error message includes the plugin's
+/// `name`.
 pub(super) fn run(command: &mut Command, name: &str) -> Result<()> {
     let finished = subprocess::show(command)?;
     ensure!(finished.status.success(), failure(name, &finished.messages));
     Ok(())
 }
 
-/// Like [`run`], but for a build tool that executes the plugin's top-level code, which may never end. The
-/// tool is killed after `limit`. Its stderr is shown only if it fails, and `relevant` extracts the part to
-/// show.
+/// Like [`run`], but for a build tool that executes the plugin's top-level code. That code may loop forever,
+/// so the tool is killed after `limit`. If the tool fails, its stderr is filtered through `relevant` and
+/// shown to the user.
 pub(super) fn run_top_level(
     command: &mut Command,
     name: &str,
@@ -145,7 +147,7 @@ pub(super) fn run_for_module(compiler: &mut Command, source: &Source, module: &P
 
 /// Caches the result of `build` in the file `output`, for build tools that have no cache of their own.
 /// `build` is skipped if `settings` and the contents of the files in `inputs` are unchanged. `inputs` must
-/// list every file that the tool would read now, or be empty to disable caching.
+/// list every file that `build` reads. An empty list disables caching.
 pub(super) fn unless_unchanged(
     output: &Path,
     settings: &str,

@@ -14,8 +14,8 @@ pub(super) const WORKLOAD_CONTRACT: &str = include_str!("../../../../wit/workloa
 /// The prefix of all interface names in the plugin's WIT package.
 const PACKAGE: &str = "glomers:node/";
 
-/// The name of the optional WIT interface `jobs`, with which a plugin makes a hot swap wait for running work.
-/// A plugin imports the interface only if it uses it, so that other plugins still run on older hosts.
+/// The name of the optional WIT interface `jobs`. A plugin uses it to delay a hot swap (a live code update)
+/// until running tasks finish. Older hosts lack this interface, so only plugins that need it import it.
 pub(super) const JOBS: &str = "jobs";
 
 /// The name of the JavaScript and Python SDK function that requires the `jobs` interface.
@@ -38,9 +38,9 @@ const OPTIONAL: [(&str, &str); 9] = [
 /// The name of the combined WIT world that [`with_whole_world`] generates.
 pub(super) const WHOLE_WORLD: &str = "whole";
 
-/// Returns the WIT text `contract` with one more world, for toolchains that accept only a single world. The
-/// new world combines the world `plugin` with the optional interfaces that `is_used` accepts. The caller
-/// selects them because a project's copy of the SDK may predate some of these interfaces.
+/// Appends a combined world to the WIT text `contract`, for toolchains that accept only one world. The
+/// combined world includes the `plugin` world and each optional interface for which `is_used` returns true.
+/// The filter is needed because an older SDK may not implement every optional interface.
 pub(super) fn with_whole_world(contract: &str, is_used: impl Fn(&str) -> bool) -> String {
     let added = OPTIONAL.iter().filter(|(interface, _)| is_used(interface)).map(|(_, world)| *world);
     let worlds: String =
@@ -88,14 +88,13 @@ fn exports(module: &[u8]) -> Result<Vec<(String, String)>> {
     Ok(found)
 }
 
-/// Whether `text` is an interface version of the form `0.1.x`. A module with any other version is checked
-/// against the current interface, so that the error names the required version.
+/// Whether `text` is a version of the plugin's WIT interface that the host supports, that is, `0.1.x`.
 fn is_supported_version(text: &str) -> bool {
     text.strip_prefix("0.1.").is_some_and(|patch| patch.parse::<u32>().is_ok())
 }
 
-/// Strips a module's DWARF sections, which not every linker can do. The host does not use them, and they are
-/// much larger than the code. The name section is kept for backtraces.
+/// Removes the DWARF sections from a module, because some linkers cannot strip them. The host does not use
+/// these sections, and they are much larger than the code. The name section is kept for backtraces.
 fn without_dwarf(module: &[u8]) -> Result<Vec<u8>> {
     let mut kept = Vec::with_capacity(module.len());
     let mut start = 0;

@@ -1,5 +1,5 @@
-//! Builds Go plugins. The standard compiler produces a library (a reactor) for WASI preview 1, which then
-//! becomes a component.
+//! Builds Go plugins. The standard Go compiler produces a WebAssembly library for WASI preview 1, and the
+//! host converts that library to a WebAssembly component.
 
 mod links;
 mod settings;
@@ -38,7 +38,7 @@ pub(super) const GO: Language = Language {
     template,
 };
 
-/// The Go compiler. Go 1.26 is the minimum, because the Go SDK needs its scheduler metrics. With Go 1.27 or
+/// The Go compiler. The plugin SDK needs the scheduler metrics that were added in Go 1.26. With Go 1.27 or
 /// later, `encoding/json` is twice as fast.
 pub(super) const COMPILER: Tool = Tool {
     name: "go",
@@ -65,10 +65,12 @@ pub(super) struct Compiler {
     directory: PathBuf,
     /// The path of the `go.work` file that the build uses, or `None` to build with `GOWORK=off`.
     workspace: Option<PathBuf>,
-    /// Extra environment variables for `go`. They point `GOROOT` to a symbolic link if the toolchain is in
-    /// Go's module cache, because Go refuses to apply the host's runtime patch (an overlay) there.
+    /// Extra environment variables for `go`. The host patches the Go runtime with `-overlay`, which Go
+    /// forbids for files in its module cache. If Go is installed there, `GOROOT` is set to a symbolic link to
+    /// the installation.
     variables: Vec<(&'static str, OsString)>,
-    /// The Go build tags. They tell the SDK which internals and patches of the Go runtime it may use.
+    /// The Go build tags. They enable SDK code that depends on private Go runtime functions or on the host's
+    /// patch to the Go runtime.
     tags: Vec<&'static str>,
 }
 
@@ -104,9 +106,9 @@ impl Compiler {
         Ok(compiler)
     }
 
-    /// Writes two kinds of Go sources into `scratch`: the patch to the Go runtime's timers, and generated
-    /// code that shows the plugin's top-level variables to the SDK. Returns the path of a JSON index of these
-    /// files, which every build must pass to `go` as `-overlay`.
+    /// Writes generated Go files into the directory `scratch`. The files patch the Go runtime's timers and
+    /// give the SDK access to the plugin's global variables. Returns the path of the JSON file that every
+    /// build must pass to `go` with `-overlay`.
     pub fn write_overlay(&mut self, scratch: &Path) -> Result<PathBuf> {
         let files = self.patch_timers(scratch)?.into_iter().chain(variables::files(&self.directory));
         let mut overlay = serde_json::json!({"Replace": {}});
@@ -144,7 +146,7 @@ impl Compiler {
         let mut command = self.go.command();
         command.current_dir(&self.directory).env("PWD", &self.directory);
         command.envs(settings::stored());
-        // Ignore the rest of the user's Go configuration, which is meant for native programs.
+        // `GOENV=off` disables the user's Go configuration file, which is meant for native programs.
         // `GOTOOLCHAIN=local` below stops Go from downloading a newer toolchain.
         command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off")]);
         command.env("GOFLAGS", format!("-tags={}", self.tags.join(",")));
@@ -209,9 +211,9 @@ fn warn_of_differences(file: &Path) {
     }
 }
 
-/// Whether a line of Go compares an error directly with `context.DeadlineExceeded`. Such a comparison detects
-/// an RPC timeout with Maelstrom's Go library, but not with this project's SDK. The SDK returns an
-/// `*RPCError` instead, and existing plugins may rely on that type.
+/// Whether a line of Go compares an error directly with `context.DeadlineExceeded`. Such a comparison never
+/// matches in a plugin, because the Go SDK reports an RPC timeout as an `*RPCError`. Maelstrom's Go library
+/// differs in this, but existing plugins may rely on the SDK's error type.
 fn compares_timeout(code: &str) -> bool {
     code.split_once("context.DeadlineExceeded").is_some_and(|(before, _)| {
         let operand =

@@ -27,8 +27,8 @@ pub struct Built {
     pub is_new: bool,
 }
 
-/// Checks that the host can load the component `wasm`. It is loaded as a workload if it mentions the workload
-/// interface, and as a plugin otherwise.
+/// Checks that the host can load the component `wasm`. The component is loaded as a test workload if it
+/// refers to the workload WIT interface, and as a plugin otherwise.
 pub(super) fn check(name: &str, wasm: &[u8]) -> Result<()> {
     let sandbox =
         &Sandbox::new().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))?;
@@ -57,8 +57,8 @@ pub(super) fn install(file: &Path, wasm: &[u8]) -> Result<Built> {
     Ok(Built { name, wasm: file.to_owned(), bytes: wasm.len() as u64, is_new })
 }
 
-/// Writes a built plugin to each path in `components`, and records which source files the build read. Returns
-/// the `Built` that describes the first path.
+/// Writes the compiled plugin `wasm` to each path in `components`, and records which source files the build
+/// read. The return value describes the file at the first path.
 pub(super) fn publish(
     source: &Source,
     components: &[PathBuf],
@@ -68,9 +68,8 @@ pub(super) fn publish(
     let (mut first, newest) = (None, inputs.files().filter_map(modified).max());
     for file in components {
         first.get_or_insert(install(file, wasm)?);
-        // A component with unchanged contents is not rewritten, so touch it if it is older than a source
-        // file. If the recorded list of build inputs is lost, only the modification time shows that the
-        // component is up to date.
+        // `install` does not rewrite an unchanged file, so update its modification time if a source file is
+        // newer. The host falls back to comparing these times when it has no record of the last build.
         if modified(file) < newest {
             files::touch(file);
         }

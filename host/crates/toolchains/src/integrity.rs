@@ -10,8 +10,8 @@ use crate::compiler::is_final;
 use crate::files::entries;
 use crate::subprocess::Interrupted;
 
-/// This suffix is appended to a stored checksum of build output if the output may already have been damaged
-/// when the checksum was computed.
+/// A suffix that marks a stored checksum as untrusted: the build reused existing files without checking them,
+/// so the checksum may describe damaged files.
 const UNVERIFIED: &str = " unverified";
 
 /// Runs `build`, which updates the files and directories in `products`, and then stores their checksum in the
@@ -62,8 +62,8 @@ fn is_module(file: &Path) -> bool {
     file.extension() == Some("wasm".as_ref())
 }
 
-/// Returns the regular files that are in `products` or below its directories, sorted by path. Symbolic links
-/// are not followed.
+/// Lists the regular files among the paths in `products`, and searches the directories among them
+/// recursively. The result is sorted by path. Symbolic links are not followed.
 fn files_of(products: &[PathBuf]) -> Vec<(PathBuf, Metadata)> {
     let (mut pending, mut files) = (products.to_vec(), Vec::new());
     while let Some(path) = pending.pop() {
@@ -77,8 +77,8 @@ fn files_of(products: &[PathBuf]) -> Vec<(PathBuf, Metadata)> {
     files
 }
 
-/// Hashes the path, size and modification time of each file, and the contents of `.wasm` files. Intermediate
-/// files are not read, because they can total hundreds of megabytes.
+/// Hashes the path, size and modification time of each file. The contents are hashed only for `.wasm` files,
+/// because the compiler's other output can total hundreds of megabytes.
 fn checksum(files: &[(PathBuf, Metadata)]) -> String {
     let mut hasher = blake3::Hasher::new();
     for (file, metadata) in files {
@@ -97,7 +97,8 @@ mod tests {
     use super::*;
     use crate::files::write;
 
-    /// Imitates a compiler that writes only the missing files, and returns their number.
+    /// Simulates an incremental build that writes only the missing output files. Returns the number of files
+    /// written.
     fn build(place: &Path) -> Result<usize> {
         guard(&place.join("record"), &[place.join("target")], || {
             let files = ["target/library", "target/node.wasm"].map(|name| place.join(name));

@@ -1,7 +1,7 @@
 //! Builds JavaScript plugins. esbuild bundles the plugin, the SDK and npm packages into one module. The
 //! WebAssembly component is a snapshot of the QuickJS engine after it has run that module's top-level code.
-//! [`interpreter`] takes the snapshot quickly. For a bundle that it does not support, the slower tool
-//! componentize-qjs takes the snapshot.
+//! The [`interpreter`] module normally takes the snapshot. If it does not support the bundle, the host falls
+//! back to the slower external tool componentize-qjs.
 
 mod bindings;
 pub(super) mod engine;
@@ -42,7 +42,8 @@ pub(super) const JS: Language = Language {
     template,
 };
 
-/// TypeScript differs only in its template. The host builds an existing project as JavaScript.
+/// The TypeScript language definition. New projects get a TypeScript template, but they are built in the same
+/// way as JavaScript plugins.
 pub(super) const TYPESCRIPT: Language =
     Language { name: "ts", title: "TypeScript", template: typescript_template, ..JS };
 
@@ -101,8 +102,7 @@ const BUNDLE_FLAGS: &[&str] = &[
     "--sources-content=false",
 ];
 
-/// Part of the warning about an esbuild version that the host was not tested with. It says what may go wrong
-/// even if the host's checks find nothing unexpected in esbuild's output.
+/// The text that warns the user about the risks of an untested esbuild version.
 pub(super) const ESBUILD_RISK: &str =
     "the host edits its output, and may miss top-level variables, modules or the helpers of async code";
 
@@ -122,8 +122,7 @@ fn split_exports(bundle: &str) -> Option<(&str, &str, &str)> {
     Some((before, list, after))
 }
 
-/// Whether the bundled JavaScript exports the WIT interface named `interface`. The exports come from the SDK
-/// in the bundle.
+/// Whether the export statement of the JavaScript `bundle` lists the WIT interface named `interface`.
 fn exports(bundle: &str, interface: &str) -> bool {
     // An entry has the form `name` or `other as name`.
     split_exports(bundle).is_some_and(|(_, list, _)| {
@@ -131,9 +130,9 @@ fn exports(bundle: &str, interface: &str) -> bool {
     })
 }
 
-/// Whether esbuild's output has the layout that the modules [`variables`] and [`own_code`] parse: a comment
-/// before each module, `var` for top-level variables, and one export statement. A `var` is always expected,
-/// because every version of the SDK has top-level variables.
+/// Whether `bundle` has the format that the host expects from esbuild: a comment before each module, `var`
+/// for top-level variables, and one export statement. Every bundle includes the SDK, which has top-level
+/// variables, so at least one `var` must be present.
 fn has_known_layout(bundle: &str) -> bool {
     let modules = split_exports(bundle).and_then(|(body, ..)| body.split_once("\n\n// "));
     modules.is_some_and(|(_, code)| code.contains("\nvar "))
@@ -165,8 +164,8 @@ fn compile(source: &Source) -> Result<Compiled> {
 }
 
 /// Bundles the plugin with esbuild, and returns the bundle's path, source map and input files. The bundle
-/// loads the SDK's `globals.js` before the plugin, because that module replaces global objects of QuickJS.
-/// The SDK's `exports.js` comes last.
+/// loads the SDK's `globals.js`, then the plugin, then the SDK's `exports.js`. `globals.js` must come first
+/// because it replaces built-in JavaScript globals.
 fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)> {
     let scratch = source.scratch()?;
     // The SDK directory may be a symbolic link to a shared copy. Canonicalize its path, because esbuild
@@ -183,7 +182,8 @@ fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)>
     let entry = format!(
         "import 'glomers/globals.js';\nimport '../../{plugin}';\nexport * from 'glomers/exports.js';\n"
     );
-    // Plugin names cannot start with `_`, so these files never clash with one.
+    // Generated file names start with `_`. Plugin names cannot, so these files never collide with the
+    // plugin's output file.
     let bundle = scratch.join("_bundle.js");
     let mut command = esbuild.command();
     command.args(BUNDLE_FLAGS).arg(format!("--alias:glomers={}", sdk.display()));
@@ -200,8 +200,9 @@ fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places, Inputs)>
     Ok((bundle, places, inputs))
 }
 
-/// Edits esbuild's output in the file `bundle`: adds the code that the SDK needs, and patches esbuild's async
-/// helpers. Also appends and returns a table that maps each line of the bundle to its source location.
+/// Post-processes the esbuild output file `bundle`: adds support code for the SDK, and patches the helper
+/// functions that esbuild generates for async code. Returns a table that maps bundle lines to source
+/// locations, and also appends that table to the file.
 fn patch_bundle(source: &Source, esbuild: &Found, sdk: &Path, bundle: &Path) -> Result<Places> {
     let read =
         |path: &Path| fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()));
@@ -223,8 +224,8 @@ fn patch_bundle(source: &Source, esbuild: &Found, sdk: &Path, bundle: &Path) -> 
 }
 
 /// Builds the WebAssembly component for a JavaScript bundle, or takes it from the cache. The component is a
-/// snapshot of QuickJS that contains the time of the build. Without the cache, rebuilding an unchanged plugin
-/// would therefore produce different bytes.
+/// memory snapshot of the QuickJS engine and includes a timestamp, so only caching keeps the output identical
+/// when the sources have not changed.
 fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Places) -> Result<Vec<u8>> {
     let text = fs::read_to_string(bundle).with_context(|| format!("cannot read {}", bundle.display()))?;
     let version = version(&text).context("the SDK in glomers/ does not import the plugin interface; delete that directory to use the host's SDK")?;
@@ -244,8 +245,8 @@ fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Plac
         Some(Outcome::Snapshot(wasm)) => Ok(wasm),
         Some(Outcome::Timeout) => bail!(timeout_message(&source.name, TOP_LEVEL_LIMIT)),
         Some(Outcome::Error(thrown)) => Err(show_failure(&source.name, &places.authored(&thrown))),
-        // The fast build evaluates the bundle as a script. esbuild has already parsed the bundle, so a syntax
-        // error means that it uses syntax that only ES modules allow, such as `import.meta`.
+        // The embedded interpreter evaluates the bundle as a script, not as an ES module. esbuild has already
+        // validated the syntax, so the bundle must use a module-only feature such as `import.meta`.
         Some(Outcome::SyntaxError(_)) => fall_back("it has syntax that only a module may have"),
         Some(Outcome::Unsupported(reason)) => fall_back(&reason),
         None => full_build(source, componentize, &contract, bundle, places),
@@ -272,7 +273,7 @@ fn full_build(
     fs::read(&component).with_context(|| format!("cannot read {}", component.display()))
 }
 
-/// Extracts the exception of the plugin's top-level code from the output of componentize-qjs.
+/// Extracts the exception that the plugin threw while loading from the `output` of componentize-qjs.
 fn thrown(output: &str) -> &str {
     output.split_once("JavaScript module evaluation: ").map_or(output, |(_, thrown)| thrown)
 }

@@ -35,7 +35,8 @@ pub struct Language {
     pub own_test: &'static str,
     /// Whether a plugin is a Cargo crate or a plain directory.
     pub(super) packaging: Packaging,
-    /// Whether the language's template creates a workload rather than a node.
+    /// Whether the project template creates a workload (a generator of test requests) instead of a plugin
+    /// that implements a cluster node.
     pub(super) makes_workloads: bool,
     /// The directories of `guest-sdk` that make up this language's SDK. `rust` means the `guest-sdk` crate
     /// itself.
@@ -51,8 +52,8 @@ pub struct Language {
 pub(super) enum Packaging {
     /// The plugin is a Rust crate. Its name comes from `Cargo.toml`, and Cargo locks out concurrent builds.
     Crate,
-    /// The plugin is a plain directory of sources. It is named after the directory, and the host locks out
-    /// concurrent builds.
+    /// The plugin is a plain directory of sources and is named after that directory. The host uses a lock
+    /// file to prevent concurrent builds.
     Directory,
 }
 
@@ -74,8 +75,8 @@ pub(super) struct Place {
     pub dir: PathBuf,
     /// The enclosing workspace that contains the SDK, if there is one.
     pub workspace: Option<PathBuf>,
-    /// The directory of an existing standalone plugin crate in which the new plugin is created, if any. The
-    /// new plugin joins that crate's Cargo workspace and shares its copy of the SDK.
+    /// The directory of the standalone plugin crate that encloses the new plugin, if any. The new plugin
+    /// joins that crate's Cargo workspace and shares its copy of the SDK.
     pub sibling: Option<PathBuf>,
 }
 
@@ -137,8 +138,8 @@ impl Language {
     }
 }
 
-/// Returns a plugin's directory for intermediate files. It is a subdirectory of `build`, because `build` may
-/// also hold the user's files.
+/// Returns the directory for the intermediate files of the plugin in `dir`. The host uses a subdirectory of
+/// `dir/build`, because users may keep their own files in `dir/build`.
 pub(super) fn scratch_of(dir: &Path) -> PathBuf {
     dir.join("build").join("host-scratch")
 }
@@ -178,8 +179,8 @@ impl Source {
         Ok(scratch)
     }
 
-    /// Warns if the plugin's directory was renamed and a component with the old name still exists next to
-    /// `current`. Commands and scenarios that use the old name would silently test old code.
+    /// Warns if the plugin was renamed and a `.wasm` file with the old name remains next to the new output
+    /// file `current`. Commands that use the old name would silently test outdated code.
     pub(super) fn warn_if_renamed(&self, current: &Path) -> Result<()> {
         if language_of(&self.dir)?.packaging == Packaging::Crate {
             return Ok(());

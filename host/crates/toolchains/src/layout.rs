@@ -11,11 +11,12 @@ use super::local_dependencies::workspace_of;
 use super::sources::{concerns_sources, directories_below};
 use super::{Inputs, Language, cargo, cargo_mirror, files, language_of, program};
 
-/// Returns the output paths of the plugin in `dir`, the main one first.
+/// Returns the paths to which a build writes the `.wasm` file of the plugin in `dir`. The first path is the
+/// one that is reported to the user.
 ///
-/// By default, the component goes into the plugin's own `plugins` subdirectory. A plugin in `plugins/NAME` or
-/// `plugins/lang/NAME` uses the enclosing `plugins` directory. A member of a Cargo workspace also uses
-/// `plugins` in the workspace root, unless another plugin owns that file.
+/// The default output directory is `dir/plugins`. For a plugin in `plugins/NAME` or `plugins/lang/NAME`, it
+/// is the enclosing `plugins` directory. A member of a Cargo workspace is also written to `plugins` in the
+/// workspace root, unless another plugin with the same name is written there.
 pub(super) fn components_of(dir: &Path) -> Result<Vec<PathBuf>> {
     let dir = &*files::canonical(dir)?;
     let language = language_of(dir)?;
@@ -40,12 +41,13 @@ pub(super) fn components_of(dir: &Path) -> Result<Vec<PathBuf>> {
     })
 }
 
-/// Returns the possible source directories of `plugins/NAME.wasm` in `root`, in order of precedence.
+/// Returns the directories from which `root/plugins/NAME.wasm` may be built, in order of precedence.
 fn owners(root: &Path, name: &str) -> [PathBuf; 3] {
     [root.to_owned(), root.join("plugins").join(name), root.join("plugins/lang").join(name)]
 }
 
-/// The component of the plugin in a directory, if it has been built. This needs no toolchain.
+/// Returns the path of the `.wasm` file that was built from the plugin in `source`, if that file exists.
+/// Works even if no compiler is installed.
 pub fn existing_component(source: &Path) -> Option<PathBuf> {
     components_of(source).ok()?.into_iter().find(|file| file.is_file())
 }
@@ -58,14 +60,14 @@ pub fn is_superseded(file: &Path, source: &Path) -> bool {
     source_of(file).is_some() && components_of(source).is_ok_and(is_elsewhere)
 }
 
-/// Returns the path to which a test build of the plugin in `source` is written when it must not overwrite
-/// `component`, the plugin's regular output file.
+/// Returns a separate output path for test builds of the plugin in `source`, so that they need not overwrite
+/// the regular output file `component`.
 pub fn test_component(source: &Path, component: &Path) -> PathBuf {
     source.join("plugins/.test").join(component.file_name().unwrap_or_default())
 }
 
-/// Whether `dir` holds a plugin called `name`. A plugin still counts if an edit has made it unrecognizable,
-/// for example by breaking its `Cargo.toml`. A directory with an ordinary Go program counts too.
+/// Whether `dir` holds the sources of a plugin called `name`. Also returns true for a plugin with a malformed
+/// `Cargo.toml` or a similar defect, and for a standalone Go program.
 fn has_name(dir: &Path, name: &str) -> bool {
     if dir.join("Cargo.toml").is_file() && cargo::is_plugin(dir) {
         return cargo::plugin_name(dir).is_ok_and(|own| own == name);
@@ -78,8 +80,9 @@ fn has_name(dir: &Path, name: &str) -> bool {
     dir.ends_with(name) && (super::is_plugin(dir) || cargo::has_malformed_manifest(dir) || was_built())
 }
 
-/// Finds the source directories for the plugin `name` near the directory `plugins`. The project that contains
-/// `plugins` takes precedence over directories inside it or next to it.
+/// Looks for the source directory of the plugin `name`. If the directory `plugins` belongs to a plugin
+/// project with that name, returns only that project. Otherwise returns the matches among `plugins/NAME`,
+/// `plugins/lang/NAME` and `NAME` in the project's root.
 pub fn plugins_at(plugins: &Path, name: &str) -> Vec<PathBuf> {
     let root = plugins.parent().filter(|_| plugins.ends_with("plugins")).unwrap_or(plugins);
     let mut found = vec![plugins.join(name), plugins.join("lang").join(name), root.join(name)];
@@ -109,10 +112,11 @@ fn is_excluded_from_search(dir: &Path) -> bool {
         || std::fs::read_to_string(dir.join(".git")).is_ok_and(|link| link.contains("/worktrees/"))
 }
 
-/// Whether a directory is a plugin or workload project. A file that identifies the language, such as
-/// `go.mod`, is not enough to decide, because ordinary Go programs have one too.
+/// Whether `dir` holds the sources of a plugin or a test workload, rather than a standalone program. Both
+/// kinds of project can have a `go.mod`, so that file alone does not distinguish them.
 pub fn is_project(dir: &Path) -> bool {
-    // Skip the slow `is_program` check for crates, because a plugin crate is never a program.
+    // Skip the slow `is_program` check for Rust crates, because `is_plugin` has already ruled out standalone
+    // programs.
     super::is_plugin(dir) && (dir.join("Cargo.toml").is_file() || !program::is_program(dir))
 }
 

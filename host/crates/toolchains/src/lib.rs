@@ -75,7 +75,8 @@ use glomers_protocol::HOST;
 pub const LANGUAGES: &[&Language] =
     &[&rust::RUST, &c::C, &cpp::CPP, &zig::ZIG, &go::GO, &js::JS, &python::PYTHON];
 
-/// The languages that also have an SDK for workloads. Other languages implement `wit/workload.wit` directly.
+/// The languages that have an SDK for writing workloads, which generate the client requests of a test. A
+/// workload in another language must implement `wit/workload.wit` directly.
 pub const WORKLOAD_LANGUAGES: &[&Language] = &[&rust::WORKLOAD, &python::WORKLOAD];
 
 impl Language {
@@ -125,8 +126,8 @@ pub fn part_of_workspace(
 ) -> Result<Vec<Built>> {
     let around = std::path::absolute(dir).context("cannot read the working directory")?;
     if !around.ancestors().any(|dir| dir.join("Cargo.toml").is_file()) {
-        // Let `language_of` report a directory that is not a plugin. Its error lists the file that identifies
-        // each language, while Cargo's error would name only `Cargo.toml`.
+        // Fail early if `dir` is not a plugin. The error from `language_of` lists the expected files of every
+        // language, while Cargo's error would mention only `Cargo.toml`.
         language_of(dir)?;
     }
     rust::workspace(dir, profile, is_wanted)
@@ -172,8 +173,8 @@ pub fn from_module(file: &Path, place: &Path) -> Result<Built> {
     let component = to_component(&wasm).with_context(cannot_use)?;
     let name = file.file_stem().unwrap_or_default().to_string_lossy();
     install::check(&name, &component)?;
-    // If the output path is the input file, keep the file's contents instead of replacing them with the
-    // component. The host can load a core module directly.
+    // Do not overwrite the input file with the converted component. No conversion is needed in that case,
+    // because the host can also load a core WebAssembly module.
     let output = place.join(format!("{name}.wasm"));
     let is_in_place = dunce::canonicalize(&output).ok() == dunce::canonicalize(file).ok();
     install::install(&output, if is_in_place { &wasm } else { &component })
@@ -184,9 +185,8 @@ pub fn component_of(dir: &Path) -> Result<PathBuf> {
     Ok(layout::components_of(dir)?.swap_remove(0))
 }
 
-/// Lists the plugins that are not Rust crates in the Cargo workspace that contains `dir`. Searches two
-/// directory levels below `plugins` for files that identify a language, such as `go.mod`, and skips ordinary
-/// programs.
+/// Lists the non-Rust plugins in the `plugins` directory of the Cargo workspace that contains `dir`. Searches
+/// two levels deep for files that identify a language, such as `go.mod`. Standalone programs are skipped.
 pub fn other_languages(dir: &Path) -> Result<Vec<(PathBuf, &'static Language)>> {
     let plugins = cargo::workspace_root(dir)?.join("plugins");
     let mut found = Vec::new();
@@ -201,7 +201,7 @@ pub fn other_languages(dir: &Path) -> Result<Vec<(PathBuf, &'static Language)>> 
     Ok(found)
 }
 
-/// Whether a directory is one plugin, rather than a workspace of them or something else.
+/// Whether `dir` is the source directory of a single plugin.
 pub fn is_plugin(dir: &Path) -> bool {
     Language::marked(dir).is_some_and(|language| language.is_plugin(dir))
 }

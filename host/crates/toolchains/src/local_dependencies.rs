@@ -1,5 +1,6 @@
-//! Finds the directories outside a plugin whose code is compiled into it: Cargo's path dependencies and
-//! patches, and Go's `replace` directives. It reads manifests and runs no tool. Unused patches are included.
+//! Finds a plugin's local dependencies: the directories named by Cargo path dependencies, Cargo `[patch]`
+//! entries (even unused ones) and Go `replace` directives. This module reads the manifests directly, without
+//! running Cargo or Go.
 
 use std::fs;
 use std::path::{Path, PathBuf};

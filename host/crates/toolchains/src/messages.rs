@@ -6,7 +6,7 @@ use glomers_protocol::excerpt;
 /// The maximum number of lines shown for a compiler error.
 const MAX_LINES: usize = 20;
 
-/// The maximum number of characters of each line in a [`headline`].
+/// The maximum number of characters that the summary of a compiler error takes from each line of output.
 const MAX_HEADLINE: usize = 240;
 
 /// Cargo right-aligns the first word of a status line, such as `Compiling`, in a field of this many columns.
@@ -45,8 +45,8 @@ pub(crate) fn plain(output: &[u8]) -> String {
 }
 
 /// Finds the signal that interrupted or killed a compiler process in the `messages` that Go or Cargo printed.
-/// Crash signals are ignored, because a damaged cache can cause a crash, and retrying the build repairs the
-/// cache.
+/// Ignores crash signals such as `SIGSEGV`: a corrupt build cache can crash the compiler, so those builds
+/// should be retried.
 pub(crate) fn reported_signal(messages: &str) -> Option<&str> {
     let is_quoted_source = |line: &&str| line.contains(" | ");
     messages.lines().filter(|line| !is_quoted_source(line)).find_map(|line| {

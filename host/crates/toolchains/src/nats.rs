@@ -1,5 +1,5 @@
 //! Locates the executable of the NATS message broker, which connects the nodes of a real (not simulated)
-//! cluster. The host searches for it in the same way as for compilers.
+//! cluster. The host searches the same locations as it does for compilers.
 
 use super::tool::{Found, Missing, Registry, Tool};
 
@@ -9,7 +9,8 @@ pub const NAME: &str = "nats";
 /// The display name of the NATS toolchain.
 pub const TITLE: &str = "NATS";
 
-/// The NATS server. The key-value services need the batched direct reads of version 2.11 or later.
+/// The NATS server. The host's key-value services need batched Direct Get requests, which were added in NATS
+/// 2.11.
 pub const SERVER: Tool = Tool {
     name: "nats-server",
     registry: Registry::Own("see https://nats.io/download; on macOS, `brew install nats-server`"),

@@ -1,6 +1,6 @@
-//! Defines the build profiles of plugins and their Cargo settings. For Go, the profile changes only how the
-//! host compiles the component. Other languages ignore it: C and C++ always keep `assert`, and Zig keeps its
-//! safety checks.
+//! Defines the build profiles of plugins and their Cargo settings. For Go plugins, the profile affects only
+//! how the host compiles WebAssembly to machine code. It has no effect on other languages: C and C++ always
+//! keep `assert`, and Zig keeps its safety checks.
 
 use std::env;
 use std::path::Path;
@@ -27,8 +27,8 @@ pub enum Profile {
     Draft,
 }
 
-/// The Cargo settings of [`Profile::Draft`]. The optimization level applies to dependencies, which are
-/// compiled only once; [`CargoProfile::arguments`] lowers it for workspace members.
+/// The Cargo settings of [`Profile::Draft`]. Dependencies use the `opt-level` given here, because they are
+/// compiled only once. [`CargoProfile::arguments`] sets a lower level for workspace members.
 const DRAFT: [&str; 6] = [
     r#"profile.draft.inherits="release""#,
     "profile.draft.opt-level=2",
@@ -38,8 +38,8 @@ const DRAFT: [&str; 6] = [
     r#"profile.draft.lto="off""#,
 ];
 
-/// The settings that [`Profile::Test`] overrides in the workspace's profile. `lto=false` still inlines across
-/// the codegen units of a crate; with `lto="off"`, `host hunt` takes 50% longer.
+/// The Cargo settings that [`Profile::Test`] overrides for faster rebuilds. `lto=false` still allows inlining
+/// within a crate. `lto="off"` does not, and makes the bug search (`host hunt`) take 50% longer.
 const INCREMENTAL: [&str; 3] = ["incremental=true", "lto=false", "codegen-units=256"];
 
 /// The Cargo profile keys that enable debug assertions and overflow checks.
@@ -85,7 +85,8 @@ impl CargoProfile {
 
 impl Profile {
     /// Marks a Rust or Go component as a development build, unless the profile is `Release`. The host may
-    /// compile a marked component with its fast baseline compiler, so that it starts sooner.
+    /// compile development builds to machine code with a faster, non-optimizing compiler to reduce startup
+    /// time.
     pub(super) fn mark(self, wasm: &mut Vec<u8>) {
         if self != Profile::Release {
             draft::mark(wasm);
@@ -125,14 +126,14 @@ fn user_setting(root: &Path, profile: &str, key: &str) -> Option<bool> {
     in_environment.or_else(|| cargo::profile(root, profile)?.get(key)?.as_bool())
 }
 
-/// Marks a component as built with debug assertions or overflow checks, so that a coverage build can enable
-/// them too.
+/// Records in the component that it was built with debug assertions or overflow checks. A later rebuild for
+/// code coverage reads this mark and enables the checks too.
 pub(super) fn mark_checks(wasm: &mut Vec<u8>) {
     Mark(CHECKS_SECTION).append_to(wasm);
 }
 
-/// Whether a component was built with [`Profile::Test`] or [`Profile::Draft`], and has debug assertions or
-/// overflow checks.
+/// Whether a component was built with debug assertions or overflow checks enabled by [`Profile::Test`] or
+/// [`Profile::Draft`].
 pub fn has_checks(wasm: &[u8]) -> bool {
     let mut payloads = Parser::new(0).parse_all(wasm).map_while(Result::ok);
     payloads

@@ -23,7 +23,7 @@ use super::cargo::{self, workspace_with_sdk};
 use super::files::{self, File};
 use super::language::{Language, Packaging, Place};
 
-/// The example scenario of a new project, which `host test --schedule 'scenarios/*.json'` runs.
+/// The example test scenario (a schedule of faults and client requests) that is written into a new project.
 const SCENARIO: &str = r#"{
   "about": "two concurrent clients, on opposite sides of a partition",
   "plugin": {"name": "."},
@@ -166,7 +166,8 @@ fn check_name(name: &str) -> Result<()> {
             "invalid plugin name {name:?}: use lower-case letters, digits and single hyphens, as in tree-broadcast"
         );
     }
-    // Rust plugins depend on these packages, so a plugin with the same name would be ambiguous.
+    // Rust plugins depend on these packages, so a plugin with one of these names would conflict with its own
+    // dependency.
     if ["guest-sdk", "serde", "wit-bindgen"].contains(&name) {
         bail!("invalid plugin name {name:?}: a dependency of every plugin has that name; choose another");
     }

@@ -1,6 +1,6 @@
-//! Serializes concurrent builds of the same source, and lets the process that built it pass the result to the
-//! processes that waited. The Maelstrom test tool starts up to 25 nodes at once, and would time out if each
-//! node ran the compiler.
+//! Serializes concurrent builds of the same source. The first process builds, and the waiting processes reuse
+//! its result. The Maelstrom test tool starts up to 25 node processes at once, and would time out if each one
+//! ran the compiler.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -46,8 +46,8 @@ impl Turn {
         Some(Turn { file: directory.join("result"), key, began: watch::now(), _lock: lock })
     }
 
-    /// Returns the previous build of this source, if it had the same settings: its start and end times, and
-    /// the result and bytes that it saved with `pass_on`.
+    /// Returns the start and end times, result and output bytes that the previous build saved with `pass_on`.
+    /// Returns `None` if that build used different settings.
     pub fn previous<T: DeserializeOwned>(&self) -> Option<(Range<Duration>, T, Vec<u8>)> {
         let mut header = fs::read(&self.file).ok()?;
         let bytes = header.split_off(memchr::memchr(b'\n', &header)? + 1);
@@ -55,8 +55,8 @@ impl Turn {
         (key == self.key && period.end <= self.began).then_some((period, result, bytes))
     }
 
-    /// Saves the build's result for waiting processes. Errors are ignored, because those processes can build
-    /// it themselves.
+    /// Saves the build's result for the processes that are waiting for the build lock. Write errors are
+    /// ignored, because those processes can run the build themselves.
     pub fn pass_on(&self, result: impl Serialize, bytes: &[u8]) {
         if let Ok(header) = serde_json::to_vec(&(&self.key, self.began..watch::now(), result)) {
             let _ = replace_file(&self.file, &[&header, &b"\n"[..], bytes].concat());
