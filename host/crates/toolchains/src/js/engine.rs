@@ -1,9 +1,9 @@
 //! Fixes the hash function of `Map` and `Set` in QuickJS, the JavaScript engine inside the pinned version of
 //! the build tool componentize-qjs.
 //!
-//! QuickJS multiplies a key's bits by 3163, and takes the bucket from the low bits. The low bits are zero in
-//! a small integer stored as a double and in an aligned address, so such keys share a few buckets. Iteration
-//! follows the order of insertion, so no script can see the fix.
+//! QuickJS multiplies a key's bits by 3163, and uses the low bits as the bucket index. Those bits are zero
+//! for aligned addresses and for small integers stored as doubles, so such keys collide. The fix does not
+//! change the iteration order, which is the insertion order.
 //!
 //! A finished WebAssembly component cannot be patched, because its memory snapshot may contain hash tables.
 //! This module therefore extracts the engine from the native library of componentize-qjs, patches it, and
@@ -30,8 +30,8 @@ pub(crate) const REVISION: &str = "mixed hashes";
 /// The WebAssembly encoding of QuickJS's weak hash: `i32.wrap_i64; i32.const 3163; i32.mul`.
 const WEAK_HASH: &[u8] = b"\xa7\x41\xdb\x18\x6c";
 
-/// The instructions that precede the two occurrences of `WEAK_HASH` in QuickJS: first where it hashes an
-/// object, then where it hashes a number. Local variable 1 holds the key, and is not read afterwards.
+/// The WebAssembly instructions that precede `WEAK_HASH` where QuickJS hashes an object and a number,
+/// respectively. Both keep the key in local variable 1, which QuickJS does not read afterwards.
 const OPERANDS: [&[u8]; 2] = [b"\x20\x01", b"\xbd\x22\x01\x42\x20\x88\x20\x01\x85"];
 
 /// The WebAssembly encoding of `i64.const 0x9e3779b97f4a7c15; i64.mul`. The factor is 2^64 divided by the
@@ -101,7 +101,7 @@ fn embedded_engine(library: &[u8]) -> Option<&[u8]> {
     let modules = memmem::find_iter(library, b"\0asm\x01\0\0\0").filter_map(|start| {
         let rest = &library[start..];
         Parser::new(0).parse_all(rest).map_while(Result::ok).find_map(|payload| match payload {
-            // The linker writes this section last.
+            // The linker writes the `target_features` section last, so it marks the end of the module.
             Payload::CustomSection(last) if last.name() == "target_features" => rest.get(..last.range().end),
             _ => None,
         })

@@ -20,9 +20,8 @@ const LOADER: &str = include_str!("loader.js");
 const FLAGS: [&str; 4] =
     ["--wit=loader.wit", "--world=loader", "--js=loader.js", "--output=interpreter.wasm"];
 
-/// Returns the text of a warning if this version of componentize-qjs rules out fast builds with a cached
-/// interpreter. `loader.js` assigns its exports at run time. That relies on the pinned version, which looks
-/// up an export again on every call.
+/// Returns a warning if `tool` is not the pinned version of componentize-qjs. Fast builds reuse a cached
+/// interpreter whose exports are assigned at run time, and only the pinned version is known to allow that.
 pub(super) fn loss(tool: &Found) -> Option<&'static str> {
     (tool.version != COMPONENTIZE.version)
         .then_some("every edit needs a full build, which compiles QuickJS again")
@@ -70,9 +69,9 @@ struct Script<'a> {
 }
 
 impl Script<'_> {
-    /// Converts `bundle` to a script. The SDK's default imports of host interfaces become lookups in the
-    /// function's argument. Any other `import` statement stays, and causes a syntax error when the script is
-    /// evaluated.
+    /// Wraps the ES module `bundle` in a function that takes an `__imports` object. Each default import of a
+    /// host interface becomes a lookup in that object. Any other `import` statement is left unchanged, and
+    /// causes a syntax error when the script is evaluated.
     fn of(bundle: &str) -> Option<Script<'_>> {
         let (body, exports, rest) = split_exports(bundle)?;
         let (mut text, mut imports) =

@@ -10,9 +10,9 @@ pub(crate) struct Patch {
     loss: &'static str,
 }
 
-/// Fixes esbuild's helper for async generators. When a loop exits early, it calls the generator's `return`
-/// method. The helper then resumes each later `await` in the generator with another `return`, which skips the
-/// rest of a `finally` block. Only `yield*` needs that repeated `return`.
+/// Fixes a bug in esbuild's helper for async generators. After a call of the generator's `return` method, the
+/// helper resumes every `await` with `return` instead of `next`, which skips the rest of a `finally` block.
+/// The patch keeps that behaviour only for `yield*`.
 pub(crate) const GENERATOR_RETURN: Patch = Patch {
     helper: "__asyncGenerator",
     old: r#"k === "return" ? k : "next""#,
@@ -31,8 +31,8 @@ pub(super) const FAST_ASYNC: Patch = Patch {
 };
 
 impl Patch {
-    /// Returns the patched bundle. If the bundle contains the helper function but not the text to replace,
-    /// adds a warning about the consequence to `losses`.
+    /// Applies this text replacement to one of esbuild's helper functions in `bundle`. If the helper is
+    /// present but the replacement fails, adds a warning for the user to `losses`.
     pub fn apply(&self, bundle: &str, losses: &mut Vec<&'static str>) -> String {
         let patched = bundle.replace(self.old, self.new);
         if has_helper(bundle, self.helper) && !patched.contains(self.new) {
@@ -42,8 +42,8 @@ impl Patch {
     }
 }
 
-/// Whether esbuild has added the helper function `name` to `bundle`. Only the lines before the first module's
-/// path comment are searched, because a bundled package may contain helpers from its own build.
+/// Whether esbuild has added the helper function `name` at the top of `bundle`. The bundled modules are not
+/// searched, because a prebuilt package may contain its own copy of the helper.
 pub(crate) fn has_helper(bundle: &str, name: &str) -> bool {
     let mut preamble = bundle.lines().take_while(|line| !line.starts_with("// "));
     preamble.any(|line| line.split([' ', '(']).nth(1) == Some(name))

@@ -1,6 +1,6 @@
-//! Passes a plugin's source code to the SDK's `state/code.js`. To carry a node's state over to a new version
-//! of the plugin, the SDK needs to know the code's top-level classes and constants, and the fields of its
-//! object literals.
+//! Passes a plugin's source code to the SDK's `state/code.js`, which finds the top-level classes, the
+//! constants and the fields of object literals. The SDK needs these to migrate a running node's state to a
+//! new version of the plugin.
 
 use serde_json::json;
 
@@ -15,8 +15,8 @@ const READER: &str = "state/declared.js";
 /// and parsing it would slow down every build.
 const MAX_MODULE_BYTES: usize = 200_000;
 
-/// Adds a call of `glomersReadCode` after the bundle's top-level code. The call passes the plugin's source
-/// text and top-level values to the SDK. The plugin's lines keep their numbers.
+/// Appends a call of the SDK's `glomersReadCode` function to `bundle`, without changing any line numbers. The
+/// call passes the plugin's source text and the values of its top-level declarations.
 pub(super) fn with_description(bundle: &str) -> Option<String> {
     let (body, exported, rest) = split_exports(bundle)?;
     // esbuild begins each module with a comment that holds its path.

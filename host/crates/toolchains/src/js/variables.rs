@@ -10,15 +10,15 @@ use super::{exports, split_exports};
 use crate::source_map::Places;
 use crate::variables::is_cache;
 
-/// Adds a list of the plugin's top-level variables to the end of the bundle's code, as `glomersVariables`.
-/// `dir` is the plugin's directory. Returns `None` if the bundle's SDK does not use the list.
+/// Appends `glomersVariables`, a list of the plugin's top-level variables, to `bundle`. `dir` is the plugin's
+/// directory. Returns `None` if the bundled version of the SDK does not read that list.
 pub(super) fn with_list(bundle: &str, places: &Places, dir: &Path) -> Option<String> {
     let (body, exported, rest) = split_exports(bundle).filter(|_| exports(bundle, "variables"))?;
     let read =
         |file: &String| (!file.contains("node_modules")).then(|| fs::read_to_string(dir.join(file)).ok())?;
     let texts: Vec<_> = places.sources.iter().map(read).collect();
-    // Maps a line index of the bundle to the user's source file, that file's text and the line number in it.
-    // Returns `None` for a declaration that the user has marked with a `glomers:cache` comment.
+    // Maps a line of the bundle to its origin: the source file's path, its text and the line number. Returns
+    // `None` for a variable that the user has excluded with a `glomers:cache` comment.
     let origin = |index: usize| {
         let place = places.lines.chunks_exact(2).nth(index)?;
         let (source, line) = (usize::try_from(place[0]).ok()?, usize::try_from(place[1]).ok()?);

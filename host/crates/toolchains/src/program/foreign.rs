@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use super::{Native, Unsupported, choices, detect, has_files, quoted, start_of};
 
-/// A language that the host cannot build: the reason, the file extensions and project files that identify the
-/// language, and the command that runs its files natively, if any.
+/// A language that cannot be built for the simulator. The fields explain why, identify the language's files,
+/// and give the command that runs them natively, if there is one.
 struct Language {
     cause: &'static str,
     extensions: &'static [&'static str],

@@ -52,7 +52,8 @@ pub struct Native {
 }
 
 impl Native {
-    /// Returns a placeholder command for a program whose native build is unknown.
+    /// Returns the placeholder command `EXECUTABLE`, for use when the command that runs the program natively
+    /// is unknown.
     fn placeholder() -> Native {
         Native { build: None, command: vec!["EXECUTABLE".to_owned()] }
     }
@@ -129,8 +130,8 @@ fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
     load(module).with_context(|| format!("cannot use {}", path.display()))
 }
 
-/// Waits for the build lock of this source, then calls `build`. If another process starts and finishes the
-/// same build during the wait, returns that build's result instead.
+/// Acquires the build lock for `variant.source`, then calls `build`. If another process starts and finishes
+/// the same build while this one waits for the lock, returns that build's result instead.
 fn build_or_reuse(
     variant: &Variant,
     model: ProcessModel,
@@ -195,8 +196,8 @@ fn is_command(wasm: &[u8]) -> bool {
         })
 }
 
-/// Returns the input files that were recorded by the last build of the program at `path`. For a Go package
-/// that was built by import path, `path` is the directory in which `go` ran, joined with the import path.
+/// Returns the files that the last build of the program at `path` depended on. For a Go package that was
+/// built by import path, pass the working directory of that build joined with the import path.
 pub fn inputs_of(path: &Path) -> Option<Inputs> {
     Inputs::recorded(&Variant::find(path).map_or_else(|_| path.to_owned(), |variant| variant.source))
 }
@@ -301,7 +302,8 @@ fn choices<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> String {
     paths.into_iter().map(|path| format!("\n  --program {}", quoted(path))).collect()
 }
 
-/// Like [`from_here`], but a path inside the working directory starts with `./`, so that a shell can run it.
+/// Formats `path` with [`from_here`]. A path inside the working directory gets the prefix `./`, so that a
+/// shell can run it.
 fn shown(path: &Path) -> String {
     match from_here(path) {
         inner if path.is_relative() || inner == "." || Path::new(&inner).is_absolute() => inner,

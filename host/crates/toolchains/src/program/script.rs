@@ -1,5 +1,5 @@
-//! Shared build steps for Python and JavaScript programs: finding the entry point, and pairing the source
-//! with an interpreter.
+//! Shared build steps for Python and JavaScript programs: finding the entry point, and building the
+//! WebAssembly interpreter that runs it.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read};
@@ -38,7 +38,7 @@ impl Language {
         }
     }
 
-    /// The files directly in a directory that may be programs.
+    /// Lists the source files directly in `directory`, except configuration, test and type declaration files.
     pub fn sources_in(&self, directory: &Path) -> Vec<PathBuf> {
         let files = self.extensions.iter().flat_map(|extension| files::with_extension(directory, extension));
         files.flatten().filter(|path| path.is_file() && !is_auxiliary(path)).collect()
@@ -87,8 +87,8 @@ impl Language {
             for (path, contents) in inputs {
                 files::write(&work.path().join(path), contents.as_ref())?;
             }
-            // Use an empty virtual environment. Otherwise componentize-py would see the packages of whichever
-            // Python it finds.
+            // Use an empty virtual environment, so that componentize-py cannot see the Python packages that
+            // are installed on this machine.
             let no_packages = work.path().join("environment");
             fs::create_dir_all(no_packages.join("lib/site-packages"))?;
             for (number, (tool, arguments)) in (1..).zip(commands) {
@@ -107,8 +107,8 @@ impl Language {
     }
 }
 
-/// Whether `source` is part of a plugin, or of a project that may contain plugins. Python and JavaScript
-/// files in such a place count as helper scripts rather than programs, whatever the plugin's language.
+/// Whether `source` belongs to a plugin or to a project that may contain plugins. If so, its Python and
+/// JavaScript files are treated as helper scripts, not as programs to simulate.
 pub(super) fn is_among_plugins(source: &Path) -> bool {
     let directory = super::directory_of(source);
     let has = |stem: &str| {
@@ -127,7 +127,7 @@ pub(super) fn shebang(file: &Path) -> String {
     line.strip_prefix("#!").unwrap_or_default().trim().to_owned()
 }
 
-/// Whether a file is configuration, a test or a declaration, and so never a program.
+/// Whether the file's name marks it as a configuration, test or type declaration file, rather than a program.
 fn is_auxiliary(file: &Path) -> bool {
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
     ["__init__", "setup", "conftest"].contains(&&*stem)
@@ -144,8 +144,8 @@ pub(super) fn native(name: &str, arguments: &[&str]) -> Native {
     }
 }
 
-/// Compiles the interpreter and pairs it with `source`. The program's hash covers the source but not the
-/// interpreter.
+/// Creates a program that runs the script `source` in the WebAssembly component `interpreter`. The program's
+/// hash depends only on `source`.
 pub(super) fn program(interpreter: &[u8], source: &str, native: Native) -> Result<Program> {
     let executable = Executable::script(&Cache::for_user(), interpreter, source)?;
     Ok(Program { executable, hash: blake3::hash(source.as_bytes()).to_string(), native, notes: Vec::new() })

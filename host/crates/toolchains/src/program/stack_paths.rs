@@ -14,8 +14,8 @@ const EXTENSIONS: [&str; 10] = ["py", "js", "mjs", "cjs", "jsx", "ts", "mts", "c
 /// The path at which a simulated Python program sees its project directory.
 const PYTHON_PROJECT: &str = "/program/";
 
-/// The cache subdirectory into which the host copies the user's Cargo packages to build them. The part of a
-/// copy's path after this directory is the absolute path of the original.
+/// The cache subdirectory in which copies of the user's Cargo packages are built. A copy of `/a/b` is stored
+/// at `…/mirror/a/b`.
 const CARGO_MIRROR: &str = "/mirror/";
 
 /// Caches the project directory of each program. Finding the directory may run Cargo, and minimizing a

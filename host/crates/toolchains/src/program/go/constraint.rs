@@ -45,8 +45,8 @@ impl Constraint {
         let is_set = |tag: &str| {
             platform.contains(&tag) || tags.iter().any(|own| own == tag) || tag.starts_with("go1.")
         };
-        // `any` is the value of the completed `||` operands, and `all` that of the current `&&` chain.
-        // `outer` saves both, and any pending negation, at each open parenthesis.
+        // Evaluate the expression from left to right. `all` is the value of the current `&&` chain, and `any`
+        // is true if an earlier `||` operand was true. `outer` is a stack that saves this state at each `(`.
         let (mut outer, mut any, mut all, mut is_negated) = (Vec::new(), false, true, false);
         for token in &self.0 {
             match token.as_str() {

@@ -126,8 +126,8 @@ impl Directory {
     }
 
     /// Returns the sets of files to try passing to `go build`, in order. `main` is the file with the
-    /// program's `main` function. If the user gave the path of that file rather than its directory
-    /// (`is_named`), there are also smaller sets, which omit the files that `main` does not need.
+    /// program's `main` function. `is_named` means that the user gave the path of that file rather than its
+    /// directory. In that case, the result also has smaller sets that omit other files.
     pub(super) fn selections(
         &self,
         main: &str,
@@ -161,9 +161,9 @@ impl Directory {
         selections
     }
 
-    /// Whether build constraints would make the package a different program on WebAssembly. That happens if
-    /// they select another `main` function, or if they exclude a file with an `init` function and include no
-    /// WebAssembly-only file instead.
+    /// Whether build constraints make the package a different program on WebAssembly. There are two cases. In
+    /// the first, a WebAssembly-only file has a `main` function. In the second, a native-only file has an
+    /// `init` function, and there is no WebAssembly-only file that could replace it.
     fn differs_on_wasm(&self, main: &File, tags: &[String]) -> bool {
         let only_on =
             |one, other| self.included(one, tags).filter(move |file| !file.constraint.holds(other, tags));
@@ -175,8 +175,8 @@ impl Directory {
         }
     }
 
-    /// Returns the file `main` and the files whose declarations it uses, directly or indirectly. Files
-    /// excluded by build constraints are considered last, and only if `main` is excluded too.
+    /// Returns the file `main` and the files whose declarations it uses, directly or indirectly. If build
+    /// constraints exclude `main`, other excluded files are searched too, after the included ones.
     fn needed_by<'d>(&'d self, main: &'d File, tags: &'d [String]) -> Vec<&'d File> {
         let is_excluded = !main.constraint.holds(NATIVE, tags);
         let others = || self.included(NATIVE, tags).chain(self.files.iter().filter(|_| is_excluded));

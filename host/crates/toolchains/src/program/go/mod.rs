@@ -69,8 +69,9 @@ struct Attempt {
 }
 
 impl Attempt {
-    /// Returns the sets of build options to try, in order. The `appengine` build tag is tried before packages
-    /// are ported to WASI, so that a program that needs only the tag keeps compiling to the same bytes.
+    /// Returns the sets of build options to try, in order. Setting the `appengine` build tag comes before
+    /// translating Linux-only packages for WASI. That order keeps the output byte-identical for programs that
+    /// need only the tag.
     fn all(model: ProcessModel, has_port: bool) -> Vec<Attempt> {
         let stock = Attempt { has_overlay: false, has_appengine_tag: false, may_port: false };
         let patched = Attempt { has_overlay: true, ..stock };
@@ -84,8 +85,9 @@ impl Attempt {
 
 struct Build {
     go: Found,
-    /// The directory in which `go` runs, and the package or the files to build there.
+    /// The working directory of the `go` command.
     directory: PathBuf,
+    /// The package or the files to pass to `go build`.
     targets: Vec<String>,
     variables: Vec<(&'static str, PathBuf)>,
     flags: Vec<&'static str>,
@@ -95,8 +97,8 @@ struct Build {
     toolchain_error: Option<String>,
 }
 
-/// The overlay and the private module cache through which `go build` reads patched copies of source files
-/// instead of the originals.
+/// The settings that make `go build` read patched copies of source files: an `-overlay` file and a separate
+/// `GOMODCACHE` directory.
 #[derive(Default)]
 struct Substitutes {
     /// The JSON file for `go build -overlay`, which maps source files to their replacements.
@@ -143,8 +145,8 @@ fn with_verified_output(
     model: ProcessModel,
     mut build: impl FnMut(&Path) -> Result<Module>,
 ) -> Result<Module> {
-    // Each process model (a version of the rules for simulating a process) has its own output directory, so
-    // that switching between models does not force a rebuild.
+    // Use a separate output directory for each version of the simulator's behaviour (`model`), so that
+    // switching versions does not force a rebuild.
     let products = cache.join(format!("model-{}", model.number()));
     integrity::guard(&products.with_extension("sum"), std::slice::from_ref(&products), || {
         fs::create_dir_all(&products).with_context(|| format!("cannot create {}", products.display()))?;
@@ -210,7 +212,8 @@ impl Build {
         })
     }
 
-    /// Calls `finish` with each candidate set of files for `source`, until one compiles.
+    /// Tries each set of Go files that could make up the program at `source`, and returns the first
+    /// successful build. `finish` compiles one set.
     fn first_that_compiles(
         &mut self,
         source: &Path,
@@ -247,9 +250,9 @@ impl Build {
                 Err(error) => errors.push((omitted, error)),
             }
         }
-        // Report the error from the smallest set of files, because it has the fewest irrelevant messages.
-        // Omitting files can itself cause undefined names, so such errors rank last, and among them the
-        // largest set wins.
+        // Choose which failed build to report. Prefer the one with the fewest files, which has the fewest
+        // irrelevant messages. However, omitting files can cause "undefined" errors. Report such a build only
+        // if all builds have these errors, and then choose the one with the most files.
         let rank =
             |(omitted, error): &(Vec<String>, anyhow::Error)| match error.to_string().contains("undefined") {
                 true => (true, omitted.len()),
@@ -276,9 +279,9 @@ impl Build {
         }
     }
 
-    /// Compiles the selected program, trying several sets of build options. If the user saves a file between
-    /// two tries, their different results may be wrongly blamed on Go's version or on WebAssembly. In that
-    /// case the build is repeated.
+    /// Compiles the program, trying several sets of build options. Starts again if the result has a warning
+    /// or an `Unsupported` error and a source file changed during the build, because the edit may be the real
+    /// cause.
     fn finish(
         &self,
         source: &Path,
@@ -374,8 +377,8 @@ impl Build {
                     };
                     return Ok(Module { wasm, native: self.native(), notes: Vec::from_iter(notes) });
                 }
-                // Give up here. This program needs packages ported to WASI, and the remaining build attempts
-                // do not port any.
+                // Give up. This program needs packages that were translated from Linux to WASI, and the
+                // remaining build attempts do not use the translations.
                 Err(messages) if !port.is_empty() && !messages.is_empty() => {
                     return Err(self.diagnose(source, &port.with_original_paths(&messages), products)?);
                 }
@@ -405,8 +408,8 @@ impl Build {
         let settings = |build: &Build| run(build.command().args(["env", "-json"]).args(SETTINGS.split(' ')));
         let text = match settings(self)? {
             Ok(text) => text,
-            // Go may be unable to download the toolchain that the project names. The installed one usually
-            // suffices.
+            // `go env` fails if it cannot download the Go version that the project requires. Retry with the
+            // installed version, which usually works.
             Err(error) => {
                 self.variables.push(("GOTOOLCHAIN", "local".into()));
                 self.toolchain_error = error.lines().next_back().map(str::to_owned);
@@ -422,7 +425,8 @@ impl Build {
             let copy = self.copy_workspace(Path::new(&environment.gowork), cache)?;
             self.variables.push(("GOWORK", copy));
         }
-        // Go refuses overlays inside its module cache, where it keeps the toolchains that it downloads.
+        // A downloaded Go toolchain is stored in the module cache, where `-overlay` may not replace files.
+        // Access the toolchain through a symlink to avoid that restriction.
         #[cfg(unix)]
         if environment.goroot.starts_with(&environment.gomodcache) {
             let link = cache.join("goroot");

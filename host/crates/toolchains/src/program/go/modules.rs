@@ -68,7 +68,8 @@ impl StackPaths {
         let directory = directory_of(&source);
         let workspace = enclosing(directory, "go.work").map(|root| root.join("go.work"));
         let mut modules = local_modules(directory, workspace.as_deref());
-        // Go uses these package paths for a program that is built from a list of files.
+        // If a program is built from a list of files, the paths in its stack traces start with `.` or
+        // `command-line-arguments` instead of a module path.
         modules.extend(
             [".", "command-line-arguments"]
                 .map(|path| Module { path: path.to_owned(), root: directory.to_owned() }),

@@ -14,8 +14,7 @@ use super::patch::Patch;
 use super::port;
 use crate::files::update;
 
-/// The simulator's patch to the standard library of one Go installation. Its contents depend on the process
-/// model, which is the version of the rules for simulating a process.
+/// The simulator's patch to the standard library of one Go installation. The patch is versioned by `model`.
 pub(super) struct Overlay {
     library: PathBuf,
     model: ProcessModel,
@@ -31,9 +30,9 @@ impl Overlay {
         Overlay { library: goroot.join("src"), model, parts, losses: Vec::new() }
     }
 
-    /// Writes the patched standard library files to `cache`, and returns the JSON file for
-    /// `go build -overlay`. That file also lists `ported`, the file replacements for packages that were
-    /// ported to WASI. Returns `None` if a mandatory edit does not apply to this version of Go.
+    /// Writes the patched standard library files to `cache`, and returns the path of the JSON file for
+    /// `go build -overlay`. `ported` holds additional file replacements to list in that file. Returns `None`
+    /// if a mandatory edit does not apply to this version of Go.
     pub fn write(&mut self, cache: &Path, ported: &BTreeMap<PathBuf, PathBuf>) -> Result<Option<PathBuf>> {
         let Some(files) = self.assemble(ported) else { return Ok(None) };
         let mut replacements = ported.clone();
@@ -47,8 +46,8 @@ impl Overlay {
         Ok(Some(index))
     }
 
-    /// Removes each optional part of the patch that changes a file with an error in the compiler's
-    /// `messages`. Returns whether it removed any part.
+    /// Drops each optional group of edits that changes a file for which the compiler's `messages` report an
+    /// error. Returns whether any group was dropped.
     pub fn remove_rejected(&mut self, messages: &str) -> bool {
         let messages = messages.replace('\\', "/");
         let is_named = |file: &String| {
@@ -67,9 +66,8 @@ impl Overlay {
         if !ported.is_empty() {
             port::add_hooks(&mut patch)?;
         }
-        // The packages that were ported to WASI are the same for every version of the simulator's process
-        // model. Add their file of emulated system calls to the patch, so that version-specific edits can
-        // change it.
+        // If the build uses the file that emulates Linux system calls, add that file to the patch. The edits
+        // below can then adapt it to `self.model`.
         if let Some(copy) = ported.get(&self.library.join(port::FACADE_CALLS)) {
             patch.add(port::FACADE_CALLS, &fs::read_to_string(copy).ok()?);
         }

@@ -2,9 +2,9 @@
 //! preempts goroutines and runs them in FIFO order. The edits insert calls to functions in the `.go.txt`
 //! files of this directory.
 //!
-//! A saved test run replays only with a byte-identical WebAssembly module. Each run records its process
-//! model, the version of the rules for simulating a process. The patch for a released process model must
-//! therefore never change, and that includes `runtime.go.txt`.
+//! A saved test run replays only with a byte-identical WebAssembly module. The edits are therefore versioned
+//! by `ProcessModel`, and each run records its version. Never change the edits of a released version,
+//! including the contents of `runtime.go.txt`.
 
 use glomers_runtime::program::{ProcessModel, properties};
 
@@ -18,8 +18,8 @@ pub(super) struct Part {
     pub apply: fn(&mut Patch<'_>) -> Option<()>,
 }
 
-/// Returns the optional groups of edits to Go's standard library for `model`, the version of the rules for
-/// simulating a process. A program still runs if these edits cannot be applied.
+/// Returns the optional edits to Go's standard library for the given version of the simulator's behaviour. A
+/// program still runs if these edits cannot be applied.
 pub(super) fn optional(model: ProcessModel) -> impl Iterator<Item = &'static Part> {
     let has = properties(model);
     let groups = [
@@ -33,7 +33,8 @@ pub(super) fn optional(model: ProcessModel) -> impl Iterator<Item = &'static Par
     groups.into_iter().filter(|(is_used, _)| *is_used).flat_map(|(_, parts)| parts)
 }
 
-/// The optional edits to Go's standard library that apply whenever `has_optional_go_patches` is set.
+/// The optional edits to Go's standard library that are shared by every `ProcessModel` with the property
+/// `has_optional_go_patches`.
 const COMMON: &[Part] = &[
     Part { loss: "goroutines do not switch at atomics, and spinning on one stops the run", apply: atomics },
     Part { loss: "goroutines do not switch at sync.Map", apply: sync_map },
@@ -57,8 +58,8 @@ pub(super) fn required(patch: &mut Patch<'_>, model: ProcessModel) -> Option<()>
     if properties(model).has_revised_go_locks { locks(patch) } else { first_model_locks(patch) }
 }
 
-/// Patches Go's scheduler to shuffle its run queue, and to detect busy loops by counting calls such as
-/// `time.Now`.
+/// Patches Go's scheduler to shuffle its run queue and to detect busy loops. The detection counts how often a
+/// goroutine calls functions such as `time.Now` without blocking.
 fn scheduling(patch: &mut Patch<'_>) -> Option<()> {
     patch.add_to_runtime("simulator.go", include_str!("runtime.go.txt"));
     let field = "\n\tgcAssistBytes int64";
@@ -77,8 +78,8 @@ fn scheduling(patch: &mut Patch<'_>) -> Option<()> {
         patch.prepend(file, function, "simulatorPoll()")?;
     }
     patch.declare("time", "simulatorPoll", "()");
-    // Start goroutines with a larger stack. A handler that decodes JSON would outgrow the default several
-    // times, which costs a tenth of its run time.
+    // Start goroutines with a larger stack. Otherwise, a message handler that decodes JSON spends a tenth of
+    // its run time growing its stack.
     let size = "\nvar startingStackSize uint32 = fixedStack";
     patch.replace("runtime/stack.go", size, &format!("{size} * 8"))?;
     patch.prepend("runtime/stack.go", "gcComputeStartingStackSize", "return")
@@ -99,9 +100,9 @@ fn process(patch: &mut Patch<'_>) -> Option<()> {
     patch.prepend("net/net_fake.go", "socket", r#"if raddr != nil { simulatorUnsupported("sockets") }"#)
 }
 
-/// Patches Go's locks for the first version of the simulator's process model, which switches goroutines only
-/// before acquiring a lock. Loads of `atomic.Bool`, `atomic.Int32` and `atomic.Int64` count towards the
-/// detection of busy loops.
+/// Patches Go's locks for the oldest `ProcessModel`, so that the simulator can switch goroutines before a
+/// lock is acquired, but not after it is released. Also patches atomic loads of `Bool`, `Int32` and `Int64`,
+/// so that the simulator can detect a busy loop that polls them.
 fn first_model_locks(patch: &mut Patch<'_>) -> Option<()> {
     patch.declare("sync", "simulatorLock", "()");
     patch.declare("sync/atomic", "simulatorPoll", "()");
@@ -154,8 +155,8 @@ fn atomics(patch: &mut Patch<'_>) -> Option<()> {
     let files = patch.sources("sync/atomic/doc");
     let count: usize = files.iter().map(|file| patch.change_lines(file, implement)).sum();
     patch.add("sync/atomic/asm.s", "");
-    // The runtime also defines the atomic functions that store pointers. Unlink those definitions to avoid
-    // duplicates.
+    // Go's runtime provides the `sync/atomic` functions that store pointers through `//go:linkname`. Remove
+    // those directives, because this patch defines the same functions.
     let unlink = |line: &str, _: &str| line.starts_with("//go:linkname sync_atomic_").then(String::new);
     (count > 0 && patch.change_lines("runtime/atomic_pointer.go", unlink) > 0).then_some(())
 }
@@ -169,8 +170,8 @@ fn sync_map(patch: &mut Patch<'_>) -> Option<()> {
         (is_exported && line.ends_with('{')).then(|| format!("{line} simulatorInspect();"))
     };
     let count = patch.change_lines("sync/map.go", switch) + patch.change_lines("sync/hashtriemap.go", switch);
-    // Bypass the simulator's hook for atomic loads inside `sync.Map`, to save time. Those loads never switch
-    // goroutines, and `encoding/json` does a `sync.Map` lookup for every value.
+    // Make the atomic loads inside `sync.Map` skip their call into the simulator, which would never switch
+    // goroutines there. This saves time, because `encoding/json` does a `sync.Map` lookup for every value.
     let unwatched = |line: &str, _: &str| {
         let loads = ["root.Load()", "].Load()", "overflow.Load()"];
         loads.iter().any(|load| line.contains(load)).then(|| line.replace(".Load()", ".SimulatorLoad()"))
@@ -185,8 +186,8 @@ fn channels(patch: &mut Patch<'_>) -> Option<()> {
     for function in ["chansend", "chanrecv", "closechan"] {
         patch.prepend("runtime/chan.go", function, "simulatorSynchronize()")?;
     }
-    // This edit may fail: before Go 1.23, the compiler reads a channel's length directly instead of calling
-    // `chanlen`.
+    // Ignore a failure of this edit: before Go 1.23, the compiler reads a channel's length directly instead
+    // of calling `chanlen`.
     let _ = patch.prepend("runtime/chan.go", "chanlen", "simulatorInspect()");
     patch.prepend("runtime/select.go", "selectgo", "simulatorSynchronize()")
 }
@@ -253,9 +254,8 @@ fn processors(patch: &mut Patch<'_>) -> Option<()> {
     patch.prepend("runtime/proc.go", "procresize", "nprocs = 1")
 }
 
-/// Patches `os/exec`, `os.Pipe`, `os.Executable` and `user.Current`, whose WebAssembly-specific errors would
-/// look like the program's own failures. The first two report an unsupported feature, and the others return
-/// fixed values.
+/// Makes `os/exec` and `os.Pipe` report an unsupported feature, and makes `os.Executable` and `user.Current`
+/// return fixed values. Unpatched, they fail on WebAssembly with errors that look like bugs in the program.
 fn operating_system(patch: &mut Patch<'_>) -> Option<()> {
     patch.declare("os", "simulatorUnsupported", "(string)");
     patch.declare("os/exec", "simulatorUnsupported", "(string)");
@@ -271,8 +271,8 @@ fn operating_system(patch: &mut Patch<'_>) -> Option<()> {
     )
 }
 
-/// Notifies the simulator when the program formats an `ENOSYS` or `ENOTSUP` error. Packages return these
-/// errors from their stubs for system calls that WASI lacks.
+/// Patches `Errno.Error` to notify the simulator of `ENOSYS` and `ENOTSUP` errors. These errors suggest that
+/// the program needs a system call that WASI lacks.
 fn stub_errors(patch: &mut Patch<'_>) -> Option<()> {
     patch.add("syscall/simulator_stubs.go", include_str!("stubs.go.txt"));
     patch.prepend("syscall/syscall_wasip1.go", "(e Errno) Error", "simulatorNoteError(e)")

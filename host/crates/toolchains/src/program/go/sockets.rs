@@ -1,6 +1,6 @@
-//! Connects Go's `net` package to the simulator's sockets. The package's Unix files replace its fake network
-//! for WASI, so dialling, deadlines and errors behave as usual. Only the underlying system calls are
-//! simulated.
+//! Connects Go's `net` package to the simulator's sockets. On WASI, Go normally uses a fake in-memory
+//! network. This patch substitutes Go's Unix implementation and simulates only the system calls, so dialling,
+//! deadlines and errors behave as they do on Unix.
 
 use super::patch::Patch;
 use super::port::FACADE_CALLS;
@@ -8,7 +8,7 @@ use super::port::FACADE_CALLS;
 /// The Unix-only files of `net` that the patch enables for WASI.
 const UNIX_FILES: [&str; 3] = ["net/fd_posix.go", "net/fd_unix.go", "net/sock_posix.go"];
 
-/// The files of Go's fake network for WASI, which the patch empties.
+/// The files that implement Go's fake in-memory network on WASI. They are replaced with empty files.
 const FAKE_FILES: [&str; 7] = [
     "net/fd_fake.go",
     "net/fd_wasip1.go",

@@ -7,8 +7,8 @@ use super::super::patch::Patch;
 const PROCESS_ATTRIBUTES: &str = "Chroot string; Credential *SimulatorCredential; Pdeathsig Signal; Ctty, Pgid int; \
     Ptrace, Setsid, Setpgid, Setctty, Noctty, Foreground bool; Cloneflags, Unshareflags uintptr; AmbientCaps []uintptr";
 
-/// Adds hooks through which the emulated Linux `syscall` package observes file operations. Apply this before
-/// the other parts of the patch, which wrap the same functions.
+/// Patches Go's file operations to notify the emulated Linux `syscall` package. Call this before making other
+/// edits to the standard library, because some of them wrap the same functions.
 pub(in super::super) fn add_hooks(patch: &mut Patch<'_>) -> Option<()> {
     let files = "syscall/fs_wasip1.go";
     for name in ["Ftruncate", "Write", "Pwrite", "Close"] {

@@ -1,10 +1,8 @@
-//! Recognizes ordinary compile errors in the user's Go code after the first failed WebAssembly build. The
-//! host can then skip its fallback builds, such as those with other build tags or with packages ported to
-//! WASI.
+//! Checks whether a failed WebAssembly build of the user's Go code would also fail natively. If so, the host
+//! reports the errors at once, and does not retry with other build tags or with packages ported to WASI.
 //!
-//! An error is ordinary if a native build has it too. Reading the sources usually proves this, by showing
-//! that the failing code depends on nothing platform-specific. Otherwise the package is compiled natively to
-//! find out.
+//! Usually, the source shows that the failing code uses nothing platform-specific. If it does not, this
+//! module compiles the package natively to find out.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -22,7 +20,8 @@ use crate::subprocess::run;
 /// Substrings that identify compile errors which depend only on the file that contains them.
 const LOCAL_ERRORS: [&str; 3] = ["syntax error: ", " and not used", "missing return"];
 
-/// Substrings that identify compile errors which may be platform-specific even in portable source.
+/// Substrings of compile errors that may occur only on WebAssembly, even if the source has no
+/// platform-specific code.
 const PLATFORM_ERRORS: [&str; 6] =
     ["syscall.", "missing function body", "go:", "too big", "too large", "internal compiler error"];
 
@@ -166,9 +165,8 @@ impl Analysis<'_> {
         self.port.changes.packages.contains(&package.import_path)
     }
 
-    /// Whether the declarations of `package`, ignoring its dependencies, are the same in WebAssembly and
-    /// native builds. In the standard library, only `syscall` differs. Using it only for signal names, as
-    /// most programs do, counts as portable.
+    /// Whether `package` itself uses no platform-specific code. It must have the same files in WebAssembly
+    /// and native builds, and may use `syscall` only for signal names. Its dependencies are not checked.
     fn is_portable(&self, package: &Package) -> bool {
         let uses_syscall = |name: &String| {
             tokens(&read(&package.dir, name)).windows(3).any(|tokens| match tokens {
@@ -212,8 +210,8 @@ impl Analysis<'_> {
             };
             return main.go_files.iter().filter(fails).cloned().collect();
         }
-        // Report no file as failing if a name is declared twice or shadows a built-in function. In those
-        // cases, an unrelated file in the directory, such as an old draft, can cause errors in correct files.
+        // If a name is declared twice or shadows a built-in function, return an empty list. The cause may be
+        // an unrelated file in the directory, such as an old draft, rather than the files with the errors.
         let hides_built_in = |name: &String| {
             outline(name).declarations.iter().any(|name| ["min", "max", "clear"].contains(&&**name))
         };

@@ -1,9 +1,9 @@
 //! Ports Go packages that do not compile for WASI. A ported package uses its Linux source files, and imports
-//! a replacement for `syscall`, called the facade. The facades of `syscall` and `x/sys/unix` combine the
-//! installed Linux sources of those packages with a layer that implements system calls on WASI.
+//! replacements for `syscall` and `x/sys/unix`. Each replacement, called a facade, combines the Linux source
+//! of the original package with an emulation of Linux system calls on WASI.
 //!
-//! Other packages are unchanged, because their portable code suits the simulator better than their Linux
-//! code.
+//! Packages that compile for WASI are left unchanged, because their portable code works better in the
+//! simulator than their Linux code.
 
 mod graph;
 mod library;
@@ -35,8 +35,9 @@ pub(super) const FACADE_CALLS: &str = "syscall/js/simulator_calls.go";
 /// Go's name for a package that is given as a list of files.
 const LISTED_FILES: &str = "command-line-arguments";
 
-/// The subdirectory of the build output for ported packages, and the file in it that stores the [`Changes`].
+/// The subdirectory of the build output that holds the Go packages that were ported to WASI.
 const DIRECTORY: &str = "port";
+/// The file in `DIRECTORY` that saves the [`Changes`] for the next build.
 const RECORD: &str = "changes.json";
 
 /// The file replacements and settings that a build needs for the Go packages that were ported to WASI. They
@@ -66,8 +67,8 @@ pub(super) struct Port<'e> {
     environment: &'e Environment,
     directory: PathBuf,
     pub changes: Changes,
-    /// The translated packages by import path. The map is empty while `changes` is reused from an earlier
-    /// build.
+    /// The packages that this build has translated for WASI, by import path. The map is empty if the build
+    /// only reuses the translations of an earlier build.
     ported: BTreeMap<String, Ported>,
     /// The translator that adapts Linux sources to WASI, and the files of the package that replaces
     /// `syscall`. Both are created on first use.
@@ -181,7 +182,8 @@ impl<'e> Port<'e> {
             .collect())
     }
 
-    /// Lists the program's packages, taking into account those that have been ported so far.
+    /// Lists the program's packages with `go list`. For a package that is already ported to WASI, Go reads
+    /// the ported files instead of the originals.
     fn graph(&self, build: &Build) -> Result<Graph> {
         let mut go = build.wasm_command();
         let mut selection: Vec<_> = build.flags.iter().copied().map(str::to_owned).collect();
@@ -195,8 +197,8 @@ impl<'e> Port<'e> {
         Graph::list(go, &[selection, build.targets.clone()].concat())
     }
 
-    /// Maps a path in the build's private module cache, which holds the ported dependencies, to the
-    /// corresponding path in Go's own module cache. Returns any other path unchanged.
+    /// Maps a path in this build's patched copy of the Go module cache to the corresponding path in the
+    /// original cache. Returns any other path unchanged.
     fn original(&self, path: &Path) -> PathBuf {
         let inner = self.changes.module_cache.as_ref().and_then(|cache| path.strip_prefix(cache).ok());
         inner.map_or_else(|| path.to_owned(), |inner| self.environment.gomodcache.join(inner))
@@ -230,8 +232,8 @@ impl<'e> Port<'e> {
     fn translate(&mut self, build: &Build, package: &Package) -> Result<Option<Ported>> {
         let directory = self.original(&package.dir);
         if !directory.is_dir() {
-            // Only Linux files import this package, so it exists only in the private module cache. Download
-            // it into Go's own cache too.
+            // Only Linux source files import this package, so Go has downloaded it only into this build's
+            // copy of the module cache. Download it into the user's module cache too.
             let _ =
                 run(build.wasm_command().args(["list", "-e"]).args(&build.flags).arg(&package.import_path))?;
         }
@@ -286,7 +288,8 @@ impl<'e> Port<'e> {
 
     fn write_module_cache(&self, output: &Path, packages: &[&Ported]) -> Result<PathBuf> {
         let shared = &self.environment.gomodcache;
-        // Go indexes a cached module by its path, so the path includes a hash of the contents.
+        // Go assumes that the files at a path in the module cache never change. Include a hash of the
+        // contents in the directory name, so that different contents get a different path.
         let contents: Vec<_> = packages.iter().map(|ported| (&ported.directory, &ported.files)).collect();
         let private =
             output.join(format!("modules-{}", &blake3::hash(&serde_json::to_vec(&contents)?).to_hex()[..16]));
@@ -301,7 +304,7 @@ impl<'e> Port<'e> {
     }
 }
 
-/// Lists a package's Go and assembly files, which porting replaces.
+/// Lists the Go and assembly files in `directory`.
 fn sources_in(directory: &Path) -> impl Iterator<Item = PathBuf> {
     ["go", "s"].into_iter().flat_map(|extension| with_extension(directory, extension).unwrap_or_default())
 }
