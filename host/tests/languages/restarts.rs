@@ -15,7 +15,7 @@ use serde_json::json;
 use super::support::{load_text, read_source};
 
 /// The format that a version writes, those that it reads, how it converts the disk, and its state's version.
-const VERSIONS: [&str; 7] = [
+const VERSIONS: [&str; 8] = [
     "['a', 'a', '', 1]",
     "['a', 'ab', '', 1]",
     "['b', 'ab', 'move', 1]",
@@ -23,6 +23,7 @@ const VERSIONS: [&str; 7] = [
     "['b', 'b', '', 1]",
     "['c', 'ac', 'copy', 1]",
     "['b', 'b', '', 2]",
+    "['b', '', 'move', 1]",
 ];
 const FIRST: usize = 0;
 const READS_BOTH: usize = 1;
@@ -31,6 +32,7 @@ const COPIES: usize = 3;
 const FORGETS: usize = 4;
 const REWRITES: usize = 5;
 const FORGETS_IN_VERSION_2: usize = 6;
+const MOVES_AND_LOADS_NOTHING: usize = 7;
 
 struct Store<'a> {
     plugins: &'a [Plugin],
@@ -122,6 +124,12 @@ fn each_kind_of_change_has_its_outcome(plugins: &[Plugin], load: &str, otherwise
     }
     let safe = store().swap(READS_BOTH, upgrade()).swap(MOVES, upgrade()).write(0).crash().outcome();
     assert_eq!(safe, (READS_BOTH, false, true));
+    let mut blind = store();
+    blind.swap(MOVES_AND_LOADS_NOTHING, plain).write(0).crash();
+    assert!(blind.driver.node.degradation().unwrap().contains("Do not restore the old file"));
+    let safe =
+        store().swap(READS_BOTH, plain).swap(MOVES_AND_LOADS_NOTHING, plain).write(0).crash().outcome();
+    assert_eq!((safe.0, safe.2), (READS_BOTH, true));
     let mut refused = store();
     assert!(refused.swap(FORGETS, upgrade()).driver.log().contains(r#"keys ("a/k0", "a/k1")"#));
     assert_eq!(refused.outcome(), (FIRST, false, true));

@@ -246,6 +246,13 @@ impl<E: Environment> Surroundings for Core<E> {
 }
 
 impl<E: Environment> Core<E> {
+    /// All keys on the disk, without the staged changes.
+    pub(in crate::node) fn stored_keys(&mut self) -> Vec<Vec<u8>> {
+        let (Ok((disk, _)), unchanged) = (self.disk(), Overlay::default()) else { return Vec::new() };
+        let entries = unchanged.scan(disk.contents(), &[], None, usize::MAX);
+        entries.iter().flatten().map(|[key, _]| key.to_vec()).collect()
+    }
+
     fn disk(&mut self) -> Result<(&mut dyn Disk, Option<&mut Staged>)> {
         let disk =
             self.environment.disk(&self.id).map_err(|error| format_err!("the node has no disk: {error}"))?;

@@ -147,9 +147,7 @@ impl<E: Environment> Runner<E> {
             let resaved = self
                 .restore(&mut successor, saved, &mut startup)
                 .and_then(|()| self.start(&mut successor, saved, &mut startup))
-                .and_then(|()| {
-                    variables::report(&mut successor, &mut startup).map(|report| variables = report)
-                })
+                .and_then(|()| variables::report(&mut successor, &mut startup).map(|it| variables = it))
                 .and_then(|()| save_again(&mut successor, Guest::snapshot));
             // Return the host to the old guest, because the checks below borrow it from there for their
             // temporary instances.
@@ -187,10 +185,7 @@ impl<E: Environment> Runner<E> {
                 return Ok(Installation { state: migrated(saved), warning, remark });
             }
             if startup.has_skipped_write {
-                self.log(
-                    Level::Info,
-                    "a key-value write that the node made when it started was not repeated",
-                );
+                self.log(Level::Info, "a key-value write from the node's start was not repeated");
             }
             let reset = variables
                 .filter(|_| criteria.direction == Direction::Forward)

@@ -39,6 +39,8 @@ pub(in crate::node::swap) struct Trials {
     excused: Option<blake3::Hash>,
     /// The last version that could not read its own writes. Its failure excuses no other.
     unstartable: Option<blake3::Hash>,
+    /// The last outgoing version that read the disk in its trial, and those keys.
+    loader: Option<(blake3::Hash, Vec<Vec<u8>>)>,
     /// Why the disk has prevented a rollback in this pause. A second trial could differ, and discard the
     /// state.
     pub refused_rollback: Option<String>,
@@ -84,7 +86,8 @@ impl<E: Environment> Runner<E> {
         let (running, world) = (self.plugin.clone(), self.core().present());
         // Only the incoming version sees the writes of its start hook.
         let (staged, has_disk) = (self.core().staged.take(), running.has_disk() && !self.runs(plugin));
-        let old = if has_disk { self.trial(&running, world, Purpose::Recover) } else { Trial::default() };
+        let mut old = if has_disk { self.trial(&running, world, Purpose::Recover) } else { Trial::default() };
+        let has_moved_keys = has_disk && self.complete_keys(&mut old, plugin) == Some(true);
         self.core().staged = staged;
         let new =
             self.restart(plugin, world, if old.keys.is_empty() { Purpose::Start } else { Purpose::Recover });
@@ -102,10 +105,22 @@ impl<E: Environment> Runner<E> {
         let Some(DiskLoss { text, is_likely }) = self.disk_loss(plugin, &old, &new) else { return Ok(None) };
         let text = format!("after a restart, {name} {text}");
         let is_converted = old.state.zip(new.state).is_some_and(|(old, new)| old.version < new.version);
-        if is_likely && (change == Change::Rollback || change == Change::Upgrade && !is_converted) {
+        let is_strict = change == Change::Rollback || change == Change::Upgrade && !is_converted;
+        if is_strict && (is_likely || has_moved_keys) {
             return Err(Refusal::to_prevent(Harm::UnreadDisk, text + advice));
         }
         Ok(Some(text))
+    }
+
+    /// If the running version reads no key in its trial, but `incoming` did before, then all stored keys
+    /// count as needed. Returns whether some of the keys that `incoming` read then are gone.
+    fn complete_keys(&mut self, old: &mut Trial, incoming: &Plugin) -> Option<bool> {
+        if !old.keys.is_empty() {
+            self.trials.loader = Some((self.plugin.digest, old.keys.keys().cloned().collect()));
+        }
+        let (_, keys) = self.trials.loader.as_ref().filter(|it| it.0 == incoming.digest)?;
+        old.keys.extend(self.guest.host().core.stored_keys().into_iter().map(|key| (key, 1)));
+        Some(keys.iter().any(|key| !old.keys.contains_key(key)))
     }
 
     /// An uncertain failure does not count if it also happens on an empty disk, because its cause is then not
