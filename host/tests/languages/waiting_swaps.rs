@@ -103,6 +103,21 @@ fn a_cure_waits_for_sibling_jobs(good: &Plugin, bad: &Plugin) {
     }
 }
 
+/// Crashes a task outside the job that `request` starts, and checks that the cure lets the job finish.
+fn the_job_outlasts_a_crash(good: &Plugin, bad: &Plugin, request: &Value) {
+    let mut node = started(good, "none", 0);
+    node.try_swap(bad, false).unwrap();
+    node.request(request.clone());
+    node.pass_ms(2000);
+    node.swap(good, Otherwise::Refuse);
+    node.pass_ms(6000);
+    node.request(json!({"type": "release"}));
+    node.pass_ms(30_000);
+    assert!(!times_ms(&node, "end").is_empty(), "{request}\n{}", node.log());
+    assert_eq!(times_ms(&node, "begin").len(), times_ms(&node, "end").len(), "{request}\n{}", node.log());
+    assert_eq!(node.node.running_version(), good.version(), "{request}\n{}", node.log());
+}
+
 fn a_copy_that_hangs_does_not_make_a_job_look_slow(plugin: &Plugin) {
     let mut node = started(plugin, "stuck", 0);
     assert!(!swaps_within(&mut node, plugin, 6000));
@@ -143,14 +158,28 @@ fn the_standby_waits_longer_after_a_longer_pause(first: &Plugin, second: &Plugin
     assert!(long > 5 * short, "{short}, {long}");
 }
 
-fn check(language: &Language) {
+/// The correct version, and the one with a bug.
+fn versions(language: &Language) -> [Plugin; 2] {
     let source = read_source("waiting_swaps", language);
-    let [good, bad] =
-        ["BUG = false", "BUG = true"].map(|it| load_text(language, &source.replace("BUG = false", it)));
+    ["BUG = false", "BUG = true"].map(|it| load_text(language, &source.replace("BUG = false", it)))
+}
+
+fn check_panics(language: &Language) {
+    let [good, bad] = versions(language);
+    for kind in ["sibling", "spawn"] {
+        the_job_outlasts_a_crash(&good, &bad, &json!({"type": kind}));
+    }
+}
+
+fn check(language: &Language) {
+    let [good, bad] = versions(language);
     dependent_jobs_keep_running(&good);
     long_jobs_need_no_force_and_a_withdrawn_upgrade_never_swaps(&good);
     a_cure_ends_only_the_job_that_crashed(&good, &bad);
     a_cure_waits_for_sibling_jobs(&good, &bad);
+    for job in ["sleep", "steps", "message"] {
+        the_job_outlasts_a_crash(&good, &bad, &json!({"type": "spawn", "job": job}));
+    }
     a_copy_that_hangs_does_not_make_a_job_look_slow(&good);
     a_swap_warns_of_a_handler_that_it_ends(&good);
     loops_do_not_stop_the_node(&good);
@@ -158,3 +187,4 @@ fn check(language: &Language) {
 }
 
 crate::each_language!(@test check js #[ignore = "suite: js-workers"]);
+crate::each_language!(@test check_panics go #[ignore = "suite: go-workers"]);

@@ -71,6 +71,11 @@ node.on('beat', ({ body }) => {
   protect(body.after);
   return { type: 'beat_ok' };
 });
+node.on('spawn', async ({ body }) => {
+  node.uninterrupted(() => reported(siblings[body.job]));
+  await beat(false);
+  return { type: 'spawn_ok' };
+});
 node.on('transfer', () => {
   node.uninterrupted(() => reported(() => sleep(9000)));
   return { type: 'transfer_ok' };

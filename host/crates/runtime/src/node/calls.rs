@@ -329,6 +329,16 @@ impl Calls {
         calls
     }
 
+    /// Cancels the selected timers, and returns them with their deadlines.
+    pub fn take_timers(&mut self, is_selected: impl Fn(u64) -> bool) -> Vec<(u64, u64)> {
+        let selected = self.timer_ids().into_iter().filter(|timer| is_selected(*timer));
+        let taken: Vec<_> = selected.filter_map(|it| Some((it, self.timer_deadline_ns(it)?))).collect();
+        for (timer, _) in &taken {
+            self.cancel_timer(*timer);
+        }
+        taken
+    }
+
     /// The pending timers, in the order in which they fire.
     pub fn timer_ids(&self) -> Vec<u64> {
         let timer =

@@ -71,6 +71,13 @@ impl Jobs {
         earlier.skip(1).take_while(|it| !others.contains(it)).find_map(|it| self.open_job(it))
     }
 
+    /// The wakeups for which the open jobs of these imports first waited, except for the jobs in `ended`.
+    pub fn first_wakeups(&self, imports: &[Import], ended: &[u64]) -> Vec<Wakeup> {
+        let wakeups: Vec<_> = imports.iter().filter_map(Import::wakeup).collect();
+        let is_running = |wakeup| self.open_job(wakeup).is_some_and(|job| !ended.contains(&job));
+        wakeups.windows(2).filter(|pair| is_running(pair[0])).map(|pair| pair[1]).collect()
+    }
+
     fn open_job(&self, wakeup: Wakeup) -> Option<u64> {
         let Wakeup::Timer(id) = wakeup else { return None };
         self.open.contains_key(&id).then_some(id)

@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use glomers_protocol::{ErrorCode, is_client};
 
 use crate::guest::{Plugin, Work};
-use crate::node::calls::{Calls, Wakeup};
+use crate::node::calls::Wakeup;
 use crate::node::recorder::{Import, Kind, Recorder};
 use crate::node::swap::instances::copies::snapshot;
 use crate::node::swap::instances::recording::Recording;
@@ -206,8 +206,10 @@ impl<E: Environment> Runner<E> {
         event: Event<'static>,
         work: &[Work],
     ) -> Option<CrashedTask> {
+        let ended = self.rules.spares_healthy_work.then(|| self.jobs_ended_by(&event)).flatten();
         let Recorder { core, tape } = self.guest.host();
         let (recording, imports) = (self.recording.as_ref()?, &tape.as_ref()?.imports);
+        let imports_of = |index: &usize| &imports[recording.imports[*index].clone()];
         let causes = Causes::new(&self.plugin, self.rules, recording, imports);
         let ancestors = causes.ancestors(&event);
         let root = ancestors.last().map(|root| &causes.events[*root]);
@@ -224,28 +226,34 @@ impl<E: Environment> Runner<E> {
         };
         let related = causes.with_descendants(own.clone());
         let others = causes.with_causes(core.calls.wakeups());
-        let timers = cancel_timers(&mut core.calls, &causes, &related);
+        // A job that the task has spawned keeps its timers and calls, if the crash was outside that job.
+        let wakeups: HashSet<_> = chain().filter_map(Event::wakeup).collect();
+        let first_of = |it| Some(core.calls.jobs.first_wakeups(imports_of(it), ended.as_ref()?));
+        let of_jobs = &related.iter().filter_map(first_of).flatten().collect::<HashSet<_>>() - &wakeups;
+        let is_spared = |it| !of_jobs.is_empty() && !causes.with_causes(vec![it]).is_disjoint(&of_jobs);
+        let origin = |wakeup| causes.origin(wakeup).filter(|_| !is_spared(wakeup));
+        let timers =
+            core.calls.take_timers(|it| origin(Wakeup::Timer(it)).is_some_and(|it| related.contains(&it)));
         let is_related = |origin| related.contains(&origin) || ancestors.first() == Some(&origin);
         let mut calls: Vec<_> = core.calls.open_calls().into_iter().map(|(call, _)| call).collect();
-        calls.retain(|call| causes.origin(Wakeup::Call(*call)).is_some_and(is_related));
+        calls.retain(|call| origin(Wakeup::Call(*call)).is_some_and(is_related));
 
         let effects: Vec<_> = outcomes.iter().filter_map(|outcome| causes.effect(outcome)).collect();
         let has_written = outcomes.iter().any(|outcome| causes.confirms_write(outcome));
         // If the task has not slept since the start hook spawned it, the hook's effects count as the task's.
         let is_first_job = outcomes.len() > ancestors.len();
-        let mut own_imports = own
-            .iter()
-            .flat_map(|index| &imports[recording.imports[*index].clone()])
-            .chain(causes.of_start.iter().filter(|_| is_first_job));
+        let mut own_imports =
+            own.iter().flat_map(imports_of).chain(causes.of_start.iter().filter(|_| is_first_job));
         let has_output = self.rules.counts_all_effects && own_imports.any(|it| it.kind == Kind::Output);
         // The task's job began in the last event of its chain that began any.
         let start = causes.import(root.unwrap_or(&event)).map(|_| causes.of_start);
-        let steps = ancestors.iter().map(|index| &imports[recording.imports[*index].clone()]).chain(start);
-        let (jobs, wakeups) = (&core.calls.jobs, chain().filter_map(Event::wakeup).collect());
-        let mut jobs = steps.map(|it| (jobs.begun_by(it), jobs.begun_before(it, &wakeups, &others)));
+        let (mut steps, jobs) = (ancestors.iter().map(imports_of).chain(start), &core.calls.jobs);
         // During an outage, a healthy job may retry for as long as a copy runs.
         let is_testable = self.rules.spares_healthy_work && !core.calls.has_unreachable(core.now_ns);
-        let jobs = jobs.find(|(begun, _)| is_testable && !begun.is_empty());
+        let suspects = steps.find(|it| is_testable && !jobs.begun_by(it).is_empty()).map(|it| match &ended {
+            Some(ended) => Vec::from_iter(jobs.begun_by(it).into_iter().filter(|job| ended.contains(job))),
+            None => Vec::from_iter(jobs.begun_before(it, &wakeups, &others)),
+        });
         core.gate.crashed_calls.extend(&effects);
         core.gate.drops_writes |= has_written && request.is_none();
 
@@ -267,7 +275,7 @@ impl<E: Environment> Runner<E> {
         if let Some(request) = request {
             self.core().abandon_request(request);
         }
-        let (job, outcomes) = (jobs.and_then(|(all, likely)| self.crashed_job(&event, &all, likely)), vec![]);
+        let (job, outcomes) = (suspects.and_then(|jobs| self.crashed_job(&jobs)), vec![]);
         Some(CrashedTask { event, timers, calls, outcomes, request, is_of_client, risk, job, has_changed })
     }
 
@@ -333,18 +341,6 @@ impl<E: Environment> Runner<E> {
         self.core().remove_barrier();
         tasks.into_iter().flat_map(|task| [task.event].into_iter().chain(task.outcomes)).collect()
     }
-}
-
-/// Cancels the timers that these events have set, and returns them with their deadlines.
-fn cancel_timers(calls: &mut Calls, causes: &Causes<'_>, events: &BTreeSet<usize>) -> Vec<(u64, u64)> {
-    let mut cancelled = Vec::new();
-    for timer in calls.timer_ids() {
-        if causes.origin(Wakeup::Timer(timer)).is_some_and(|origin| events.contains(&origin)) {
-            cancelled.extend(calls.timer_deadline_ns(timer).map(|deadline_ns| (timer, deadline_ns)));
-            calls.cancel_timer(timer);
-        }
-    }
-    cancelled
 }
 
 fn is_failure(event: &Event<'_>) -> bool {

@@ -4,6 +4,7 @@ use crate::node::core::Barrier;
 use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
 use crate::node::swap::runner::Runner;
 use crate::node::{Environment, Event};
+use crate::sandbox::Toolchain;
 
 impl<E: Environment> Runner<E> {
     /// Those of `jobs` that stay open while no new job may begin, and those that stay open even afterwards.
@@ -25,21 +26,26 @@ impl<E: Environment> Runner<E> {
         lasting.unwrap_or_default()
     }
 
-    /// The one of `jobs` that ends if a copy gets the event that crashed, and stays open otherwise. A panic
-    /// may end no job, and then only the `likely` one is tested.
-    pub fn crashed_job(&mut self, event: &Event<'_>, jobs: &[u64], likely: Option<u64>) -> Option<u64> {
+    /// The jobs that end if a copy gets the event that crashed. `None` if the crash does not unwind its task.
+    pub fn jobs_ended_by(&mut self, event: &Event<'_>) -> Option<Vec<u64>> {
         let (timeout, world) = (self.core().copy_timeout(), self.core().present());
-        let ended = self.with_running_copy(world, |copy| {
+        let is_go = self.plugin.toolchain == Toolchain::Go;
+        let jobs = Some(self.core().calls.jobs.open.clone()).filter(|open| !open.is_empty())?;
+        self.with_running_copy(world, |copy| {
             let trap =
                 copy.set_probation(false).and_then(|()| copy.within(timeout, |it| event.deliver(it))).err();
-            // JavaScript traps only after its error has unwound the task. A WebAssembly exception ends no
-            // job.
+            // Go and JavaScript trap only after they have unwound the task. A WebAssembly exception does not.
             let is_js = |text: &str| text.starts_with("uncaught ") && !text.starts_with("uncaught exception");
             let open = &copy.host().core.calls.jobs.open;
-            let ended = Vec::from_iter(jobs.iter().copied().filter(|job| !open.contains_key(job)));
-            (!ended.is_empty() || trap.is_none_or(|it| is_js(&it.reason))).then_some(ended)
-        });
-        let [blocked, endless] = self.lasting_jobs(ended.flatten().as_deref().unwrap_or(likely.as_slice()));
+            let ended = Vec::from_iter(jobs.keys().copied().filter(|job| !open.contains_key(job)));
+            let unwinds = trap.is_none_or(|it| is_js(&it.reason) || is_go && it.reason.starts_with("panic"));
+            (!ended.is_empty() || unwinds).then_some(ended)
+        })?
+    }
+
+    /// The only one of `suspects` that stays open without the event that crashed.
+    pub fn crashed_job(&mut self, suspects: &[u64]) -> Option<u64> {
+        let [blocked, endless] = self.lasting_jobs(suspects);
         endless.or(blocked).filter(|it| it.len() == 1)?.pop()
     }
 
