@@ -17,6 +17,9 @@ use super::status::Report;
 const DOUBTFUL: f64 = 0.25;
 const PATIENCE: Duration = Duration::from_secs(40);
 
+/// The load had changed just before the upgrade if its last errors are less likely than this.
+const CHANGED: f64 = 0.05;
+
 /// An error has stopped if it has not occurred for this time, and that is not chance.
 const QUIET: Duration = Duration::from_secs(5);
 
@@ -119,7 +122,11 @@ impl Rises {
     fn tolerated_share(&self, key: &Key, code: u32) -> f64 {
         let alike =
             self.series.iter().filter(|(other, _)| *other == key || other.0 == key.0 && key.1.is_some());
-        let with_error = alike.flat_map(|(_, series)| &series.baselines).filter(|it| it.count(code) > 0);
+        // The uncertainty of the short baseline would hide a rise, so it counts only if the load has changed.
+        let with_error = alike.flat_map(|(_, Series { baselines: [long, short], .. })| {
+            let has_changed = chance(short.count(code), short.requests, long.share(code)) < CHANGED;
+            [Some(long), has_changed.then_some(short)].into_iter().flatten().filter(|it| it.count(code) > 0)
+        });
         let longest = &self.series[&(key.0.clone(), None)].baselines[0];
         with_error.chain([longest]).map(|it| it.tolerated_share(code)).fold(0.0, f64::max)
     }

@@ -113,6 +113,16 @@ fn neither_an_old_outage_nor_healthy_nodes_nor_usual_errors_hide_a_rise() {
 }
 
 #[test]
+fn a_few_earlier_errors_do_not_hide_a_rise() {
+    for (usual, risen) in [(0.01, 0.25), (0.04, 0.3), (0.1, 0.45)] {
+        let fails =
+            |seed: &u64| Cluster::new(*seed).serve(0..10, &|_, _| (11, usual)).fails(&|_, _| (11, risen));
+        let found = (0..40).filter(fails).count();
+        assert!(found >= 36, "{usual}: {found} of 40");
+    }
+}
+
+#[test]
 fn bursts_several_codes_and_a_crash_in_place_of_a_missing_key_are_found() {
     for seed in 0..6 {
         assert!(Cluster::new(seed).serve(0..10, HEALTHY).fails(&|_, second| (11, f64::from(second % 9 < 3))));
