@@ -109,7 +109,7 @@ impl ResourceLimiter for Meter {
         desired: usize,
         maximum: Option<usize>,
     ) -> wasmtime::Result<bool> {
-        let used = self.memory_used - current + desired;
+        let used = self.memory_used - current + desired.min(maximum.unwrap_or(usize::MAX));
         if used > self.memory_limit.saturating_add(self.headroom.max(self.exempt)) && desired > current {
             self.refusal = Some(Refusal::Limit);
             return Err(OverLimit(self.memory_limit).into());
@@ -165,6 +165,7 @@ mod tests {
         for _ in 0..10 {
             assert!(!memory.grow(&mut store, 1_000).unwrap_err().is::<OverLimit>());
         }
+        assert!(!memory.grow(&mut store, 8_000).unwrap_err().is::<OverLimit>());
         memory.grow(&mut store, 1 << 20).unwrap_err();
         assert_eq!(store.data().memory_used(), 2 << 16);
     }
