@@ -93,7 +93,7 @@ impl Build {
         }
         let profile = if existing.as_ref().is_some_and(Existing::is_release) {
             Profile::Release
-        } else if is_test && Language::marked(source).is_some_and(|language| language.name == PYTHON.name) {
+        } else if Language::marked(source).is_some_and(|language| language.name == PYTHON.name) {
             // For Python, `Profile::Draft` produces the same Wasm component as the other profiles. It is
             // faster, because it does not wait for the CPython interpreter to be optimized.
             Profile::Draft

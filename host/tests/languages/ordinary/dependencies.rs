@@ -51,7 +51,10 @@ fn a_requirement_without_a_wheel_is_installed_with_a_warning() {
         );
         write(&dir, "requirements.txt", "--no-index\n--find-links ..\nrules\n");
         write(&dir, "plugin.py", "import rules");
-        assert!(assert_succeeds(&dir, "host build").contains("chosen for this machine's Python"));
+        for build in ["first", "cached"] {
+            let text = assert_succeeds(&dir, "host build");
+            assert_eq!(text.matches("chosen for this machine's Python").count(), 1, "{build}: {text}");
+        }
     });
 }
 

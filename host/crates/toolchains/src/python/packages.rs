@@ -6,6 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use glomers_protocol::diagnostics;
 
 use super::{local_packages, pip};
 use crate::build_directory::BuildDirectory;
@@ -52,7 +53,8 @@ pub(crate) fn of_requirements(directories: &[&Path], tool: &Found) -> Result<Opt
 }
 
 /// Installs the requirements in `file` into the directory `packages`. Skips pip if the checksum in the file
-/// `stamp` shows that the same requirements are already installed.
+/// `stamp` shows that the same requirements are already installed. The checksum is followed by the warning
+/// of that installation, if any, so that every build repeats it.
 fn install(
     file: &Path,
     directory: &Path,
@@ -61,18 +63,24 @@ fn install(
 ) -> Result<Option<PathBuf>> {
     let known = inputs(file, &packages);
     let requirements = checksum(&known);
-    if packages.is_dir() && fs::read(&stamp).is_ok_and(|installed| installed == requirements) {
+    let installed = fs::read(&stamp).unwrap_or_default();
+    if let Some(warning) = installed.strip_prefix(&requirements).filter(|_| packages.is_dir()) {
+        if !warning.is_empty() {
+            diagnostics::note(format_args!("{}", String::from_utf8_lossy(warning)));
+        }
         return Ok(Some(packages));
     }
     let _ = fs::remove_file(&stamp);
     let _ = fs::remove_dir_all(&packages);
     fs::create_dir_all(&packages).with_context(|| format!("cannot create {}", packages.display()))?;
-    pip::install(directory, tool, &packages)?;
+    let warning =
+        pip::install(directory, tool, &packages)?.inspect(|it| diagnostics::note(format_args!("{it}")));
     // Store the checksum that was computed before pip ran, so that the next build notices a file that was
     // edited during the installation. If pip's run revealed a different set of input files, such as the
     // sources of a new requirement, compute a new checksum instead.
     let used = inputs(file, &packages);
-    files::write(&stamp, &if used == known { requirements } else { checksum(&used) })?;
+    let sum = if used == known { requirements } else { checksum(&used) };
+    files::write(&stamp, &[&sum[..], warning.unwrap_or_default().as_bytes()].concat())?;
     Ok(Some(packages))
 }
 
