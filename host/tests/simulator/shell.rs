@@ -120,6 +120,12 @@ fn unusual_requests_give_no_false_violation() {
     place.shell("-w broadcast --plugin A.wasm", "call n1 broadcast message=text", 0, &["unproven"]);
     place.shell("-w lin-kv --plugin lin-kv", "wait 3s; call n1 cas key=1 from=2 to=3", 0, &["unproven"]);
     place.shell("-w g-counter --plugin echo", "call n1 add delta=1", 1, &["INVALID"]);
+    place.shell(
+        "-w broadcast --plugin A.wasm",
+        "call n1 broadcast message=[1]",
+        0,
+        &["does not support this value"],
+    );
     let append = r#"call n1 txn txn=[["append", 1, 2]]"#;
     let twice = format!(r#"wait 3s; {append}; {append}; call n1 txn txn=[["r",1,null]]"#);
     place.shell("-w txn-list-append --plugin txn-list-append", &twice, 2, &["only once"]);

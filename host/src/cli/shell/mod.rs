@@ -14,6 +14,7 @@ use glomers_campaign::project_file::{self, ProjectFile};
 use glomers_campaign::shell::Shell;
 use glomers_campaign::subject::plugin::PluginSource;
 use glomers_campaign::trial::spec::{self, TestSpec};
+use glomers_grading::list;
 use glomers_simulator::random::Seed;
 
 use self::builder::Builder;
@@ -82,19 +83,48 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     Ok(console.status())
 }
 
-/// The workload of the project's first test that has one, with its options and the plugin's settings.
+/// The workload of the project's first test that has one, or else that of its first challenge, with its
+/// options and the plugin's settings.
 fn project_workload(project: &Path) -> Result<TestSpec> {
-    let (file, mut defaults) = (project.join(project_file::NAME), TestSpec::default());
-    for flags in ProjectFile::read(&file)?.tests.unwrap_or_default() {
+    let file = project.join(project_file::NAME);
+    let ProjectFile { tests, challenges, .. } = ProjectFile::read(&file)?;
+    let challenges = challenges.iter().filter_map(|(name, pins)| {
+        let is_own = |plugin: &str| Path::new(plugin) == Path::new(".");
+        let pin = pins.0.iter().find(|pin| pin.plugin.as_deref().is_some_and(is_own))?;
+        let settings = pin.set.iter().map(|(key, value)| spec::shell::quoted(&format!("{key}={value}")));
+        let flags = list::named(name).next()?.flags.to_owned();
+        Some(settings.fold(flags, |flags, setting| format!("{flags} --set {setting}")))
+    });
+    for flags in tests.into_iter().flatten().chain(challenges) {
         let test: host_test::Arguments =
             spec::shell::parse(&flags).with_context(|| format!("{}: {flags}", file.display()))?;
         if test.spec.is_set("workload") {
-            defaults = format!("-w {}", spec::shell::quoted(&test.spec.workload)).parse()?;
-            defaults.settings.clone_from(&test.spec.settings);
-            defaults.workload_flags.clone_from(&test.spec.workload_flags);
+            let mut defaults: TestSpec =
+                format!("-w {}", spec::shell::quoted(&test.spec.workload)).parse()?;
+            (defaults.settings, defaults.workload_flags) =
+                (test.spec.settings.clone(), test.spec.workload_flags.clone());
             defaults.workload_flags.awkward_values.clear();
-            break;
+            return Ok(defaults);
         }
     }
-    Ok(defaults)
+    Ok(TestSpec::default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_workload_is_that_of_a_test_or_else_of_the_projects_own_challenge() {
+        let workload = |text: &str| {
+            let project = tempfile::tempdir().unwrap();
+            std::fs::write(project.path().join(project_file::NAME), text).unwrap();
+            let spec = project_workload(project.path()).unwrap();
+            spec.is_set("workload").then(|| (spec.workload.clone(), spec.settings.len()))
+        };
+        let challenges = "[challenges]\n1 = { plugin = 'other' }\n3c = { plugin = '.', set = { a = 'b c' } }";
+        assert_eq!(workload(challenges), Some(("broadcast".to_owned(), 1)));
+        assert_eq!(workload(&format!("tests = ['-w g-set']\n{challenges}")), Some(("g-set".to_owned(), 0)));
+        assert_eq!(workload("[challenges]\n1 = { plugin = 'other' }"), None);
+    }
 }

@@ -174,6 +174,11 @@ impl Hinter for Words {
 }
 
 impl Highlighter for Words {
+    /// Erases the rest of the row, because the editor lists its candidates over the status line.
+    fn highlight_candidate<'c>(&self, candidate: &'c str, _: CompletionType) -> Cow<'c, str> {
+        format!("{candidate}\x1b[K").into()
+    }
+
     fn highlight_hint<'h>(&self, _: &'h str) -> Cow<'h, str> {
         let columns = Stream::Stdout.size().map_or(0, |size| size.columns.saturating_sub(3));
         format!(" \n[{}]", wrap::prefix(&excerpt(&lock(&STATUS), usize::MAX), columns)).into()

@@ -15,6 +15,8 @@ pub(super) struct Reporter {
     /// The nodes whose messages are shown.
     pub traced: Vec<String>,
     pub window: Window,
+    /// Whether a node has refused the last swap.
+    pub has_refusal: bool,
     /// The outcomes that wait for those of the other nodes.
     swaps: Vec<Swap>,
     /// The first warning about one of these swaps that succeeded.
@@ -52,6 +54,7 @@ impl Reporter {
         for line in logs.extract_if(.., repeats).filter(|it| swap.outcome.is_ok() && it.level > Level::Info) {
             self.warning.get_or_insert(line);
         }
+        self.has_refusal |= swap.outcome.is_err();
         self.swaps.push(swap);
     }
 

@@ -79,9 +79,10 @@ impl Session<'_, '_> {
         self.sequel.is_none() && !self.live.is_over()
     }
 
-    /// Whether the last swap gave this build to all nodes, and none has crashed since.
+    /// Whether the last swap gave this build to all nodes, and none has refused it or crashed since.
     fn is_current(&self, build: &Version) -> bool {
-        *build == self.plugins.latest && !self.plugins.is_mixed && self.crashed().is_empty()
+        let is_uniform = !self.plugins.is_mixed && !self.reporter.has_refusal;
+        *build == self.plugins.latest && is_uniform && self.crashed().is_empty()
     }
 
     fn has_workload(&self) -> bool {
@@ -150,6 +151,7 @@ impl Session<'_, '_> {
 
     pub fn swap(&mut self, build: Version, nodes: Vec<usize>, is_forced: bool) {
         self.reporter.report_swaps(self.console);
+        self.reporter.has_refusal = false;
         self.plugins.is_mixed = nodes.len() < self.shell.nodes.len();
         if !self.plugins.is_mixed {
             self.plugins.latest.clone_from(&build);

@@ -7,7 +7,7 @@ use glomers_protocol::{ErrorCode, json, quote};
 use super::Results;
 use super::checks::MIN_TRIES;
 use crate::outcome::OutsideRequest;
-use crate::workload::{none, typed};
+use crate::workload::{RPC_TIMEOUT_NS, none, typed};
 use crate::{Run, Test};
 
 /// Describes the first request outside the workload that may have changed a node's state.
@@ -52,14 +52,19 @@ pub(super) fn qualify(results: &mut Results, test: &Test, run: &Run) {
 fn lacks_only_successes(results: &Results, run: &Run) -> bool {
     let Results { violations, unjudged, errors, stats, exceptions, .. } = results;
     let is_mere = |it: &Finding| it.kind.is_mere_unavailability() && it.kind != Anomaly::NotAvailable;
-    let are_few = stats.by_f.values().all(|counts| counts.ok_count > 0 || counts.count < MIN_TRIES);
+    let are_few = stats.by_f.iter().all(|(f, it)| it.ok_count > 0 || errors.unexpected(f, it) < MIN_TRIES);
     // A node may reject a typed value as malformed, which `is_merely_undone` does not excuse.
     let are_typos = are_few
         && violations.iter().chain(unjudged).all(is_mere)
         && exceptions.exceptions.is_empty()
         && !errors.have_any(&[ErrorCode::CRASH]);
     let has_faults = run.faults.iter().any(|fault| fault.to_ns != Some(fault.from_ns));
-    let is_plausible = results.shows_some_sense()
-        || (are_few || has_faults) && !errors.have_any(&[ErrorCode::NOT_SUPPORTED]);
+    // A short load may end before the nodes have elected a leader.
+    let mut times = run.history.invocations().filter(|op| !op.is_final).map(|op| op.time_ns);
+    let is_brief = times.next().zip(times.last()).is_none_or(|(first, last)| last < first + RPC_TIMEOUT_NS);
+    let is_plausible = match results.shows_some_sense() {
+        true => are_few || has_faults || is_brief,
+        false => (are_few || has_faults) && !errors.have_any(&[ErrorCode::NOT_SUPPORTED]),
+    };
     (results.is_merely_undone() || are_typos) && is_plausible
 }

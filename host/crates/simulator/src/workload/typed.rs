@@ -79,12 +79,19 @@ fn arguments(body: &Value) -> Vec<Value> {
 }
 
 fn is_checkable(test: &Test, kind: &str, body: &Value) -> bool {
+    // The load sends only integers, so a correct node may compare lists by identity, or truncate fractions.
+    let is_plain = |value: &Value| matches!(value, Value::Int(_) | Value::Str(_));
+    let are_plain = || fields_except(body, "type").all(|(_, value)| is_plain(&value));
     let suits_workload = match test.workload.name() {
+        "broadcast" | "g-set" | "or-set" => are_plain(),
         "g-counter" => body.get("delta").and_then(Value::as_i64).is_none_or(|delta| delta >= 0),
-        "kafka" => body.get("key").and_then(Value::as_str).is_some(),
+        "kafka" => body.get("key").and_then(Value::as_str).is_some() && are_plain(),
         // The level `durable-writes` relies on the order in which its own load writes.
-        "lin-kv" => kind == "read" || !Data::of(test).has_final_reads(),
-        _ => steps(body.get("txn")).all(|[f, _, value]| (f.as_str() == Some("r")) == value.is_null()),
+        "lin-kv" => (kind == "read" || !Data::of(test).has_final_reads()) && are_plain(),
+        _ => steps(body.get("txn")).all(|[f, _, value]| match f.as_str() {
+            Some("r") => value.is_null(),
+            _ => is_plain(value),
+        }),
     };
     suits_workload && fields_except(body, "type").all(|(_, value)| !value.is_null() && is_exact(&value))
 }

@@ -23,6 +23,9 @@ const MAX_MESSAGES: usize = 1_000_000;
 const MAX_BYTES: u64 = 1 << 30;
 const MAX_EVENTS: u64 = 10_000_000;
 
+/// The most events before the caller regains control. Without latency, a flood stops virtual time.
+const STEP_EVENTS: u64 = 20_000;
+
 /// A run whose load phase lasts as long as its caller likes. Times are in nanoseconds since that phase began.
 pub struct Live<'t> {
     run: Loop<'t>,
@@ -152,9 +155,10 @@ impl<'t> Live<'t> {
             .then(|| (*world.journal.body(message)).to_owned())
     }
 
-    /// Runs until `until_ns`, or until the latest call is complete.
+    /// Runs until `until_ns`, or until the latest call is complete. Returns early in a flood of messages.
     pub fn advance(&mut self, until_ns: u64) {
-        while !self.is_over() && !self.is_call_complete() {
+        let max_events = self.run.world.planned() + STEP_EVENTS;
+        while !self.is_over() && !self.is_call_complete() && self.run.world.planned() < max_events {
             let now_ns = self.now_ns();
             // The load pauses for a queued call, because it could take that call's worker or value.
             let load_ns = if matches!(self.call, Some(Call::Queued { .. })) { u64::MAX } else { self.due_ns };
@@ -170,7 +174,7 @@ impl<'t> Live<'t> {
             } else {
                 let next_ns =
                     self.faults.iter().map(|fault| fault.until_ns).fold(until_ns.min(load_ns), u64::min);
-                self.run.advance_live(next_ns, self.call.as_ref());
+                self.run.advance_live(next_ns, self.call.as_ref(), max_events);
             }
         }
     }
@@ -191,11 +195,11 @@ impl<'t> Live<'t> {
         let mut is_free = false;
         while !is_free && !self.is_over() {
             is_free = self.run.world.next_ns().is_none_or(|next_ns| next_ns > self.run.world.now_ns + 1);
-            self.run.advance_live(self.now_ns() + 1, None);
+            self.run.advance_live(self.now_ns() + 1, None, u64::MAX);
         }
         if !self.is_over() {
             step(self);
-            self.run.advance_live(self.now_ns(), None);
+            self.run.advance_live(self.now_ns(), None, self.run.world.planned() + STEP_EVENTS);
         }
     }
 
@@ -228,9 +232,11 @@ impl<'t> Live<'t> {
 }
 
 impl Loop<'_> {
-    fn advance_live(&mut self, until_ns: u64, call: Option<&Call>) {
+    fn advance_live(&mut self, until_ns: u64, call: Option<&Call>, max_events: u64) {
         let until_ns = self.world.load_began_ns + until_ns.min(MAX_TIME_NS);
-        self.advance(until_ns, |run| run.reached_limit().is_some() || run.has_finished_step(call));
+        self.advance(until_ns, |run| {
+            run.world.planned() >= max_events || run.reached_limit().is_some() || run.has_finished_step(call)
+        });
     }
 
     /// Whether there is a call, and it can leave its current state.
