@@ -277,10 +277,10 @@ impl Row {
         self
     }
 
-    /// Makes a crash during the start invalid, for a solution that has started in another run.
+    /// Makes a failed start invalid, for a solution that has started in another run.
     pub(crate) fn with_known_start(self) -> Row {
-        let crashed = self.shown.as_ref().filter(|run| run.has_early_crash);
-        match crashed.and_then(|run| run.results.aborted.as_ref()) {
+        let failed = self.shown.as_ref().filter(|run| run.has_failed_start);
+        match failed.and_then(|run| run.results.aborted.as_ref()) {
             Some(aborted) => Row { verdict: Grade::Invalid, reason: Some(aborted.reason()), ..self },
             None => self,
         }

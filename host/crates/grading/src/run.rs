@@ -52,8 +52,8 @@ pub(super) struct Run {
     /// Whether the cluster had several nodes that ran without failing, but never tried to contact each other
     /// or a service. That suggests a single-node solution.
     pub is_solitary: bool,
-    /// Whether a node crashed before it was ready.
-    pub has_early_crash: bool,
+    /// Whether a node failed to start through its own fault.
+    pub has_failed_start: bool,
     /// Whether a node stopped serving for good. That fails a challenge in every series.
     pub has_unresponsive_node: bool,
     /// Whether duplicate IDs were excused, because a real client could not have sent its requests that fast.
@@ -129,7 +129,7 @@ impl Run {
             misses: misses.filter(|(_, lines)| !lines.is_empty()).collect(),
             is_solitary,
             has_unresponsive_node: unresponsive_node(run).is_some(),
-            has_early_crash,
+            has_failed_start: failed_start::is_own_fault(test, run, plan.trial.subject.is_deterministic()),
             has_instant_duplicates,
             wall_seconds: outcome.wall.as_secs_f64(),
             results: outcome.results,

@@ -357,11 +357,7 @@ impl RunSummary {
             return None;
         }
         observer(&test, &outcome);
-        // In real time, a busy machine can make a start time out.
-        let has_failed_start = match runner.is_deterministic() {
-            true => failed_start::is_own_fault(&test, &outcome.run),
-            false => failed_start::has_early_crash(&outcome.run),
-        };
+        let has_failed_start = failed_start::is_own_fault(&test, &outcome.run, runner.is_deterministic());
         let is_failure = has_failed_start || Verdict::of(&outcome.results) == Verdict::Invalid;
         let problems = if is_failure { problems(&outcome) } else { Vec::new() };
         let candidate = problems.iter().any(is_wanted).then(|| Candidate::of(&original(), &outcome));

@@ -27,9 +27,10 @@ pub(crate) fn is_crash(run: &Run) -> bool {
     run.observed().starts_in_other_run && has_early_crash(run)
 }
 
-/// Whether the nodes failed to start, and neither the network nor a delay of the test can explain that.
-pub fn is_own_fault(test: &Test, run: &Run) -> bool {
-    match run.aborted.as_ref().map(|aborted| &aborted.failure) {
+/// Whether the nodes failed to start, and neither the network nor a delay of the test can explain that. In
+/// real time only a crash counts, because a busy machine can make a start time out.
+pub fn is_own_fault(test: &Test, run: &Run, is_simulated: bool) -> bool {
+    match run.aborted.as_ref().filter(|_| is_simulated).map(|aborted| &aborted.failure) {
         Some(Failure::Unanswered { .. } | Failure::Refused { .. } | Failure::Answered { .. }) => {
             run.observed().server.is_none()
                 && run.journal.server_messages() == 0

@@ -134,6 +134,8 @@ pub(crate) struct Stall {
     pub since_ns: u64,
     /// The node's last error. `None` if it did not reply.
     pub error: Option<String>,
+    /// The reason, if the node crashed during the probe.
+    pub crash: Option<String>,
     /// False if the node may only be slow.
     pub has_stopped: bool,
     /// Whether the stall makes a valid run unproven.

@@ -30,6 +30,7 @@ fn a_failed_start_is_a_violation_if_another_run_starts() {
         let random = "on('topology', () => { if (Math.random() < 0.2) throw new Error('boom'); });";
         let large = "onInit(() => { if (node.ids.length > 3) throw new Error('boom'); });";
         let hangs = "on('topology', () => Math.random() < 0.2 ? new Promise(() => {}) : {});";
+        let rarely_hangs = "on('topology', () => node.ids.length > 3 ? new Promise(() => {}) : {});";
         let always = "onInit(() => { throw new Error('boom'); });";
         for (addition, verdict) in
             [("", "valid"), (random, "invalid"), (large, "invalid"), (hangs, "invalid"), (always, "unknown")]
@@ -37,7 +38,9 @@ fn a_failed_start_is_a_violation_if_another_run_starts() {
             let hunt = run("mine", addition, "hunt -w broadcast --program main.js --runs 16 --for 20m");
             assert_eq!(hunt["verdict"], verdict, "{addition}: {hunt}");
         }
-        for (addition, verdict) in [(random, "invalid"), (large, "invalid"), (always, "unknown")] {
+        for (addition, verdict) in
+            [(random, "invalid"), (large, "invalid"), (rarely_hangs, "invalid"), (always, "unknown")]
+        {
             let rows = run("broadcast", addition, "challenges");
             let mut graded = rows.as_array().unwrap().iter().map(|row| &row["verdict"]);
             let failure = graded.find(|it| *it != "pass" && *it != "not-started");

@@ -290,12 +290,18 @@ pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Writ
         let body = Value::from_json(&journal.body(*message)).unwrap_or_default();
         body.get("type").and_then(Value::as_str) == Some(&answer)
     };
-    // A reply to another client's open request is not misaddressed, even if it is late.
+    // A reply to a peer's call or to another client's open request is not misaddressed, even if it is late.
     let is_awaited = |reply: MessageId| {
-        let other = journal.dest(reply);
-        let mut earlier = (0..reply).rev();
+        let (other, mut earlier) = (journal.dest(reply), (0..reply).rev());
+        if !is_client(other) {
+            let body = journal.body(reply);
+            let Some(id) = json::field(&body, "in_reply_to") else { return false };
+            return earlier.any(|call| {
+                journal.ends(call) == (other, node) && json::field(&journal.body(call), "msg_id") == Some(id)
+            });
+        }
         let last = earlier.find(|message| journal.src(*message) == other || journal.dest(*message) == other);
-        is_client(other) && last.is_some_and(|last| journal.dest(last) == node && journal.kind(last) == kind)
+        last.is_some_and(|last| journal.dest(last) == node && journal.kind(last) == kind)
     };
     if let Some(message) = own().filter(is_answer).find(|reply| !is_awaited(*reply)) {
         return Cause::OtherDest(sent(message), dest(message), client.to_owned());

@@ -38,8 +38,12 @@ impl Probes for CounterProbes {
         Some(recent.clone())
     }
 
+    fn is_void(&self, write: &Invocation) -> bool {
+        write.value.as_i64() == Some(0)
+    }
+
     fn freshen(&self, write: &mut Invocation) {
-        if write.value.as_i64() == Some(0) {
+        if self.is_void(write) {
             write.value = Value::Int(1);
         }
     }

@@ -72,6 +72,11 @@ pub(crate) trait Probes: Sync {
     /// Gives a probe's write a value that no node has yet, so that the value has to be replicated.
     fn freshen(&self, _write: &mut Invocation) {}
 
+    /// Whether this write changes nothing, so that a node can acknowledge it without storing anything.
+    fn is_void(&self, _write: &Invocation) -> bool {
+        false
+    }
+
     /// Turns the last request of an operation into a probe that sends just that body again. Returns `None` if
     /// any client can repeat the operation itself.
     fn as_request(&self, _invocation: &Invocation, _body: &str) -> Option<Invocation> {

@@ -236,7 +236,7 @@ fn stale<'a>(reply: &'a Reply<'a>) -> Option<StaleReply<'a>> {
 }
 
 /// The sum of the integers in a stored value, which may be a count or a map of counts.
-fn total(value: Option<&Value>) -> i128 {
+pub(super) fn total(value: Option<&Value>) -> i128 {
     let mut sum = 0;
     let text = value.map(Value::to_string).unwrap_or_default();
     scalars::each(&text, 0, &mut |_, scalar| sum += scalar.parse::<i64>().map_or(0, i128::from));

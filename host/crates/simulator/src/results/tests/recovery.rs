@@ -33,6 +33,50 @@ fn an_error_is_no_service() {
 }
 
 #[test]
+fn an_addition_of_zero_does_not_show_that_a_node_has_recovered() {
+    fn accepts_only_zero<const END: u64>(node: &mut Node, message: &Message) {
+        if message.body["delta"] == 0 { counter(node, message) } else { refuses::<11, END>(node, message) }
+    }
+    for seed in 1..=20 {
+        let mut test = test_of("g-counter", 1, 4);
+        test.seed.0 = seed;
+        let has_stopped = |handler| unresponsive_node(&ring::run(&test, handler).0).is_some();
+        assert_eq!(
+            [accepts_only_zero::<9999>, accepts_only_zero::<5>].map(has_stopped),
+            [true, false],
+            "{seed}"
+        );
+    }
+}
+
+#[test]
+fn a_crash_during_the_probe_is_quoted() {
+    let (_, results) = ring::run(&test_of("g-counter", 1, 4), |node, message| {
+        if message.kind() == "add" && node.now_ns > 5 * SECOND_NS {
+            node.death = Some(Death { reason: "an overflow".into(), ..death() });
+        } else {
+            refuses::<11, 9999>(node, message);
+        }
+    });
+    assert!(results.reason().contains("an overflow"), "{}", results.reason());
+}
+
+#[test]
+fn a_shell_excuses_an_operation_that_never_succeeds_only_in_a_small_or_short_load() {
+    let verdict = |(rate, seconds)| {
+        let mut test = Test { rate, ..test_of("g-counter", 1, seconds) };
+        test.variation.is_shell = true;
+        let never_adds: Handler = |node, message| match message.kind() {
+            "add" => node.reply_with(message, json!({"code": 11})),
+            _ => counter(node, message),
+        };
+        Verdict::of(&ring::run(&test, never_adds).1)
+    };
+    let expected = [Verdict::Invalid, Verdict::Unproven, Verdict::Unproven];
+    assert_eq!([(20.0, 10), (1.0, 10), (200.0, 1)].map(verdict), expected);
+}
+
+#[test]
 fn a_late_error_is_no_service() {
     let (run, _) = ring::run(&test_of("g-counter", 1, 4), |node, message| match message.kind() {
         "add" if node.now_ns > 3 * SECOND_NS => {

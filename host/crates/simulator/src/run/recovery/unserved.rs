@@ -55,7 +55,13 @@ impl Loop<'_> {
     ) {
         let Some((last, sent_ns)) = pending.last_request else { return };
         if op.kind == Kind::Ok || is_result && !self.demands_success() {
-            return self.note_served(node, last);
+            // A node that has stopped storing writes may still acknowledge one that changes nothing.
+            if !(self.test.variation.model.probes_refusals()
+                && Data::of(self.test).is_void(&pending.invocation))
+            {
+                self.note_served(node, last);
+            }
+            return;
         }
         let key = (node, self.world.journal.kind(last));
         let (since_ns, f) =
@@ -93,6 +99,7 @@ impl Loop<'_> {
     pub(super) fn stall(&self, node: usize, began_ns: u64) -> Option<Stall> {
         let own = self.unserved.iter().filter(|(key, _)| key.0 == node);
         let ((_, kind), unserved) = own.max_by_key(|(_, it)| it.last)?;
+        let crash = self.incidents.crashes.iter().find(|crash| crash.node == self.nodes.names[node]);
         Some(Stall {
             node: self.nodes.names[node].clone(),
             kind: kind.clone(),
@@ -100,6 +107,7 @@ impl Loop<'_> {
             since_ns: unserved.since_ns,
             waited_ns: self.world.now_ns - began_ns,
             error: unserved.refusal.as_ref().and_then(error_text),
+            crash: crash.map(|crash| crash.death.reason.clone()),
             has_stopped: true,
             is_doubt: false,
         })

@@ -76,19 +76,19 @@ pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
     })
 }
 
-/// Whether the chain of a node that has stopped ends at a dropped call, and no repetition of that call got a
-/// reply.
+/// Whether the chain of a node that has stopped ends at a dropped call, and no repetition of that call
+/// succeeded, or was ignored by its receiver.
 fn is_blocked_by_dropped_call(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     let last = chain.last();
-    let is_answered_retry = |call: &Call<'_>| {
+    let is_delivered_retry = |call: &Call<'_>| {
         (call.src, call.dest, &call.kind) == (last.src, last.dest, &last.kind)
             && call.message > last.message
-            && call.reply_delivery.is_some()
+            && (call.reply_delivery.is_some() || call.delivery.is_some() && call.reply.is_none())
     };
     last.is_dropped
         && could_always_reply(run)
         && has_stopped(chain.links[0], run)
-        && !calls.iter().any(is_answered_retry)
+        && !calls.iter().any(is_delivered_retry)
 }
 
 /// Whether no fault was active while the caller waited for its reply.

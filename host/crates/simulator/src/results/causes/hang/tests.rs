@@ -159,6 +159,20 @@ fn a_dropped_call_is_named_only_if_its_node_does_not_recover() {
         for text in others.into_iter().chain([explain_with(lossy, has_no_lock)]) {
             assert!(!text.contains("never replied"), "seed {seed}: {text}");
         }
+        // The sender retries, but the receiver stops answering once it has missed a call.
+        let text = explain_with(partitioned, |node, message| {
+            node.tick_in(SECOND_NS);
+            match (message.kind(), message.body["msg_id"].as_u64()) {
+                ("tick", _) if !node.open.is_empty() => node.ask_next(),
+                ("ask", Some(id)) if id != node.state.as_u64().unwrap_or(0) + 1 => {}
+                ("ask", id) => {
+                    node.state = id.into();
+                    node.reply(message);
+                }
+                _ => waits(node, message),
+            }
+        });
+        assert!(!text.contains("did not recover"), "seed {seed}: {text}");
     }
 }
 
