@@ -26,7 +26,7 @@ pub(super) const TOP_LEVEL_LIMIT: Duration = Duration::from_secs(300);
 #[derive(Debug)]
 pub(crate) struct SourceError {
     pub text: String,
-    /// The files of a Go `main` package that would fail to compile even without the package's other files.
+    /// The files of a Go `main` package whose compile errors do not come from conflicts with other files.
     /// The set is empty if they are unknown, or if the program is not written in Go.
     pub files: BTreeSet<String>,
 }

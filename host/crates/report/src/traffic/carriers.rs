@@ -9,8 +9,8 @@ use super::fields::{Field, READ, REQUEST};
 use super::sightings::{Log, Sighting};
 use super::value_set::ValueSet;
 
-/// The maximum number of suspicious message fields to test. Each test repeats the analysis without one field,
-/// to find out whether that field is needed to explain how the broadcast values spread.
+/// The maximum number of message fields that are tested for whether they really carry broadcast values. Each
+/// test traces the values again without one field, to see if their spread can still be explained.
 const MAX_TRIALS: usize = 32;
 
 /// Returns the first arrival of each broadcast value at each node and at each key of a key-value service, in

@@ -105,7 +105,8 @@ impl Log {
         self.deliveries[sighting.delivery as usize]
     }
 
-    /// Whether `place` is a node that restarted, and so may have lost values.
+    /// Whether `place`, which is a node or a service's key, is a node that has restarted. Such a node may
+    /// have lost the broadcast values that it had received.
     pub fn has_restarted(&self, place: Place) -> bool {
         self.reads.get(place as usize).is_some_and(|reads| reads.inits > 1)
     }

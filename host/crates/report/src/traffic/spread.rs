@@ -40,8 +40,8 @@ pub struct Spread {
     pub value: i64,
     /// The reason why this value was selected for display.
     pub role: Role,
-    /// The value's stable latency, which is the time until client reads stopped missing it. `None` if the
-    /// checker does not report it.
+    /// The value's stable latency, which is the time from its broadcast until all later reads include it.
+    /// `None` if the checker does not report it.
     pub stable_ms: Option<u64>,
     /// The value's first arrival at each node and at each key of a key-value service, earliest first.
     pub arrivals: Vec<Arrival>,

@@ -64,8 +64,8 @@ pub(crate) fn loss(tool: &Found) -> Option<&'static str> {
     (!fits(&Cache::for_user(), &known_libraries(tool))).then_some(loss)
 }
 
-/// Whether the hash function patch applies to the QuickJS engine in one of `libraries`. Every build runs this
-/// check and the library files are large, so a positive result is cached.
+/// Whether one of `libraries` embeds a QuickJS whose slow `Map` hash function the host can replace. Every
+/// build runs this check and the files are large, so a positive result is cached.
 fn fits(cache: &Cache, libraries: &[PathBuf]) -> bool {
     let stamps = Vec::from_iter(libraries.iter().map(|file| (file, Stamp::of(file))));
     let key = blake3::hash(format!("{REVISION} {stamps:?}").as_bytes());

@@ -18,8 +18,8 @@ pub(super) struct Part {
     pub apply: fn(&mut Patch<'_>) -> Option<()>,
 }
 
-/// Returns the optional edits to Go's standard library for the given version of the simulator's behaviour. A
-/// program still runs if these edits cannot be applied.
+/// Returns the optional edits to Go's standard library under `model`, the version of the simulator's rules
+/// for processes. A program still runs if these edits cannot be applied.
 pub(super) fn optional(model: ProcessModel) -> impl Iterator<Item = &'static Part> {
     let has = properties(model);
     let groups = [
