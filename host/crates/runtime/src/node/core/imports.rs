@@ -246,7 +246,7 @@ impl<E: Environment> Surroundings for Core<E> {
 }
 
 impl<E: Environment> Core<E> {
-    /// All keys on the disk, without the staged changes.
+    /// All keys on the disk in ascending order, without the staged changes.
     pub(in crate::node) fn stored_keys(&mut self) -> Vec<Vec<u8>> {
         let (Ok((disk, _)), unchanged) = (self.disk(), Overlay::default()) else { return Vec::new() };
         let entries = unchanged.scan(disk.contents(), &[], None, usize::MAX);

@@ -20,9 +20,8 @@ impl<E: Environment> Runner<E> {
     /// Compares a trial start of the running version with one of `incoming`.
     pub(super) fn disk_loss(&mut self, incoming: &Plugin, old: &Trial, new: &Trial) -> Option<DiskLoss> {
         if new.is_loading {
-            let text =
-                "may lack data: the trial start was still reading the disk at its time limit".to_owned();
-            return Some(DiskLoss { text, is_likely: false });
+            let text = "may lack data: the trial start was still reading the disk at its time limit";
+            return Some(DiskLoss { text: text.to_owned(), is_likely: false });
         }
         // A key that the start hook has removed counts as converted.
         let is_stored = |key: &&Vec<u8>| matches!(self.core().disk_read(key), Ok(Ok(Some(_))));

@@ -39,7 +39,7 @@ pub(in crate::node::swap) struct Trials {
     excused: Option<blake3::Hash>,
     /// The last version that could not read its own writes. Its failure excuses no other.
     unstartable: Option<blake3::Hash>,
-    /// The last outgoing version that read the disk in its trial, and those keys.
+    /// The last outgoing version whose trial read every stored key, and those keys.
     loader: Option<(blake3::Hash, Vec<Vec<u8>>)>,
     /// Why the disk has prevented a rollback in this pause. A second trial could differ, and discard the
     /// state.
@@ -87,7 +87,7 @@ impl<E: Environment> Runner<E> {
         // Only the incoming version sees the writes of its start hook.
         let (staged, has_disk) = (self.core().staged.take(), running.has_disk() && !self.runs(plugin));
         let mut old = if has_disk { self.trial(&running, world, Purpose::Recover) } else { Trial::default() };
-        let has_moved_keys = has_disk && self.complete_keys(&mut old, plugin) == Some(true);
+        let moved = has_disk.then(|| self.add_skipped(&mut old, plugin)).flatten().unwrap_or_default();
         self.core().staged = staged;
         let new =
             self.restart(plugin, world, if old.keys.is_empty() { Purpose::Start } else { Purpose::Recover });
@@ -106,21 +106,23 @@ impl<E: Environment> Runner<E> {
         let text = format!("after a restart, {name} {text}");
         let is_converted = old.state.zip(new.state).is_some_and(|(old, new)| old.version < new.version);
         let is_strict = change == Change::Rollback || change == Change::Upgrade && !is_converted;
-        if is_strict && (is_likely || has_moved_keys) {
+        if is_strict && (is_likely || moved.iter().any(|key| !new.keys.contains_key(key))) {
             return Err(Refusal::to_prevent(Harm::UnreadDisk, text + advice));
         }
         Ok(Some(text))
     }
 
-    /// If the running version reads no key in its trial, but `incoming` did before, then all stored keys
-    /// count as needed. Returns whether some of the keys that `incoming` read then are gone.
-    fn complete_keys(&mut self, old: &mut Trial, incoming: &Plugin) -> Option<bool> {
-        if !old.keys.is_empty() {
-            self.trials.loader = Some((self.plugin.digest, old.keys.keys().cloned().collect()));
+    /// If `incoming` used to read every stored key, adds those that the running version skips to `old`.
+    /// Returns them if some of the earlier keys are gone, because that suggests a conversion.
+    fn add_skipped(&mut self, old: &mut Trial, incoming: &Plugin) -> Option<Vec<Vec<u8>>> {
+        let stored = self.core().stored_keys();
+        let skipped = Vec::from_iter(stored.iter().filter(|key| !old.keys.contains_key(*key)).cloned());
+        if skipped.is_empty() && !stored.is_empty() {
+            self.trials.loader = Some((self.plugin.digest, stored.clone()));
         }
-        let (_, keys) = self.trials.loader.as_ref().filter(|it| it.0 == incoming.digest)?;
-        old.keys.extend(self.guest.host().core.stored_keys().into_iter().map(|key| (key, 1)));
-        Some(keys.iter().any(|key| !old.keys.contains_key(key)))
+        let (_, earlier) = self.trials.loader.as_ref().filter(|it| it.0 == incoming.digest)?;
+        old.keys.extend(skipped.iter().map(|key| (key.clone(), 1)));
+        earlier.iter().any(|key| stored.binary_search(key).is_err()).then_some(skipped)
     }
 
     /// An uncertain failure does not count if it also happens on an empty disk, because its cause is then not
