@@ -30,16 +30,25 @@ fn a_failed_start_is_a_violation_if_another_run_starts() {
         let random = "on('topology', () => { if (Math.random() < 0.2) throw new Error('boom'); });";
         let large = "onInit(() => { if (node.ids.length > 3) throw new Error('boom'); });";
         let hangs = "on('topology', () => Math.random() < 0.2 ? new Promise(() => {}) : {});";
-        let rarely_hangs = "on('topology', () => node.ids.length > 3 ? new Promise(() => {}) : {});";
         let always = "onInit(() => { throw new Error('boom'); });";
-        for (addition, verdict) in
-            [("", "valid"), (random, "invalid"), (large, "invalid"), (hangs, "invalid"), (always, "unknown")]
-        {
-            let hunt = run("mine", addition, "hunt -w broadcast --program main.js --runs 16 --for 20m");
+        // A node that has sent to a peer may be waiting for the network, so only a single one is to blame.
+        for (addition, flags, verdict) in [
+            ("", "", "valid"),
+            (random, "", "invalid"),
+            (large, "", "invalid"),
+            (hangs, " --node-count 1", "invalid"),
+            (hangs, " --node-count 3", "unproven"),
+            (always, "", "unknown"),
+        ] {
+            let hunt = run(
+                "mine",
+                addition,
+                &format!("hunt -w broadcast --program main.js --runs 16 --for 20m{flags}"),
+            );
             assert_eq!(hunt["verdict"], verdict, "{addition}: {hunt}");
         }
         for (addition, verdict) in
-            [(random, "invalid"), (large, "invalid"), (rarely_hangs, "invalid"), (always, "unknown")]
+            [(random, "invalid"), (large, "invalid"), (hangs, "invalid"), (always, "unknown")]
         {
             let rows = run("broadcast", addition, "challenges");
             let mut graded = rows.as_array().unwrap().iter().map(|row| &row["verdict"]);
