@@ -30,6 +30,7 @@ fn a_failed_start_is_a_violation_if_another_run_starts() {
         let random = "on('topology', () => { if (Math.random() < 0.2) throw new Error('boom'); });";
         let large = "onInit(() => { if (node.ids.length > 3) throw new Error('boom'); });";
         let hangs = "on('topology', () => Math.random() < 0.2 ? new Promise(() => {}) : {});";
+        let refuses = "on('topology', () => node.ids.length > 3 ? { type: 'error', code: 13 } : {});";
         let always = "onInit(() => { throw new Error('boom'); });";
         // A node that has sent to a peer may be waiting for the network, so only a single one is to blame.
         for (addition, flags, verdict) in [
@@ -48,7 +49,7 @@ fn a_failed_start_is_a_violation_if_another_run_starts() {
             assert_eq!(hunt["verdict"], verdict, "{addition}: {hunt}");
         }
         for (addition, verdict) in
-            [(random, "invalid"), (large, "invalid"), (hangs, "invalid"), (always, "unknown")]
+            [(random, "invalid"), (large, "invalid"), (refuses, "invalid"), (always, "unknown")]
         {
             let rows = run("broadcast", addition, "challenges");
             let mut graded = rows.as_array().unwrap().iter().map(|row| &row["verdict"]);
