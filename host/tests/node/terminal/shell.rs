@@ -53,6 +53,8 @@ fn an_unchanged_build_is_swapped_in_only_after_a_partial_swap() {
     terminal.wait_for("swapped n1, n2, n3");
     save("mine.wasm", 'A');
     terminal.wait_for("has not changed the plugin");
+    terminal.press(CTRL_D);
+    terminal.finish();
 }
 
 #[test]
@@ -64,6 +66,8 @@ fn a_typed_line_that_wraps_erases_nothing_above_it() {
     terminal.wait_for("no fault is active");
     terminal.press(&format!("# {}\ncut n1\n", "x".repeat(200)));
     terminal.wait_for("| cut n1]").assert_shows(&["> heal", "no fault is active"]);
+    terminal.press(CTRL_D);
+    terminal.finish();
 }
 
 #[test]
@@ -77,6 +81,8 @@ fn the_editor_works_after_a_suspension() {
     terminal.wait_for("no faults]");
     terminal.press("rest\t");
     terminal.wait_for("> restore");
+    terminal.press("\nquit\n");
+    terminal.finish();
 }
 
 #[test]
