@@ -67,7 +67,10 @@ fn only_the_bundled_log_is_held_to_a_message_budget() {
 #[ignore = "suite: long-runs"]
 fn an_endless_flood_is_named_and_a_merely_wasteful_one_is_measured() {
     fails("3d --plugin saboteur --set fault=avalanche", &["| unknown |", "the cycle: `gossip` n"]);
-    fails("3d --plugin broadcast-flood", &["| missed ", "stable median", "missed targets: msgs-per-op is"]);
+    fails(
+        "3d --plugin broadcast-flood",
+        &["| missed ", "missed target: msgs-per-op is", "the run was stopped at"],
+    );
 }
 
 #[test]
