@@ -1,9 +1,12 @@
 //! Finds a write that a node acknowledged although its `cas` had failed, as after a bounded retry loop.
 
-use glomers_checker::checker::Anomaly;
+use std::cell::LazyCell;
+
 use glomers_checker::checker::verdict::{Finding, seconds};
-use glomers_checker::history::{Kind, Value};
+use glomers_checker::checker::{Anomaly, counter};
+use glomers_checker::history::Value;
 use glomers_protocol::{is_client, json, services};
+use rustc_hash::FxHashMap;
 
 use super::scalars;
 use super::service_errors::error_in;
@@ -45,7 +48,12 @@ pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<String> {
         (updates.iter().all(|call| is_rejected(call)) && error_in(journal, reply).is_none()).then_some(())?;
         Some((request, last, updates.len()))
     });
-    failures.take(MAX_FAILURES).find(|(request, last, _)| is_lost(request, last, calls, run)).and_then(|(request, last, count)| {
+    let has_all_additions = LazyCell::new(|| has_all_additions(calls, run));
+    let is_lost = |request, cas| match field(request, &["delta"], run) {
+        Some(_) => !*has_all_additions,
+        None => !is_stored_later(request, cas, calls, run),
+    };
+    failures.take(MAX_FAILURES).find(|(request, last, _)| is_lost(request, last)).and_then(|(request, last, count)| {
         let times = if count == 1 { String::new() } else { format!(" {count} times") };
         Some(format!(
             "{} acknowledged the `{}` of {} although its `cas` had failed{times}, with {}; retry until the \
@@ -58,32 +66,45 @@ pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<String> {
     })
 }
 
-/// Whether no update after the failed `cas` has the request's value. For a counter, whether the key's last
-/// value differs from the sum of the acknowledged additions.
-fn is_lost(request: &Call<'_>, cas: &Call<'_>, calls: &[Call<'_>], run: &Run) -> bool {
-    let field = |call: &Call<'_>, names: &[&str]| {
-        let body = run.journal.body(call.message);
-        names.iter().find_map(|name| Value::from_json(json::field(&body, name)?).ok())
-    };
-    let key = field(cas, &["key"]);
-    let is_update = |call: &&Call<'_>| {
-        call.dest == cas.dest
-            && call.kind != "read"
-            && call.reply.is_some_and(|reply| error_in(&run.journal, reply).is_none())
-    };
-    let updates = calls.iter().filter(is_update);
-    if field(request, &["delta"]).is_some() {
-        let last = updates.filter(|call| field(call, &["key"]) == key).max_by_key(|call| call.reply);
-        let added = run.history.ops().iter().filter(|op| op.kind == Kind::Ok && op.f == "add");
-        let sum: i128 = added.map(|op| total(Some(&op.value))).sum();
-        return total(last.and_then(|call| field(call, &["to", "value"])).as_ref()) != sum;
+/// Whether a counter's last stored values account for its additions, in one key or in all keys together.
+fn has_all_additions(calls: &[Call<'_>], run: &Run) -> bool {
+    let key = |call: &Call<'_>| (call.dest.to_owned(), field(call, &["key"], run));
+    // A key that never gets a `cas` is taken for a barrier, whose value is arbitrary.
+    let mut counts: FxHashMap<_, _> =
+        calls.iter().filter(|call| call.kind == "cas").map(|call| (key(call), 0)).collect();
+    let mut updates: Vec<_> = calls.iter().filter(|call| is_update(call, run)).collect();
+    updates.sort_by_key(|call| call.reply);
+    for update in updates {
+        let value = field(update, &["to", "value"], run);
+        // A `cas` that changes nothing can succeed on an old version, but it can also create its key.
+        if let Some(count) = counts.get_mut(&key(update))
+            && (*count == 0 || field(update, &["from"], run) != value)
+        {
+            *count = total(value.as_ref());
+        }
     }
-    let value = field(request, &["message", "element", "msg"]).and_then(|it| scalars::only(&it.to_string()));
-    let mut is_stored = false;
-    for stored in
-        updates.filter(|call| call.message > cas.message).filter_map(|it| field(it, &["to", "value"]))
-    {
-        scalars::each(&stored.to_string(), 0, &mut |_, scalar| is_stored |= value.as_deref() == Some(scalar));
-    }
-    !is_stored
+    let sums = counter::check(&run.history).acceptable;
+    let is_acceptable = |sum: i128| sums.iter().any(|(low, high)| (*low..=*high).contains(&sum));
+    is_acceptable(counts.values().sum()) || counts.into_values().any(is_acceptable)
+}
+
+/// Whether an update after the failed `cas` has the request's value.
+fn is_stored_later(request: &Call<'_>, cas: &Call<'_>, calls: &[Call<'_>], run: &Run) -> bool {
+    let value = field(request, &["message", "element", "msg"], run);
+    let Some(value) = value.and_then(|it| scalars::only(&it.to_string())) else { return false };
+    let later = calls.iter().filter(|it| it.message > cas.message && it.dest == cas.dest);
+    let mut stored = later.filter(|it| is_update(it, run)).filter_map(|it| field(it, &["to", "value"], run));
+    stored.any(|stored| scalars::contains(&stored.to_string(), &value))
+}
+
+/// Whether a call is a `write` or a `cas` that succeeded.
+fn is_update(call: &Call<'_>, run: &Run) -> bool {
+    matches!(call.kind.as_str(), "write" | "cas")
+        && call.reply.is_some_and(|reply| error_in(&run.journal, reply).is_none())
+}
+
+/// The value of the first of these fields that the request has.
+fn field(call: &Call<'_>, names: &[&str], run: &Run) -> Option<Value> {
+    let body = run.journal.body(call.message);
+    names.iter().find_map(|name| Value::from_json(json::field(&body, name)?).ok())
 }

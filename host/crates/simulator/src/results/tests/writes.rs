@@ -59,7 +59,8 @@ fn an_acknowledgement_after_a_failed_cas_is_named() {
 
 #[test]
 fn a_failed_cas_is_not_blamed_if_the_node_stores_the_addition_later() {
-    /// Keeps the sum in memory, and makes a `cas` that fails. If it `FLUSHES`, a timer stores the sum.
+    /// Keeps its sum in memory, and makes a `cas` that fails. If it `FLUSHES`, a timer stores the sum under
+    /// the node's name.
     fn lags<const FLUSHES: bool>(node: &mut Node, message: &Message) {
         let sum = node.state.as_i64().unwrap_or(0) + message.body["delta"].as_i64().unwrap_or(0);
         node.state = sum.into();
@@ -67,15 +68,17 @@ fn a_failed_cas_is_not_blamed_if_the_node_stores_the_addition_later() {
             "read" => node.reply_with(message, json!({"value": 0})),
             "add" => {
                 node.open.push(message.clone());
-                node.call("seq-kv", json!({"type": "cas", "key": "sum", "from": -1, "to": sum}));
+                node.call("seq-kv", json!({"type": "cas", "key": node.name, "from": -1, "to": sum}));
                 node.tick_in(SECOND_NS);
             }
-            "tick" if FLUSHES => node.call("seq-kv", write("sum", sum)),
+            "tick" if FLUSHES => node.call("seq-kv", write(&node.name, sum)),
             _ => std::mem::take(&mut node.open).iter().for_each(|add| node.reply_with(add, json!({}))),
         }
     }
-    let is_blamed = |handler| explanation(1, handler).contains("its `cas` had failed");
-    assert_eq!([lags::<false>, lags::<true>].map(is_blamed), [true, false]);
+    for nodes in [1, 3] {
+        let is_blamed = |handler| explanation(nodes, handler).contains("its `cas` had failed");
+        assert_eq!([lags::<false>, lags::<true>].map(is_blamed), [true, false], "{nodes} nodes");
+    }
 }
 
 #[test]
