@@ -150,7 +150,9 @@ fn nothing_that_is_there_is_overwritten() {
 
 #[test]
 fn a_name_that_no_package_may_have_is_refused_before_anything_is_made() {
-    let place = tempfile::tempdir().unwrap();
+    // `host new ..` updates the plugins in the parent, which must not be the system's temporary directory.
+    let parent = tempfile::tempdir().unwrap();
+    let place = tempfile::tempdir_in(&parent).unwrap();
     for name in ["Parrot", "a b", "-x", "..", "a_b"] {
         let output = host(place.path(), &["new", "--lang", "c", "--", name]);
         assert_eq!(output.status.code(), Some(1), "{name}");
