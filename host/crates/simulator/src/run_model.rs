@@ -30,11 +30,6 @@ impl RunModel {
         self == RunModel::Third
     }
 
-    /// Whether the strategy `requests` writes recent values again.
-    pub(crate) fn reuses_values(self) -> bool {
-        self == RunModel::Third
-    }
-
     /// Whether plugins that read a clock at the same virtual time get different values.
     #[cfg(feature = "wasm")]
     pub(crate) fn has_distinct_clocks(self) -> bool {

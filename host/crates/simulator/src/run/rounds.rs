@@ -130,13 +130,6 @@ impl Loop<'_> {
         let Some(Director { recent_keys, draws, .. }) = &mut self.world.director else { return };
         let keys = recent_keys.of(node, draws);
         if is_write {
-            let repeated = recent_keys.repeated_write(Data::of(self.test));
-            if let Some((write, &worker)) = repeated.zip(workers.first())
-                && self.test.variation.model.reuses_values()
-            {
-                self.world.notice(Observation::Write);
-                return self.begin(worker, write, false);
-            }
             return self.begin_generated(node, true, keys.last());
         }
         let read = Data::of(self.test).immediate_read(&keys);

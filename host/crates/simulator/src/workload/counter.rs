@@ -34,10 +34,6 @@ static READ_OK: Schema = Schema::with("read_ok", "value", Type::Integer);
 struct CounterProbes;
 
 impl Probes for CounterProbes {
-    fn with_same_value(&self, recent: &Invocation) -> Option<Invocation> {
-        Some(recent.clone())
-    }
-
     fn is_void(&self, write: &Invocation) -> bool {
         write.value.as_i64() == Some(0)
     }

@@ -112,13 +112,6 @@ impl Probes for RegisterProbes {
         })
     }
 
-    fn with_same_value(&self, recent: &Invocation) -> Option<Invocation> {
-        let [key, argument] = recent.value.as_list()? else { return None };
-        let value = argument.as_list().and_then(<[Value]>::last).unwrap_or(argument);
-        (self.0 != RegisterLevel::DurableWrites)
-            .then(|| Invocation::new("write", vec![key.clone(), value.clone()]))
-    }
-
     fn variant(&self, flags: &super::Flags) -> Option<&'static dyn Probes> {
         let is_weaker = RegisterLevel::named(&flags.txn.consistency_models)? == RegisterLevel::DurableWrites;
         is_weaker.then_some(&RegisterProbes(RegisterLevel::DurableWrites))

@@ -88,11 +88,6 @@ pub(crate) trait Probes: Sync {
         false
     }
 
-    /// A write that stores the same value as `recent`, unless the checker needs unique values.
-    fn with_same_value(&self, _recent: &Invocation) -> Option<Invocation> {
-        None
-    }
-
     /// Adapts a generated write to a sparse load. `last` keeps a value from one call to the next.
     fn sparse_write(&self, write: Invocation, _last: &mut Option<Value>) -> Option<Invocation> {
         Some(write)

@@ -1,5 +1,5 @@
-//! Chooses the keys and values for the strategy `requests`. A request inside a short window only shows a bug
-//! if it uses the data that the node is working on, which is usually what was written last.
+//! Chooses the keys for the strategy `requests`. A request inside a short window only shows a bug if it
+//! uses the data that the node is working on, which is usually what was written last.
 
 use glomers_checker::history::Value;
 use rand::RngExt;
@@ -13,28 +13,16 @@ use super::{Draws, Invocation};
 pub(crate) struct RecentKeys {
     by_node: FxHashMap<usize, Vec<Value>>,
     last_writer: usize,
-    last_write: Option<Invocation>,
-    timed_writes: u32,
 }
 
 impl RecentKeys {
     /// Records an operation that a client sends to `node`.
     pub fn note(&mut self, data: Data, node: usize, invocation: &Invocation) {
-        if data.is_write(&invocation.f, &invocation.value) {
-            self.last_write = Some(invocation.clone());
-        }
         let keys = data.changed_keys(invocation);
         if !keys.is_empty() {
             self.by_node.insert(node, keys.into_iter().cloned().collect());
             self.last_writer = node;
         }
-    }
-
-    /// For every third timed write, a write of the latest value. It exposes a node that acknowledges a known
-    /// value before that is durable, or takes another node's write for its own.
-    pub fn repeated_write(&mut self, data: Data) -> Option<Invocation> {
-        self.timed_writes += 1;
-        data.with_same_value(self.last_write.as_ref().filter(|_| self.timed_writes.is_multiple_of(3))?)
     }
 
     /// The keys of the latest write at this node, and of the latest write in the cluster, which the node may
