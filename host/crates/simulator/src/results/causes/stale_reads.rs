@@ -154,14 +154,21 @@ fn lost_update<'a>(
     for reply in replies {
         last.entry(&reply.key).and_modify(|it| *it = if it.message < reply.message { reply } else { it });
     }
-    let count = |key| Some(total(last.get(key)?.held.as_ref())).filter(|count| (1..=high).contains(count));
-    let lacks_updates = last.keys().filter_map(|key| count(*key)).sum::<i128>() < low;
+    let count =
+        |key: &Value| Some(total(last.get(key)?.held.as_ref())).filter(|count| (1..=high).contains(count));
+    let lacks_updates = last.keys().filter_map(|key| count(key)).sum::<i128>() < low;
     let lowers = |it: &&Overwrite<'_>| {
-        total(it.write.held.as_ref()) < total(it.replaced.as_ref())
-            && last.keys().any(|key| **key == it.write.key && count(*key).is_some())
+        total(it.write.held.as_ref()) < total(it.replaced.as_ref()) && count(&it.write.key).is_some()
     };
-    let lowering = overwrites.iter().filter(lowers).min_by_key(|it| !follows_stale_read(it));
-    lowering.or_else(|| overwrites.iter().find(follows_stale_read)).copied().filter(|_| lacks_updates)
+    let lowering = || overwrites.iter().filter(lowers);
+    // A node that keeps its count in memory repairs the key with its next write.
+    let is_lasting = |it: &&Overwrite<'_>| count(&it.write.key) < Some(total(it.replaced.as_ref()));
+    let blamed = lowering()
+        .find(follows_stale_read)
+        .or_else(|| lowering().rfind(is_lasting))
+        .or_else(|| lowering().next())
+        .or_else(|| overwrites.iter().find(follows_stale_read));
+    blamed.copied().filter(|_| lacks_updates)
 }
 
 /// Finds the stale reads behind a lost set element. A read is blamed if it lacks the element and the current

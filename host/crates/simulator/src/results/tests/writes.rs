@@ -45,6 +45,30 @@ fn a_write_is_blamed_only_if_it_lost_a_count() {
 }
 
 #[test]
+fn a_lowered_count_is_not_blamed_if_a_later_write_repaired_it() {
+    /// Writes its sum after each addition. A timer writes 1 during the load, and 2 after it.
+    fn relapses(node: &mut Node, message: &Message) {
+        match message.kind() {
+            "read" => {
+                node.call("seq-kv", json!({"type": "read", "key": "sum"}));
+                node.reply_with(message, json!({"value": 2}));
+            }
+            "add" => {
+                let sum = node.state.as_i64().unwrap_or(0) + message.body["delta"].as_i64().unwrap();
+                node.state = sum.into();
+                node.call("seq-kv", write("sum", sum));
+                node.tick_in(SECOND_NS * 6 / 5);
+                node.reply_with(message, json!({}));
+            }
+            "tick" => node.call("seq-kv", write("sum", if node.now_ns < 2 * SECOND_NS { 1 } else { 2 })),
+            _ => {}
+        }
+    }
+    let text = explanation(1, relapses);
+    assert!(text.contains("its `write` stored 2;"), "{text}");
+}
+
+#[test]
 fn an_acknowledgement_after_a_failed_cas_is_named() {
     let tries_once: Handler = |node, message| {
         stores(
