@@ -39,7 +39,7 @@ pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<String> {
         let own = later.iter().take_while(|call| call.message < reply).filter(|it| it.src == request.dest);
         let is_rejected = |call: &Call<'_>| {
             let has_code = |reply| matches!(json::field(&journal.body(reply), "code"), Some("20" | "22"));
-            call.kind == "cas"
+            is_cas(call)
                 && call.reply_delivery.is_some_and(|arrival| arrival.next <= reply)
                 && call.reply.is_some_and(has_code)
         };
@@ -71,7 +71,7 @@ fn has_all_additions(calls: &[Call<'_>], run: &Run) -> bool {
     let key = |call: &Call<'_>| (call.dest.to_owned(), field(call, &["key"], run));
     // A key that never gets a `cas` is taken for a barrier, whose value is arbitrary.
     let mut counts: FxHashMap<_, _> =
-        calls.iter().filter(|call| call.kind == "cas").map(|call| (key(call), 0)).collect();
+        calls.iter().filter(|call| is_cas(call)).map(|call| (key(call), 0)).collect();
     let mut updates: Vec<_> = calls.iter().filter(|call| is_update(call, run)).collect();
     updates.sort_by_key(|call| call.reply);
     for update in updates {
@@ -95,6 +95,11 @@ fn is_stored_later(request: &Call<'_>, cas: &Call<'_>, calls: &[Call<'_>], run: 
     let later = calls.iter().filter(|it| it.message > cas.message && it.dest == cas.dest);
     let mut stored = later.filter(|it| is_update(it, run)).filter_map(|it| field(it, &["to", "value"], run));
     stored.any(|stored| scalars::contains(&stored.to_string(), &value))
+}
+
+/// Whether a call is a `cas` to a service. Between peers, that type can have any meaning.
+fn is_cas(call: &Call<'_>) -> bool {
+    call.kind == "cas" && services::NAMES.contains(&call.dest)
 }
 
 /// Whether a call is a `write` or a `cas` that succeeded.

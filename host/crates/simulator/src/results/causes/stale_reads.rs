@@ -11,7 +11,7 @@ use glomers_checker::history::{Op, Value};
 use glomers_protocol::json;
 use glomers_protocol::services::kv::{self, Operation};
 use glomers_protocol::services::{Choices, Services};
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{add_of, scalars};
 use crate::Run;
@@ -149,7 +149,7 @@ fn lost_update<'a>(
         return overwrites.iter().find(follows_stale_read).copied();
     }
     // A barrier is never read or has an arbitrary value, and a lock ends as 0. Neither is a count.
-    let reads = replies.iter().filter(|reply| matches!(reply.content, Content::Stale(_) | Content::Current));
+    let reads = replies.iter().filter(|reply| returned(reply).is_some());
     let mut last: FxHashMap<_, _> = reads.map(|reply| (&reply.key, reply)).collect();
     for reply in replies {
         last.entry(&reply.key).and_modify(|it| *it = if it.message < reply.message { reply } else { it });
@@ -161,12 +161,16 @@ fn lost_update<'a>(
         total(it.write.held.as_ref()) < total(it.replaced.as_ref()) && count(&it.write.key).is_some()
     };
     let lowering = || overwrites.iter().filter(lowers);
-    // A node that keeps its count in memory repairs the key with its next write.
+    // A node that keeps its count in memory repairs the key with its next write. A lowered count that grew
+    // again is a loss only if an update could build on it, which requires a read.
+    let observed: FxHashSet<_> =
+        replies.iter().filter_map(|reply| Some((&reply.key, returned(reply)?))).collect();
+    let was_read = |it: &&Overwrite<'_>| observed.contains(&(&it.write.key, &it.write.held));
     let is_lasting = |it: &&Overwrite<'_>| count(&it.write.key) < Some(total(it.replaced.as_ref()));
     let blamed = lowering()
         .find(follows_stale_read)
         .or_else(|| lowering().rfind(is_lasting))
-        .or_else(|| lowering().next())
+        .or_else(|| lowering().find(was_read))
         .or_else(|| overwrites.iter().find(follows_stale_read));
     blamed.copied().filter(|_| lacks_updates)
 }
@@ -239,6 +243,15 @@ fn stale<'a>(reply: &'a Reply<'a>) -> Option<StaleReply<'a>> {
     match &reply.content {
         Content::Stale(stale) => Some((reply, stale)),
         Content::Overwrote(_) | Content::Current | Content::Cas => None,
+    }
+}
+
+/// The result of a read, or `None` for an update.
+fn returned<'a>(reply: &'a Reply<'_>) -> Option<&'a Option<Value>> {
+    match &reply.content {
+        Content::Stale(stale) => Some(&stale.returned),
+        Content::Current => Some(&reply.held),
+        Content::Overwrote(_) | Content::Cas => None,
     }
 }
 

@@ -69,6 +69,48 @@ fn a_lowered_count_is_not_blamed_if_a_later_write_repaired_it() {
 }
 
 #[test]
+fn a_lowered_count_that_grew_again_is_blamed_only_if_an_update_could_build_on_it() {
+    /// Stores its sum, but never more than 5. Once, it first writes 1.
+    fn dips(node: &mut Node, message: &Message) {
+        let sum = node.state.as_i64().unwrap_or(0);
+        match message.kind() {
+            "read" => {
+                node.call("seq-kv", json!({"type": "read", "key": "sum"}));
+                node.reply_with(message, json!({"value": 5}));
+            }
+            "add" => {
+                if sum > 5 && node.open.is_empty() {
+                    node.open.push(message.clone());
+                    node.call("seq-kv", write("sum", 1));
+                }
+                node.state = (sum + message.body["delta"].as_i64().unwrap()).into();
+                node.call("seq-kv", write("sum", 5));
+                node.reply_with(message, json!({}));
+            }
+            _ => {}
+        }
+    }
+    /// Adds to the stored sum, but replaces it when it first exceeds 5.
+    fn restarts(node: &mut Node, message: &Message) {
+        match (message.kind(), message.body["value"].as_i64().unwrap_or(0)) {
+            ("read", _) => node.reply_with(message, json!({"value": 0})),
+            ("add", _) => {
+                node.call("seq-kv", json!({"type": "read", "key": "sum"}));
+                node.reply_with(message, json!({}));
+            }
+            ("read_ok", 6..) if !node.state.is_boolean() => {
+                node.state = true.into();
+                node.call("seq-kv", write("sum", 1));
+            }
+            ("read_ok" | "error", sum) => node.call("seq-kv", write("sum", sum + 1)),
+            _ => {}
+        }
+    }
+    let is_blamed = |handler| explanation(1, handler).contains("its `write` stored 1;");
+    assert_eq!([dips, restarts].map(is_blamed), [false, true]);
+}
+
+#[test]
 fn an_acknowledgement_after_a_failed_cas_is_named() {
     let tries_once: Handler = |node, message| {
         stores(
@@ -103,6 +145,56 @@ fn a_failed_cas_is_not_blamed_if_the_node_stores_the_addition_later() {
         let is_blamed = |handler| explanation(nodes, handler).contains("its `cas` had failed");
         assert_eq!([lags::<false>, lags::<true>].map(is_blamed), [true, false], "{nodes} nodes");
     }
+}
+
+#[test]
+fn only_the_keys_that_hold_counts_show_whether_an_addition_was_stored() {
+    /// Keeps its sum in memory, and makes a `cas` that fails. A timer then sends the requests of `flush`.
+    fn lags(node: &mut Node, message: &Message, flush: fn(i64) -> Vec<serde_json::Value>) {
+        let sum = node.state.as_i64().unwrap_or(0) + message.body["delta"].as_i64().unwrap_or(0);
+        node.state = sum.into();
+        match message.kind() {
+            "read" => node.reply_with(message, json!({"value": 0})),
+            "add" => {
+                node.open.push(message.clone());
+                node.call("seq-kv", json!({"type": "cas", "key": "sum", "from": -1, "to": sum}));
+                node.tick_in(SECOND_NS);
+            }
+            "tick" => flush(sum).into_iter().for_each(|request| node.call("seq-kv", request)),
+            _ => std::mem::take(&mut node.open).iter().for_each(|add| node.reply_with(add, json!({}))),
+        }
+    }
+    fn keep(key: &str, value: i64) -> serde_json::Value {
+        json!({"type": "cas", "key": key, "from": value, "to": value, "create_if_not_exists": true})
+    }
+    let is_blamed = |handler| explanation(1, handler).contains("its `cas` had failed");
+    assert!(is_blamed(|node, message| lags(node, message, |sum| vec![write("barrier", sum)])));
+    assert!(is_blamed(|node, message| lags(node, message, |_| vec![keep("sum", 1)])));
+    assert!(!is_blamed(|node, message| lags(node, message, |sum| vec![
+        write("sum", sum),
+        keep("epoch", 900)
+    ])));
+}
+
+#[test]
+fn a_cas_between_peers_is_not_blamed() {
+    /// Acknowledges an addition after the next node has rejected its `cas`.
+    fn asks(node: &mut Node, message: &Message) {
+        match message.kind() {
+            "read" => {
+                node.call("seq-kv", json!({"type": "read", "key": "sum"}));
+                node.reply_with(message, json!({"value": 0}));
+            }
+            "add" => {
+                node.open.push(message.clone());
+                node.call(&node.next.clone(), json!({"type": "cas", "key": "sum", "from": 0, "to": 1}));
+            }
+            "cas" => node.reply_with(message, json!({"code": 22})),
+            _ if message.src == "seq-kv" => {}
+            _ => std::mem::take(&mut node.open).iter().for_each(|add| node.reply_with(add, json!({}))),
+        }
+    }
+    assert!(!explanation(2, asks).contains("its `cas` had failed"));
 }
 
 #[test]
