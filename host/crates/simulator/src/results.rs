@@ -14,7 +14,7 @@ mod server;
 mod shell;
 mod swaps;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod verdict;
 mod watched;
 

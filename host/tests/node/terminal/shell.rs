@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use glomers_test_support::terminal::{CTRL_C, CTRL_D, CTRL_Z};
+use glomers_test_support::terminal::{CTRL_C, CTRL_D, CTRL_Z, unwrapped};
 use glomers_test_support::unstable::version;
 
 use super::open;
@@ -58,6 +58,26 @@ fn an_unchanged_build_is_swapped_in_only_after_a_partial_swap() {
 }
 
 #[test]
+fn a_save_repeats_a_swap_that_a_node_has_refused() {
+    let (dir, mut terminal) = open();
+    let save = |letter| {
+        fs::write(dir.path().join("next"), version(letter)).unwrap();
+        fs::rename(dir.path().join("next"), dir.path().join("mine.wasm")).unwrap();
+    };
+    save('G');
+    terminal.start("host shell --plugin mine.wasm --nodes n1");
+    terminal.wait_for("no faults]");
+    terminal.press("call n1 broadcast message=1\n");
+    terminal.wait_for("broadcast_ok");
+    for count in 1..=2 {
+        save('A');
+        terminal.wait_until("a refusal", |text| text.matches("n1 refused").count() == count);
+    }
+    terminal.press(CTRL_D);
+    terminal.finish();
+}
+
+#[test]
 fn a_typed_line_that_wraps_erases_nothing_above_it() {
     let (_dir, mut terminal) = open();
     terminal.start("host shell --plugin echo");
@@ -68,6 +88,17 @@ fn a_typed_line_that_wraps_erases_nothing_above_it() {
     terminal.wait_for("| cut n1]").assert_shows(&["> heal", "no fault is active"]);
     terminal.press(CTRL_D);
     terminal.finish();
+}
+
+#[test]
+fn a_list_of_completions_replaces_the_status_line() {
+    let (_dir, mut terminal) = open();
+    terminal.start("host shell --plugin echo");
+    terminal.wait_for("no faults]");
+    terminal.press("st\t\t");
+    let screen = terminal.wait_until("a second prompt", |text| text.matches("> stat").count() == 2);
+    let list = screen.all.lines().find(|line| line.starts_with("state")).unwrap();
+    assert_eq!(unwrapped(list), "state status");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 mod recovery;
 mod replies;
-pub(super) mod ring;
+pub(crate) mod ring;
 mod writes;
 
 use serde_json::json;

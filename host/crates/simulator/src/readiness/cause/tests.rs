@@ -79,6 +79,14 @@ fn a_reply_that_another_client_awaits_is_not_misaddressed() {
 }
 
 #[test]
+fn a_reply_to_the_call_of_a_peer_is_not_misaddressed() {
+    let reply = ("n1", "n2", r#"{"type":"init_ok","in_reply_to":5}"#);
+    let is_blamed = |call| told(&[("n2", "n1", call), reply]).contains("instead of the requester");
+    let calls = [r#"{"type":"init","msg_id":5}"#, r#"{"type":"init","msg_id":6}"#];
+    assert_eq!(calls.map(is_blamed), [false, true]);
+}
+
+#[test]
 fn a_reply_with_unswapped_src_and_dest_is_reported() {
     for body in [r#"{"type":"init_ok","in_reply_to":1}"#, r#"{"type":"init","msg_id":1}"#] {
         assert_eq!(

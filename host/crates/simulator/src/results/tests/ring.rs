@@ -136,16 +136,19 @@ impl Cluster for Ring {
     }
 }
 
-pub fn run(test: &Test, handler: Handler) -> (Run, Results) {
+pub fn cluster(test: &Test, handler: Handler) -> impl Cluster + use<> {
     let count = test.options.nodes.len();
     let node = |index: usize| Node {
         name: format!("n{index}"),
         next: format!("n{}", (index + 1) % count),
         ..Node::default()
     };
+    Ring((0..count).map(node).collect(), handler)
+}
+
+pub fn run(test: &Test, handler: Handler) -> (Run, Results) {
     let mut workload = test.workload.begin(&test.options).unwrap();
-    let run =
-        crate::run(test, &mut *workload, &mut Ring((0..count).map(node).collect(), handler), &mut |_| {});
+    let run = crate::run(test, &mut *workload, &mut cluster(test, handler), &mut |_| {});
     let results = Results::of(test, &*workload, &run);
     (run, results)
 }

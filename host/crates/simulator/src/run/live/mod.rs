@@ -259,3 +259,22 @@ impl Loop<'_> {
         limits.into_iter().find_map(|(is_reached, limit)| is_reached.then_some(limit))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::results::tests::ring;
+    use crate::strategies::MessageLoops;
+
+    #[test]
+    fn a_flood_that_stops_the_clock_returns_control_before_the_run_is_over() {
+        let mut test = crate::run::tests::test("echo", 2);
+        (test.network.latency.mean_ms, test.variation.message_loops) = (0, Some(MessageLoops::Allow));
+        let mut workload = test.workload.begin(&test.options).unwrap();
+        let (mut cluster, mut progress) = (ring::cluster(&test, |node, _| node.ask_next()), |_| true);
+        let mut live = Live::start(&test, &mut *workload, &mut cluster, &mut progress);
+        live.set_rate(1.0);
+        live.advance(ring::SECOND_NS);
+        assert!(live.now_ns() < ring::SECOND_NS && !live.is_over());
+    }
+}
