@@ -27,7 +27,8 @@ defaults:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    # The nightly run has every suite.
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v5
         with:
