@@ -99,6 +99,10 @@ fn a_list_of_completions_replaces_the_status_line() {
     let screen = terminal.wait_until("a second prompt", |text| text.matches("> stat").count() == 2);
     let list = screen.all.lines().find(|line| line.starts_with("state")).unwrap();
     assert_eq!(unwrapped(list), "state status");
+    terminal.press("us\n");
+    terminal.wait_until("the status", |text| text.contains("> status"));
+    terminal.press(CTRL_D);
+    terminal.finish();
 }
 
 #[test]
