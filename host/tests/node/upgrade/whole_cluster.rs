@@ -59,6 +59,27 @@ fn every_generated_bad_upgrade_fails_and_names_a_node_that_it_broke() {
     });
 }
 
+/// Runs `action` while a client keeps trying to flip key 1 from the bit `from`.
+///
+/// The client chooses its nodes and pauses at random. With a fixed order and period, the phase between two
+/// clients would decide which node wins, and one node could really begin to fail almost every request.
+fn contend(cluster: &Cluster, from: u64, action: impl FnOnce()) {
+    let client = Client::connect(&cluster.servers);
+    let flip = |node| drop(client.call(node, json!({"type": "cas", "key": 1, "from": from, "to": 1 - from})));
+    NODES.into_iter().for_each(flip);
+    thread::scope(|scope| {
+        let (_running, ended) = mpsc::channel::<()>();
+        scope.spawn(move || {
+            let random = &mut ChaCha8Rng::seed_from_u64(from);
+            let pauses = [0, 10, 40].map(Duration::from_millis);
+            while ended.recv_timeout(*pauses.choose(random).unwrap()) == Err(RecvTimeoutError::Timeout) {
+                flip(NODES.choose(random).unwrap());
+            }
+        });
+        action();
+    });
+}
+
 #[test]
 #[ignore = "suite: nats"]
 fn forty_good_upgrades_pass_under_contention() {
@@ -68,13 +89,12 @@ fn forty_good_upgrades_pass_under_contention() {
         for node in NODES {
             eventually("a write", || cluster.servers.call(node, r#"{"type":"write","key":1,"value":0}"#).1);
         }
-        let [up, down] = [0, 1].map(|from| [json!({"type": "cas", "key": 1, "from": from, "to": 1 - from})]);
         let upgrade = |number: u8| {
             cluster.distribute(&edition(&wasm, number % 2));
             let text = cluster.upgrade("--watch-for 200ms", 0);
             assert!(text.contains(r#""cas" before: "#) && text.contains("with error 22"), "{text}");
         };
-        cluster.under_load(&up, || cluster.under_load(&down, || (0..40).for_each(upgrade)));
+        contend(&cluster, 0, || contend(&cluster, 1, || (0..40).for_each(upgrade)));
     });
 }
 
