@@ -85,7 +85,7 @@ class Selection(unittest.TestCase):
         self.assertEqual(suites.untested_sources(self.root, others), [], advice)
 
     def test_a_new_source_file_is_untested_unless_its_directory_is_listed(self) -> None:
-        names = ["host/crates/new/src/lib.rs", "host/crates/protocol/src/new.rs", "host/crates/drivers/src/new.rs"]
+        names = ["host/crates/new/src/lib.rs", "host/core/protocol/src/new.rs", "host/core/stdio/src/new.rs"]
         for file in (self.root / name for name in names):
             file.parent.mkdir(parents=True, exist_ok=True)
             file.touch()

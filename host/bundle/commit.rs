@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The Git pathspecs of the files that every executable is built from.
-const SOURCES: [&str; 9] = [
+const SOURCES: [&str; 10] = [
     "Cargo.lock",
     "Cargo.toml",
     "guest-sdk",
     "host/Cargo.toml",
     "host/bundle",
+    "host/core",
     "host/crates",
     "host/src",
     "wit",

@@ -163,7 +163,8 @@ fn the_tests_of_each_crate_of_the_host_are_in_the_first_tier() {
     let graph = Graph::of(&["test"]);
     let tests = graph.units.iter().filter(|unit| unit.mode == "test");
     let tested: BTreeSet<_> = tests.map(|unit| unit.target.src_path.canonicalize().unwrap()).collect();
-    let crates = fs::read_dir(root().join("host/crates")).unwrap().map(|entry| entry.unwrap().path());
+    let crates = ["host/core", "host/crates"].map(|parent| fs::read_dir(root().join(parent)).unwrap());
+    let crates = crates.into_iter().flatten().map(|entry| entry.unwrap().path());
     let sources = crates.flat_map(|path| {
         let tests = fs::read_dir(path.join("tests")).into_iter().flatten().map(|entry| entry.unwrap().path());
         tests.filter(|test| test.is_file()).chain([path.join("src/lib.rs")])

@@ -8,9 +8,9 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use async_nats::{Client, StatusCode};
 use clap::Args;
 use futures_util::StreamExt;
-use glomers_drivers::cluster::fragments::{self, MAX_MESSAGE_BYTES, Reassembler, SendError};
-use glomers_drivers::cluster::names::{FRAGMENTS_SUFFIX, Names};
-use glomers_drivers::cluster::{runtime, status};
+use glomers_nats::fragments::{self, MAX_MESSAGE_BYTES, Reassembler, SendError};
+use glomers_nats::names::{FRAGMENTS_SUFFIX, Names};
+use glomers_nats::{runtime, status};
 use glomers_protocol::{Body, json};
 
 use super::nats::{Nats, name};

@@ -9,9 +9,9 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use bytesize::ByteSize;
 use clap::{Args, Subcommand};
-use glomers_drivers::cluster::names::Names;
-use glomers_drivers::cluster::runtime;
-use glomers_drivers::cluster::status::{self, Report, is_on_probation, last_swap};
+use glomers_nats::names::Names;
+use glomers_nats::runtime;
+use glomers_nats::status::{self, Report, is_on_probation, last_swap};
 use glomers_protocol::quote;
 
 use super::nats::Nats;

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
+use glomers_campaign::conversation;
 use glomers_checker::input::read_text;
-use glomers_runtime::conversation;
 use glomers_runtime::guest::Limits;
 use glomers_runtime::node::Timeouts;
 

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use glomers_drivers::cluster::names::{self, Names};
-use glomers_drivers::cluster::{self, Access, Handshake, Tls};
+use glomers_nats::names::{self, Names};
+use glomers_nats::{Access, Handshake, Tls};
 
 /// The default cluster name.
 const CLUSTER: &str = "glomers";
@@ -90,7 +90,7 @@ impl Nats {
 
     /// Connects to the NATS servers.
     pub async fn connect(&self) -> anyhow::Result<async_nats::Client> {
-        cluster::connect(&self.access(), self.handshake()).await
+        glomers_nats::connect(&self.access(), self.handshake()).await
     }
 
     /// Whether TLS starts before or after the server's greeting.

@@ -3,6 +3,7 @@
 mod callers;
 mod deadline;
 mod load;
+mod program_driver;
 mod saves;
 
 use std::ffi::OsString;
@@ -15,14 +16,14 @@ use bytesize::ByteSize;
 use clap::Args;
 use glomers_campaign::subject::program::{DEFAULT_MEMORY, command_line};
 use glomers_campaign::trial::spec::shell::quoted_path;
-use glomers_drivers::process::{Data, End, Log, LogFormat, Options, Reload, rehearsal};
-use glomers_drivers::stdio;
+use glomers_programs::{Exit, ProcessModel, Stop};
 use glomers_protocol::{HOST, watch};
 use glomers_runtime::guest::{Level, Limits, Origin, Plugin};
 use glomers_runtime::node::disk::DiskLimits;
 use glomers_runtime::node::{Otherwise, Timeouts};
-use glomers_runtime::program::{Exit, ProcessModel, Stop};
 use glomers_runtime::sandbox::shortage;
+use glomers_stdio as stdio;
+use glomers_stdio::process::{Data, End, Log, LogFormat, Options, Reload, rehearsal};
 use glomers_toolchains::program::{Program, Variant, is_program};
 use glomers_toolchains::{OLD_BUILD, Purpose, mark_watched, source_of};
 
@@ -300,14 +301,14 @@ fn find_program(path: &Path, caller: &Caller) -> PathBuf {
 }
 
 fn run_program(built: &Program, node: &Running, flags: &Stdio) -> Result<ExitCode> {
-    let options = glomers_runtime::program::Options {
+    let options = glomers_programs::Options {
         arguments: command_line(&flags.arguments),
         environment: flags.env.clone(),
         limits: node.limits(DEFAULT_MEMORY),
         disk: DiskLimits { bytes: bytes(node.max_disk), ..DiskLimits::default() },
         ..Default::default()
     };
-    let exit = glomers_drivers::program::run(&built.executable, &options, getrandom::u64()?);
+    let exit = program_driver::run(&built.executable, &options, getrandom::u64()?);
     let Exit { stop, frames } = exit.context("cannot read or write messages")?;
     let frames: String = frames.iter().map(|frame| format!("\n    at {frame}")).collect();
     match stop {

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, bail};
 use glomers_campaign::subject::program::explain_unsupported;
 use glomers_campaign::trial::spec::shell::quoted;
+use glomers_programs::ProcessModel;
 use glomers_protocol::{HOST, watch};
-use glomers_runtime::program::ProcessModel;
 use glomers_toolchains::Inputs;
 use glomers_toolchains::program::{self, Native, Program};
 

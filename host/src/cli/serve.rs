@@ -7,9 +7,10 @@ use std::process::ExitCode;
 use anyhow::{Result, bail, ensure};
 use clap::Args;
 use glomers_campaign::trial::spec::shell::quoted_path;
-use glomers_drivers::cluster::{self, Deployment, Member, Options, Plugin};
-use glomers_drivers::process::has_disk;
-use glomers_protocol::{file_name, services};
+use glomers_nats::{Deployment, Member, Options, Plugin};
+use glomers_protocol::file_name;
+use glomers_services as services;
+use glomers_stdio::process::has_disk;
 
 use super::nats::{Nats, name};
 use super::node::{self, Loaded, Running};
@@ -78,7 +79,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let is_bundled = bundled::is_unpacked(&path, &wasm);
     let cluster = Options { access: nats.access(), http, plugin: Plugin::new(path, &wasm) };
     let deployment = Deployment { handshake: nats.handshake(), js_domain, is_bundled };
-    node::exit_status(|| cluster::serve_on(&deployment, &plugin, member, cluster, options))
+    node::exit_status(|| glomers_nats::serve_on(&deployment, &plugin, member, cluster, options))
 }
 
 /// The cluster's subdirectory of `--data`. Each cluster has its own, because node names can repeat across

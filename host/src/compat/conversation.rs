@@ -1,3 +1,3 @@
 //! The released names in `host::conversation`.
 
-pub use glomers_runtime::conversation::{Departure, Scripted, hold};
+pub use glomers_campaign::conversation::{Departure, Scripted, hold};

@@ -1,3 +1,4 @@
 //! The released names in `host::stdio`.
 
-pub use glomers_drivers::stdio::{End, Load, Options, Process, Reload, run};
+pub use glomers_stdio::process::{End, Load, Options, Process, Reload};
+pub use glomers_stdio::run;

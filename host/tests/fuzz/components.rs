@@ -10,7 +10,7 @@ use super::damage::{Damage, Input, corpus, damaged};
 use super::world::{CLIENT, Subject, load};
 
 /// A small plugin.
-const PLUGIN: &str = include_str!("../../crates/runtime/src/node/tests/guest-0.1.0.wat");
+const PLUGIN: &str = include_str!("../../core/runtime/src/node/tests/guest-0.1.0.wat");
 
 /// What a plugin that loops costs.
 const EVENT_TIMEOUT: Duration = Duration::from_millis(200);

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::PathBuf;
 
+use glomers_programs::{Executable, Options, Output, Process, ProcessModel, Stop, Time};
 use glomers_runtime::node::disk::{Contents, DiskLimits};
-use glomers_runtime::program::{Executable, Options, Output, Process, ProcessModel, Stop, Time};
 use glomers_test_support::root;
 use glomers_test_support::tools::with_language;
 use glomers_toolchains::program::{self, build_for};

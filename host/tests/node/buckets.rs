@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use glomers_drivers::cluster::services::{Consistency, Service};
+use glomers_nats::services::{Consistency, Service};
 use glomers_test_support::nats_client::Client;
 use glomers_test_support::plugins::plugin;
 use glomers_test_support::process::{PATIENCE, eventually};

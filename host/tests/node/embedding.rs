@@ -102,7 +102,7 @@ fn a_panic_in_save_refuses_the_swap_and_keeps_the_state() {
 #[test]
 fn a_node_survives_a_panic_in_save_even_if_its_first_plugin_had_no_state() {
     let stateless =
-        load(&wat::parse_str(include_str!("../../crates/runtime/src/node/tests/guest-0.1.0.wat")).unwrap());
+        load(&wat::parse_str(include_str!("../../core/runtime/src/node/tests/guest-0.1.0.wat")).unwrap());
     let mut node = Embedded::new(&stateless);
     node.0.swap(0, &version(b'E'), Otherwise::StartCold).unwrap();
     assert!(matches!(node.0.take_swap_event(), Some(SwapEvent::Swapped { .. })));

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{fs, thread};
 
-use glomers_drivers::cluster::{Access, runtime};
+use glomers_nats::{Access, runtime};
 use glomers_test_support::nats_client::Client;
 use glomers_test_support::plugins::plugin;
 use glomers_test_support::process::{Process, eventually, output};

@@ -1,7 +1,7 @@
 //! The key-value services on JetStream return what they acknowledged, whatever the value and despite a damaged follower.
 
 use glomers_checker::history::Value;
-use glomers_drivers::cluster::services::{Consistency, Service};
+use glomers_nats::services::{Consistency, Service};
 use glomers_test_support::nats_client::Client;
 use glomers_test_support::process::eventually;
 use glomers_test_support::servers::Servers;

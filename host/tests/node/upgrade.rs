@@ -10,8 +10,8 @@ use std::thread;
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use glomers_drivers::cluster::names::Names;
-use glomers_drivers::cluster::upgrade::{self, Action};
+use glomers_nats::names::Names;
+use glomers_nats::upgrade::{self, Action};
 use glomers_test_support::nats_client::Client;
 use glomers_test_support::plugins::component;
 use glomers_test_support::process::{PATIENCE, Process, eventually, output};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::ValueEnum;
-use glomers_protocol::services;
+use glomers_services as services;
 use glomers_simulator::nemesis::Fault;
 use glomers_simulator::network::LinkMode;
 use glomers_simulator::operator::Declaration;

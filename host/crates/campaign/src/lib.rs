@@ -7,6 +7,7 @@ mod checks;
 pub mod code_coverage;
 pub mod compat;
 pub mod confirmation;
+pub mod conversation;
 mod corpus;
 pub mod counterexample;
 mod deadline;

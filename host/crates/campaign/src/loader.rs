@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, bail};
+use glomers_programs::ProcessModel;
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::program::ProcessModel;
 use glomers_simulator::workload::Definition;
 use glomers_toolchains::program as toolchain;
 use glomers_toolchains::program::Native;

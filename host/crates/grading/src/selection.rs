@@ -5,8 +5,8 @@ use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
 use glomers_campaign::project_file;
+use glomers_programs::ProcessModel;
 use glomers_protocol::HOST;
-use glomers_runtime::program::ProcessModel;
 use glomers_toolchains::from_here;
 use glomers_toolchains::program::Variant;
 

@@ -22,12 +22,12 @@ use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use glomers_drivers::stdio::SwapReport;
 use glomers_runtime::sandbox::{TrapCause, shortage};
 use glomers_simulator::cluster::{Cluster, Death, Delivery, Output, SwapIncident, Written};
 use glomers_simulator::nemesis::Skew;
 use glomers_simulator::stdio::{line_of, read_line};
 use glomers_simulator::{log, offence};
+use glomers_stdio::SwapReport;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 

@@ -9,7 +9,8 @@ use std::{fmt, iter};
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, InvolvedNode};
 use glomers_checker::history::Value;
-use glomers_protocol::{quote, services};
+use glomers_protocol::quote;
+use glomers_services as services;
 use serde::{Serialize, Serializer};
 
 use crate::workload::{Malformed, told_error};

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use anyhow::Result;
-use glomers_runtime::program::ProcessModel;
+use glomers_programs::ProcessModel;
 
 use crate::coverage::{Instrumented, program_for};
 use crate::program::{Program, build_for};

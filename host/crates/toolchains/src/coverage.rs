@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
+use glomers_programs::ProcessModel;
 use glomers_runtime::coverage::MAX_PROBES;
-use glomers_runtime::program::ProcessModel;
 
 pub use super::instrumentation::{Function, Line, Probes, SourceFile};
 use glomers_protocol::HOST;

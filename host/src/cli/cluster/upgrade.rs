@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use clap::Args;
-use glomers_drivers::cluster::connection::Connection;
-use glomers_drivers::cluster::runtime;
-use glomers_drivers::cluster::status::{self, Report};
-use glomers_drivers::cluster::upgrade::{Action, Outcome};
-use glomers_drivers::cluster::watch::Watch;
+use glomers_nats::connection::Connection;
+use glomers_nats::runtime;
+use glomers_nats::status::{self, Report};
+use glomers_nats::upgrade::{Action, Outcome};
+use glomers_nats::watch::Watch;
 use signal_hook::consts::SIGINT;
 use signal_hook::{flag, low_level};
 

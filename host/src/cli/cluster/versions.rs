@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use glomers_drivers::cluster::status::{Report, plugin_file};
+use glomers_nats::status::{Report, plugin_file};
 
 const UNREADABLE: &str = "an unreadable file";
 

@@ -12,8 +12,8 @@ use glomers_campaign::targets::{Figure, Target};
 use glomers_campaign::trial::spec::{TestSpec, shell};
 use glomers_campaign::{Goal, Loader, Plan, Request, project_file};
 use glomers_processes::SwapFiles;
+use glomers_programs::ProcessModel;
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::program::ProcessModel;
 use glomers_simulator::workload::Definition;
 use glomers_toolchains::program::{Native, Program};
 

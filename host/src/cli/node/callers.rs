@@ -6,7 +6,7 @@ use std::process::Command;
 use std::sync::OnceLock;
 use std::{env, fs, iter};
 
-use glomers_drivers::stdio::has_piped_input;
+use glomers_stdio::has_piped_input;
 
 use crate::cli::advice::value_of;
 use crate::cli::bundled::is_own_checkout;

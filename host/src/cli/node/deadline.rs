@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{process, thread};
 
-use glomers_drivers::process::Log;
-use glomers_drivers::stdio::await_input;
 use glomers_runtime::guest::{Level, Origin};
+use glomers_stdio::await_input;
+use glomers_stdio::process::Log;
 
 use super::callers::Caller;
 use crate::cli::terminal::{lock, runnable};

@@ -5,9 +5,9 @@ use std::sync::Once;
 
 use anyhow::{Result, anyhow};
 use glomers_campaign::trial::spec::shell::quoted_path;
-use glomers_drivers::process::{Load, Log};
 use glomers_protocol::HOST;
 use glomers_runtime::guest::{Cache, Level, Origin, Sandbox, draft};
+use glomers_stdio::process::{Load, Log};
 
 use super::callers::for_user;
 

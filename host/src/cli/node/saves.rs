@@ -4,10 +4,10 @@
 use std::path::{Path, PathBuf};
 use std::{io, thread};
 
-use glomers_drivers::process::Log;
 use glomers_protocol::diagnostics::{self, Diagnostic};
 use glomers_protocol::watch::{self, DEBOUNCE, Stamp};
 use glomers_runtime::guest::{Level, Origin};
+use glomers_stdio::process::Log;
 use glomers_toolchains::{Build, Inputs, Purpose, from_here};
 
 use crate::cli::bundled;

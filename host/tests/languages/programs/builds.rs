@@ -5,8 +5,8 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use glomers_programs::ProcessModel;
 use glomers_protocol::watch;
-use glomers_runtime::program::ProcessModel;
 use glomers_test_support::host_executable;
 use glomers_test_support::process::output_within;
 use glomers_test_support::tools::with_language;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use glomers_runtime::program::ProcessModel;
+use glomers_programs::ProcessModel;
 use glomers_test_support::host_executable;
 use glomers_test_support::process::output_within;
 use glomers_test_support::tools::with_language;

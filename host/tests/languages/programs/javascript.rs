@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use glomers_programs::{Options, Output, Process, ProcessModel, Stop, Time};
 use glomers_runtime::node::disk::{Contents, DiskLimits};
-use glomers_runtime::program::{Options, Output, Process, ProcessModel, Stop, Time};
 use glomers_test_support::tools::with_language;
 use glomers_toolchains::program::{Program, Unsupported, build_for};
 

@@ -1,7 +1,7 @@
 //! Python programs get the verdict of a native run, or none.
 
+use glomers_programs::{DiskRequest, Executable, Options, Output, Process, ProcessModel, Stop, Time};
 use glomers_runtime::node::disk::{Contents, DiskLimits};
-use glomers_runtime::program::{DiskRequest, Executable, Options, Output, Process, ProcessModel, Stop, Time};
 use glomers_test_support::tools::with_language;
 use glomers_toolchains::program::build_for;
 

@@ -1,6 +1,6 @@
 //! A plain NATS client, as a user's program would have. It knows nothing about fragments.
 
-use glomers_drivers::cluster::{Access, runtime};
+use glomers_nats::{Access, runtime};
 use serde_json::Value;
 
 use super::servers::{PASSWORD, Servers, USER};

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use glomers_protocol::services;
 use glomers_search::shrink::Candidate;
+use glomers_services as services;
 use glomers_simulator::Test;
 use glomers_simulator::journal::{Happening, MessageId};
 use glomers_simulator::nemesis::{FaultAction, FaultEpisode, Targets};

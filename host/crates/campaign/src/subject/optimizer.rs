@@ -5,8 +5,8 @@ use std::mem;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use glomers_programs::{Executable, pending_upgrade};
 use glomers_runtime::guest::{Plugin, draft};
-use glomers_runtime::program::{Executable, pending_upgrade};
 use glomers_runtime::sandbox::upgrade::{SAVED_SHARE, Upgrade, thread_time};
 use glomers_simulator::{Progress, Test};
 

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, bail};
+use glomers_programs::{Executable, Options, ProcessModel, code_hash};
 use glomers_protocol::HOST;
-use glomers_runtime::program::{Executable, Options, ProcessModel, code_hash};
 use glomers_runtime::sandbox::Cache;
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;

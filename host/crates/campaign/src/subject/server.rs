@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
+use glomers_programs::{ProcessModel, properties};
 use glomers_protocol::HOST;
-use glomers_runtime::program::{ProcessModel, properties};
 use glomers_simulator::Test;
 use glomers_simulator::programs::{FirstNode, Placeholders, Server, ServerSetup, SimulatedProgram, Startup};
 use glomers_simulator::workload::Definition;

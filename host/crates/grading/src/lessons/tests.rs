@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use glomers_checker::history;
-use glomers_protocol::services::{Choices, LinKv, SeqKv, Service};
+use glomers_services::{Choices, LinKv, SeqKv, Service};
 use glomers_simulator::random::Seed;
 use glomers_simulator::workload::{Definition, Step};
 use serde_json::{Value, json};

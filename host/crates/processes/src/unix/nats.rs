@@ -13,8 +13,8 @@ use std::ffi::OsString;
 use std::sync::Arc;
 
 use anyhow::Result;
-use glomers_drivers::cluster::names::Names;
-use glomers_drivers::cluster::{Access, runtime};
+use glomers_nats::names::Names;
+use glomers_nats::{Access, runtime};
 use glomers_protocol::is_client;
 use glomers_simulator::cluster::{Broker, Cluster, Delivery, Output, Written};
 use glomers_simulator::log::Log;

@@ -5,8 +5,8 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::{fs, io, mem};
 
-use glomers_drivers::stdio::{Crash, SwapReport};
 use glomers_simulator::cluster::{Death, SwapIncident};
+use glomers_stdio::{Crash, SwapReport};
 use tempfile::TempDir;
 
 use super::process_tree;

@@ -3,7 +3,7 @@
 
 use std::ops::RangeInclusive;
 
-use glomers_protocol::services;
+use glomers_services as services;
 use rand::RngExt;
 
 use super::adversary::{Adversary, Load};

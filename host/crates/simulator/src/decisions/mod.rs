@@ -15,7 +15,7 @@ mod traffic;
 
 use std::ops::RangeInclusive;
 
-use glomers_protocol::services::{self, Choices};
+use glomers_services::{self as services, Choices};
 use rand::Rng;
 use rustc_hash::FxHashMap;
 

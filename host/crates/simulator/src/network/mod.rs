@@ -10,7 +10,8 @@ mod partition;
 
 use std::fmt;
 
-use glomers_protocol::{Names, is_client, services};
+use glomers_protocol::{Names, is_client};
+use glomers_services as services;
 
 use super::random::Probability;
 

@@ -1,8 +1,8 @@
 //! The client program of a simulated server. It is an ordinary Maelstrom program on a separate machine, which
 //! faults never target.
 
+use glomers_programs::{self as program, DiskCommand, Options, Process, SharedStack, Stop};
 use glomers_runtime::node::disk::Contents;
-use glomers_runtime::program::{self, DiskCommand, Options, Process, SharedStack, Stop};
 use smol_str::SmolStr;
 
 use super::clock::Clock;

@@ -1,7 +1,7 @@
 //! The clocks of a simulated program. A skew makes the wall clock jump and both clocks drift. The monotonic
 //! clock never jumps, because no operating system allows that and language runtimes rely on it.
 
-use glomers_runtime::program::Time;
+use glomers_programs::Time;
 
 use crate::nemesis::Skew;
 

@@ -23,14 +23,14 @@ use self::pipe::Pipe;
 pub use self::placeholders::Placeholders;
 pub use self::server::{FirstNode, Server, ServerSetup};
 pub use crate::machines::Startup;
+use glomers_programs::{
+    self as program, DiskCommand, Executable, Hosts, Options, Preemption, Process, SharedStack, Stop,
+    pending_upgrade, properties,
+};
 use glomers_protocol::interface::Origin;
 use glomers_protocol::segment::client_of;
 use glomers_runtime::guest::TrapCause;
 use glomers_runtime::node::disk::Disk;
-use glomers_runtime::program::{
-    self, DiskCommand, Executable, Hosts, Options, Preemption, Process, SharedStack, Stop, pending_upgrade,
-    properties,
-};
 use glomers_runtime::sandbox::upgrade::thread_time;
 
 use self::streams::Streams;

@@ -3,7 +3,7 @@
 //! Each choice depends on the seed and the time, and not on earlier choices. A bug therefore still reproduces
 //! when the shrinker removes the operations before it.
 
-use glomers_runtime::program::{PIPE_BYTES, ProcessModel, mix, properties};
+use glomers_programs::{PIPE_BYTES, ProcessModel, mix, properties};
 use rand::Rng;
 
 use super::IDLE_MACHINE;

@@ -1,6 +1,6 @@
 //! The placeholders in a server's arguments, variables and files, such as `{node}` and `{peers:{node}:7000}`.
 
-use glomers_runtime::program::Hosts;
+use glomers_programs::Hosts;
 
 /// Fills in the placeholders for one node of a cluster.
 #[derive(Clone, Copy)]

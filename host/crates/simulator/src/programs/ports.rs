@@ -1,6 +1,6 @@
 //! Reads the [`Ports`] of a cluster's machines.
 
-use glomers_runtime::program::SharedStack;
+use glomers_programs::SharedStack;
 
 use super::Slot;
 use crate::machines::Ports;

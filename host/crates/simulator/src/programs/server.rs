@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use glomers_runtime::program::Options;
+use glomers_programs::Options;
 
 use super::{Placeholders, ProgramCluster, SimulatedProgram, Startup};
 use crate::Test;

@@ -1,7 +1,7 @@
 //! Converts a simulated program's output into messages, log lines and a crash report.
 
+use glomers_programs::{self as program, Exit, Process, Stop, output_order, properties};
 use glomers_runtime::guest::TrapCause;
-use glomers_runtime::program::{self, Exit, Process, Stop, output_order, properties};
 use smol_str::SmolStr;
 
 use super::SimulatedProgram;

@@ -3,7 +3,8 @@
 use glomers_checker::checker::verdict::seconds;
 use glomers_checker::history::Value;
 use glomers_protocol::interface::{Claim, is_declaration};
-use glomers_protocol::{Body, is_client, quote, services};
+use glomers_protocol::{Body, is_client, quote};
+use glomers_services as services;
 
 use super::nodes::{Life, Node, Nodes};
 use super::world::World;

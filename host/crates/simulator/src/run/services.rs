@@ -1,7 +1,7 @@
 //! Calls to the services: their replies, and the failures that the `service` fault injects.
 
-use glomers_protocol::services::{NAMES, in_reply_to, kv};
 use glomers_protocol::{Body, json};
+use glomers_services::{NAMES, in_reply_to, kv};
 use rustc_hash::FxHashMap;
 use smol_str::SmolStr;
 

@@ -2,8 +2,8 @@
 //! journal. It refers to nodes and clients only by name.
 
 use glomers_protocol::segment::{Segment, node_of_client};
-use glomers_protocol::services::Services;
 use glomers_protocol::{Body, is_client, shape};
+use glomers_services::Services;
 use smol_str::SmolStr;
 
 use super::Event;

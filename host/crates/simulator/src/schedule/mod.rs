@@ -8,7 +8,7 @@ mod notation;
 
 pub(crate) use self::decision::{Decision, MessageFate};
 pub use self::notation::{Names, complaint};
-use glomers_protocol::services;
+use glomers_services as services;
 
 use super::disks::Kept;
 use super::nemesis::{Episode, Faults};

@@ -8,7 +8,7 @@ use std::io;
 
 use glomers_checker::history::Value;
 use glomers_protocol::json::{self, RawStr};
-use glomers_protocol::services;
+use glomers_services as services;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 use smallvec::SmallVec;

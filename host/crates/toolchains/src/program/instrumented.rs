@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Result, bail};
-use glomers_runtime::program::ProcessModel;
+use glomers_programs::ProcessModel;
 
 use super::{Kind, Variant, detect, go, rust};
 use crate::instrumentation::Probes;

@@ -18,9 +18,9 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use glomers_programs::{Executable, ProcessModel};
 use glomers_protocol::watch;
 use glomers_runtime::guest::Cache;
-use glomers_runtime::program::{Executable, ProcessModel};
 
 pub use self::go::Directory as GoDirectory;
 pub use self::stack_paths::StackPaths;

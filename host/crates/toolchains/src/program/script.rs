@@ -6,8 +6,8 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
+use glomers_programs::{Executable, SCRIPT_WORLD};
 use glomers_runtime::guest::Cache;
-use glomers_runtime::program::{Executable, SCRIPT_WORLD};
 use include_dir::Dir;
 use serde::Serialize;
 

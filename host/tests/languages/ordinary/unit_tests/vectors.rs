@@ -1,6 +1,6 @@
 //! Reads `services.txt`, and checks the host's services against it.
 
-use glomers_protocol::services::{Choices, LWW_REPLICAS, Services};
+use glomers_services::{Choices, LWW_REPLICAS, Services};
 use serde_json::Value;
 
 /// The service, the text of the request, and the reply of each vector.

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use bytesize::ByteSize;
-use glomers_protocol::services;
 use glomers_runtime::guest::{Level, Limits};
 use glomers_runtime::node::disk::DiskLimits;
 use glomers_runtime::node::{Otherwise, Timeouts};
+use glomers_services as services;
 use glomers_simulator::inspection::Inspection;
 use glomers_simulator::liveness::{Liveness, Scope, keep_first_final_reads};
 use glomers_simulator::network::{self, Latency, LinkMode};

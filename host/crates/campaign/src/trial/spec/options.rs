@@ -9,7 +9,7 @@ use bytesize::ByteSize;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use glomers_checker::checker::availability::Availability;
-use glomers_runtime::program::ProcessModel;
+use glomers_programs::ProcessModel;
 use glomers_simulator::nemesis::{Fault, Faults};
 use glomers_simulator::network::{Distribution, LinkMode};
 use glomers_simulator::random::Probability;

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use async_nats::{Client, Event, Message};
 use futures_util::StreamExt;
-use glomers_drivers::cluster::Access;
-use glomers_drivers::cluster::fragments::{self, Reassembler};
-use glomers_drivers::cluster::names::Names;
-use glomers_protocol::{Body, MsgId, services};
+use glomers_nats::Access;
+use glomers_nats::fragments::{self, Reassembler};
+use glomers_nats::names::Names;
+use glomers_protocol::{Body, MsgId};
+use glomers_services as services;
 use glomers_simulator::cluster::Delivery;
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc;

@@ -5,7 +5,8 @@ use std::cell::LazyCell;
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, counter};
 use glomers_checker::history::Value;
-use glomers_protocol::{is_client, json, services};
+use glomers_protocol::{is_client, json};
+use glomers_services as services;
 use rustc_hash::FxHashMap;
 
 use super::scalars;

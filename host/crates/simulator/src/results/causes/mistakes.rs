@@ -3,7 +3,8 @@
 
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
-use glomers_protocol::{excerpt, is_client, services};
+use glomers_protocol::{excerpt, is_client};
+use glomers_services as services;
 
 use super::MAX_TYPE;
 use crate::Run;

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::history::Value;
-use glomers_protocol::{ErrorCode, excerpt, json, services};
+use glomers_protocol::{ErrorCode, excerpt, json};
+use glomers_services as services;
 
 use super::MAX_TYPE;
 use crate::Run;

@@ -9,8 +9,8 @@ use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, counter};
 use glomers_checker::history::{Op, Value};
 use glomers_protocol::json;
-use glomers_protocol::services::kv::{self, Operation};
-use glomers_protocol::services::{Choices, Services};
+use glomers_services::kv::{self, Operation};
+use glomers_services::{Choices, Services};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{add_of, scalars};

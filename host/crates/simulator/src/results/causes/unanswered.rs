@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
-use glomers_protocol::{excerpt, is_client, services};
+use glomers_protocol::{excerpt, is_client};
+use glomers_services as services;
 
 use super::MAX_TYPE;
 use crate::Run;

@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use glomers_protocol::{excerpt, services};
+use glomers_protocol::excerpt;
+use glomers_services as services;
 
 use super::trace::{Hop, Trace};
 use crate::Aborted;

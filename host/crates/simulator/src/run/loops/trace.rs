@@ -8,7 +8,8 @@
 use std::collections::VecDeque;
 use std::iter;
 
-use glomers_protocol::{is_client, services};
+use glomers_protocol::is_client;
+use glomers_services as services;
 use rustc_hash::FxHashMap;
 
 use super::content::Content;

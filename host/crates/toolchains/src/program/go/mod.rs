@@ -18,8 +18,8 @@ use std::process::Command;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use glomers_programs::{ProcessModel, properties};
 use glomers_protocol::watch;
-use glomers_runtime::program::{ProcessModel, properties};
 use serde::Deserialize;
 
 pub use self::directory::Directory;

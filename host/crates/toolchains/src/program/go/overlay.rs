@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use glomers_runtime::program::ProcessModel;
+use glomers_programs::ProcessModel;
 
 use super::parts::{self, Part};
 use super::patch::Patch;

@@ -6,7 +6,7 @@
 //! by `ProcessModel`, and each run records its version. Never change the edits of a released version,
 //! including the contents of `runtime.go.txt`.
 
-use glomers_runtime::program::{ProcessModel, properties};
+use glomers_programs::{ProcessModel, properties};
 
 use super::patch::Patch;
 use super::sockets;

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
-use glomers_runtime::program::{ProcessModel, properties};
+use glomers_programs::{ProcessModel, properties};
 use serde_json::{Value, json};
 
 use super::runtime::{self, Runtime};

@@ -11,7 +11,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow};
-use glomers_runtime::program::{ProcessModel, properties};
+use glomers_programs::{ProcessModel, properties};
 use include_dir::{Dir, include_dir};
 
 use self::runtime::Runtime;

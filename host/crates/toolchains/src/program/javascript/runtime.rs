@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use glomers_runtime::program::{ProcessModel, properties};
+use glomers_programs::{ProcessModel, properties};
 
 use crate::program::{Native, Unsupported, script};
 

@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
+use glomers_programs::{ProcessModel, properties};
 use glomers_protocol::diagnostics;
-use glomers_runtime::program::{ProcessModel, properties};
 
 use self::gaps::Suspects;
 use super::{

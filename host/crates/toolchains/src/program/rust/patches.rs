@@ -9,7 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use glomers_runtime::program::{ProcessModel, Properties, properties};
+use glomers_programs::{ProcessModel, Properties, properties};
 
 use super::Package;
 use crate::files::update;

@@ -6,7 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use glomers_protocol::{is_client, services};
+use glomers_protocol::is_client;
+use glomers_services as services;
 
 use crate::journal::calls::{Arrival, Call};
 

@@ -8,7 +8,8 @@ mod tests;
 
 use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
-use glomers_protocol::{excerpt, is_client, json, services};
+use glomers_protocol::{excerpt, is_client, json};
+use glomers_services as services;
 
 use self::chain::{Chain, Progress};
 use super::service_errors::{FailingCall, error_in};

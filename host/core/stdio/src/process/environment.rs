@@ -1,0 +1,169 @@
+//! The [`Environment`] of a node that runs in real time. The simulator and transcript tests have their own,
+//! in virtual time.
+
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
+
+use glomers_protocol::file_name;
+use glomers_runtime::guest::{Level, Origin, Trap};
+use glomers_runtime::node::disk::{Disk, DiskLimits, Memory};
+use glomers_runtime::node::{Environment, log_prefix};
+use serde_json::json;
+
+use super::disk::{FileDisk, has_disk};
+
+/// An environment that uses the operating system's clocks and random numbers, keeps the disk in a directory,
+/// and logs to standard error.
+pub struct Process {
+    started: Instant,
+    log: Log,
+    data: Data,
+    disk: Option<NodeDisk>,
+}
+
+/// The options of the log on standard error.
+#[derive(Clone, Copy, Debug)]
+pub struct Log {
+    /// Lines below this level are not written.
+    pub level: Level,
+    /// The format of each log line.
+    pub format: LogFormat,
+}
+
+/// The format of a log line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
+pub enum LogFormat {
+    /// Plain text: node, level, origin and text.
+    Text,
+    /// One JSON object per line, with the same fields and the time.
+    Json,
+}
+
+/// The location and the size limits of the nodes' disks.
+#[derive(Clone, Debug, Default)]
+pub struct Data {
+    /// The directory that has a subdirectory for each node. With `None`, disks are kept in memory.
+    pub directory: Option<PathBuf>,
+    /// The size limits of each disk.
+    pub limits: DiskLimits,
+}
+
+enum NodeDisk {
+    File(FileDisk),
+    Memory(Memory),
+}
+
+impl Process {
+    pub(super) fn new(log: Log, data: Data) -> Process {
+        Process { started: Instant::now(), log, data, disk: None }
+    }
+
+    /// The time at which the node's clock was zero.
+    pub(crate) fn origin(&self) -> Instant {
+        self.started
+    }
+
+    pub(super) fn data_directory(&self) -> Option<&std::path::Path> {
+        self.data.directory.as_deref()
+    }
+
+    /// Logs the trap that ended the plugin. `occasion` describes what the node was doing, such as "on a
+    /// timer".
+    pub(super) fn report(&mut self, node: &str, occasion: &str, trap: &Trap) {
+        let is_disk_failure = file_disk(self).is_some_and(|disk| disk.has_failed());
+        let mut log = |line: &str| self.log(node, Level::Error, Origin::Host, line);
+        if !is_disk_failure && !glomers_runtime::sandbox::shortage::has_caused(trap) {
+            log(&format!("the plugin crashed {occasion}:"));
+        }
+        log(&trap.reason);
+        trap.frames.iter().for_each(|frame| log(&format!("    at {frame}")));
+    }
+}
+
+/// The node's disk, if it is in a file and the node has used it.
+pub fn file_disk(process: &mut Process) -> Option<&mut FileDisk> {
+    match &mut process.disk {
+        Some(NodeDisk::File(file_disk)) => Some(file_disk),
+        _ => None,
+    }
+}
+
+impl Environment for Process {
+    fn now_ns(&mut self) -> u64 {
+        // The cast is safe, because a `u64` holds 584 years in nanoseconds.
+        self.started.elapsed().as_nanos() as u64
+    }
+
+    fn wall_clock_ns(&mut self) -> u64 {
+        SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos() as u64)
+    }
+
+    fn random(&mut self) -> u64 {
+        getrandom::u64().expect("the operating system has random numbers")
+    }
+
+    fn disk(&mut self, node: &str) -> Result<&mut dyn Disk, String> {
+        if self.disk.is_none() {
+            let Data { directory, limits } = &self.data;
+            self.disk = Some(match directory {
+                Some(directory) => {
+                    let state = if has_disk(directory, node) {
+                        "holds data from an earlier run"
+                    } else {
+                        "is new and empty"
+                    };
+                    let disk = FileDisk::open(directory, node, *limits)?;
+                    let folder = directory.join(file_name(node));
+                    let folder = std::path::absolute(&folder).unwrap_or(folder);
+                    self.log(
+                        node,
+                        Level::Info,
+                        Origin::Host,
+                        &format!("the data directory {} {state}", folder.display()),
+                    );
+                    NodeDisk::File(disk)
+                }
+                None => {
+                    let disk = NodeDisk::Memory(Memory::new(*limits));
+                    let text = "the plugin's disk is in memory and will be lost when this process exits; pass \
+                         --data DIR to keep it";
+                    self.log(node, Level::Info, Origin::Host, text);
+                    disk
+                }
+            });
+        }
+        Ok(match self.disk.as_mut().expect("it has just been opened") {
+            NodeDisk::File(file_disk) => file_disk,
+            NodeDisk::Memory(memory) => memory,
+        })
+    }
+
+    fn log(&mut self, node: &str, level: Level, origin: Origin, text: &str) {
+        self.log.write(node, level, origin, text);
+    }
+}
+
+impl Log {
+    /// Logs `text` as prefixed lines, or as one JSON object. Write errors are ignored, because a closed
+    /// standard error must not stop the node.
+    pub fn write(self, node: &str, level: Level, origin: Origin, text: &str) {
+        if level < self.level {
+            return;
+        }
+        if self.format == LogFormat::Json {
+            let time = jiff::Timestamp::now().to_string();
+            let line = json!({
+                "time": time, "level": level.name(), "node": node, "origin": origin.name(), "text": text,
+            });
+            let _ = writeln!(io::stderr(), "{line}");
+            return;
+        }
+        let prefix = log_prefix(node, level, origin);
+        let mut stderr = io::stderr().lock();
+        for line in text.lines() {
+            let _ = writeln!(stderr, "{prefix}{}", glomers_protocol::printable(line));
+        }
+    }
+}

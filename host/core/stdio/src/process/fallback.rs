@@ -1,0 +1,133 @@
+//! Keeps a restarted node from running a file that it has rolled back.
+//!
+//! After a rollback, a node with `--data` stores the version that took over in its directory, under the hash
+//! of the rejected file. It starts with that copy for as long as its file has this hash.
+
+use std::collections::HashMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, io};
+
+use blake3::Hash;
+use glomers_protocol::file_name;
+use glomers_runtime::guest::{Level, Trap};
+use glomers_runtime::node::{Environment, Node, Otherwise};
+
+use super::environment::Process;
+use super::reload::Reload;
+use super::turn::Fatal;
+
+const PREFIX: &str = "instead-of-";
+
+/// The files of the versions that a node runs or may return to.
+pub(super) struct Files {
+    contents: HashMap<Hash, Arc<[u8]>>,
+    /// The hash of the plugin file when it was last read.
+    latest: Hash,
+    /// The hash of the file's last version that the node has run. It differs from `running` after a rollback.
+    installed: Hash,
+    running: Hash,
+}
+
+impl Files {
+    pub fn new(contents: &[u8], hash: Hash) -> Files {
+        Files { contents: [(hash, contents.into())].into(), latest: hash, installed: hash, running: hash }
+    }
+
+    /// Notes that the file has been read again, and forgets the versions that the node no longer needs.
+    pub fn add(&mut self, node: &Node<Process>, contents: Arc<[u8]>) {
+        let known = node.known_versions();
+        self.contents.retain(|hash, _| known.contains(hash.as_bytes()));
+        self.latest = blake3::hash(&contents);
+        self.contents.insert(self.latest, contents);
+    }
+}
+
+fn directory(node: &mut Node<Process>, name: &str) -> Option<PathBuf> {
+    Some(node.environment().data_directory()?.join(file_name(name)))
+}
+
+fn copy_path(directory: &Path, rejected: Hash) -> PathBuf {
+    directory.join(format!("{PREFIX}{rejected}.wasm"))
+}
+
+/// The version that the node would run if it started with this file.
+pub fn version_after_restart(node: &mut Node<Process>, name: &str, file: Hash) -> Hash {
+    let copy = directory(node, name).and_then(|directory| fs::read(copy_path(&directory, file)).ok());
+    copy.map_or(file, |contents| blake3::hash(&contents))
+}
+
+/// Switches a node that waits for `init` to its stored copy, if it has rolled back its file before.
+pub fn restore(node: &mut Node<Process>, reload: &Reload, name: &str) -> Result<(), Fatal> {
+    let rejected = Hash::from(node.running_version());
+    let Some(path) = directory(node, name).map(|it| copy_path(&it, rejected)) else {
+        return Ok(());
+    };
+    let loaded = match fs::read(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        read => {
+            read.map_err(anyhow::Error::from).and_then(|contents| Ok((reload.compile(&contents)?, contents)))
+        }
+    };
+    let summary = "this plugin file crashed and was rolled back before the restart";
+    let (plugin, contents) = loaded.map_err(|error| {
+        let advice = "correct the plugin file, or delete that copy to run the file anyway";
+        let reason = format!("{summary}, and {} cannot replace it: {error:#}; {advice}", path.display());
+        ("during startup".to_owned(), Trap::new(reason))
+    })?;
+    let text = format!(
+        "{summary}, so the node runs {}; correct the file, or send SIGHUP to try it again",
+        path.display()
+    );
+    node.log(Level::Warn, &text);
+    if let Some(files) = &mut *reload.files() {
+        files.running = blake3::hash(&contents);
+        files.contents.insert(files.running, contents.into());
+    }
+    let now_ns = node.environment().now_ns();
+    node.swap(now_ns, &plugin, Otherwise::Refuse).map_err(|trap| ("during startup".to_owned(), trap))
+}
+
+/// Stores the running version after a rollback, and removes it after the next swap.
+pub fn record(node: &mut Node<Process>, reload: &Reload) {
+    if node.environment().data_directory().is_none() {
+        return;
+    }
+    let (running, mut files) = (Hash::from(node.running_version()), reload.files());
+    let Some(files) = files.as_mut() else { return };
+    // A swap and its rollback can both happen between two calls of this function.
+    let has_run = running == files.latest || node.rejected_version() == Some(files.latest.into());
+    let current = (running, if has_run { files.latest } else { files.installed });
+    if current == (files.running, files.installed) {
+        return;
+    }
+    (files.running, files.installed) = current;
+    let name = node.id().to_owned();
+    let Some(directory) = directory(node, &name).filter(|_| !name.is_empty()) else { return };
+    let copy = files.contents.get(&running).filter(|_| running != files.installed);
+    if let Err(error) = replace_copy(&directory, files.installed, copy.map(|contents| &**contents)) {
+        let text = format!("cannot record the running version in {}: {error}", directory.display());
+        node.log(Level::Warn, &format!("{text}; a restart may run another one"));
+    }
+}
+
+/// Stores `contents`, if given, as the fallback for the `rejected` version, and removes all other fallback
+/// copies.
+fn replace_copy(directory: &Path, rejected: Hash, contents: Option<&[u8]>) -> io::Result<()> {
+    let path = copy_path(directory, rejected);
+    if let Some(contents) = contents {
+        fs::create_dir_all(directory)?;
+        let file = tempfile::NamedTempFile::new_in(directory)?;
+        fs::write(&file, contents)?;
+        file.as_file().sync_all()?;
+        file.persist(&path)?;
+        fs::File::open(directory)?.sync_all()?;
+    }
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let is_current = contents.is_some() && entry.path() == path;
+        if entry.file_name().to_string_lossy().starts_with(PREFIX) && !is_current {
+            fs::remove_file(entry.path())?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,72 @@
+//! What any driver needs to run a node in its own process: the system clock, a file-backed disk, the log,
+//! plugin reloading and signal handling. This crate's event loop and the NATS driver each add a transport.
+
+mod disk;
+mod environment;
+pub mod fallback;
+mod rehearsal;
+mod reload;
+mod stop;
+mod subprocess;
+mod turn;
+mod wake;
+mod watch;
+
+use glomers_runtime::guest::{Limits, Plugin};
+use glomers_runtime::node::{Node, Protection, SwapModel, Timeouts, new_node, require_restartable};
+
+pub use self::disk::{FileDisk, has_disk};
+pub use self::environment::{Data, Log, LogFormat, Process, file_disk};
+pub use self::rehearsal::rehearsal;
+pub use self::reload::{Load, Reload, request_reload, version_ready};
+pub(crate) use self::stop::READER_CLOSED;
+pub use self::stop::Stop;
+pub use self::turn::{Fatal, finish_syncs, fire, report_fatal, swap};
+pub use self::watch::anchored;
+
+/// How a node is run.
+pub struct Options {
+    /// The guest's resource limits.
+    pub limits: Limits,
+    /// The timeouts for cluster startup and for client requests.
+    pub timeouts: Timeouts,
+    /// Settings for the plugin.
+    pub settings: Vec<(String, String)>,
+    /// The location and the size limits of the node's disk.
+    pub data: Data,
+    /// The logging options.
+    pub log: Log,
+    /// New versions of the plugin, for the node to switch to while it runs.
+    pub reload: Reload,
+}
+
+/// How a node ended.
+#[derive(Debug)]
+pub enum End {
+    /// The input ended, a signal arrived, or the reader closed the output.
+    Finished,
+    /// The plugin trapped. The reason has been logged to standard error.
+    Trapped,
+}
+
+/// Creates a node that waits for `init`. If the plugin traps during startup, reports the trap and returns
+/// `None`.
+pub fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload)> {
+    let has_directory = options.data.directory.is_some();
+    options.reload.files().take_if(|_| !has_directory);
+    options.reload.log_changes(options.log);
+    let process = Process::new(options.log, options.data);
+    let swaps = (SwapModel::CURRENT, Protection::Subprocess(subprocess::run));
+    match new_node(plugin, process, options.limits, options.timeouts, options.settings, swaps) {
+        Ok(mut node) => {
+            if has_directory {
+                require_restartable(&mut node);
+            }
+            Some((node, options.reload))
+        }
+        Err(trap) => {
+            Process::new(options.log, Data::default()).report("", "during startup", &trap);
+            None
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! The NATS driver, which runs one node of a real cluster (`host serve`), and its clients (`host call`,
+//! `host cluster status`). It drives the same `Node` as the simulator, and stores the services' data in
+//! JetStream.
+//!
+//! `host/docs/cluster.md` documents its guarantees.
+
+#![cfg(unix)]
+
+mod access;
+pub mod connection;
+mod counters;
+mod credentials;
+mod duplicates;
+pub mod fragments;
+mod health;
+mod http;
+mod inbox;
+mod membership;
+mod metrics;
+pub mod names;
+mod outcomes;
+mod regressions;
+mod request_types;
+mod requests;
+mod rises;
+mod serve;
+pub mod services;
+mod shares;
+pub mod status;
+mod timeline;
+mod tls;
+pub mod upgrade;
+pub mod watch;
+mod wire;
+
+use anyhow::Result;
+use glomers_runtime::guest;
+use glomers_stdio::process::{self, End};
+
+pub use self::access::{Access, Handshake, Tls, connect};
+pub use self::status::Plugin;
+
+/// A node's identity and its cluster's membership. All names have been [checked](names::check).
+#[derive(Clone, Debug)]
+pub struct Member {
+    /// The cluster's name.
+    pub cluster: String,
+    /// The node's own name.
+    pub node: String,
+    /// All nodes of the cluster, this one among them.
+    pub nodes: Vec<String>,
+}
+
+/// The options that the NATS driver needs in addition to [`process::Options`].
+pub struct Options {
+    /// The addresses of the NATS servers, and the credentials for them.
+    pub access: Access,
+    /// The address on which to serve `/metrics` and `/healthz`, if any.
+    pub http: Option<String>,
+    /// The plugin's path and version, for status replies and metrics.
+    pub plugin: Plugin,
+}
+
+/// How the node and its NATS servers are set up. These are not fields of [`Options`], whose shape is
+/// released.
+#[derive(Clone, Debug, Default)]
+pub struct Deployment {
+    /// Whether the servers expect the TLS handshake first.
+    pub handshake: Handshake,
+    /// The JetStream domain of the buckets, if it is not that of the connected server.
+    pub js_domain: Option<String>,
+    /// Whether each start unpacks the plugin's file from the executable again.
+    pub is_bundled: bool,
+}
+
+/// Runs a node until SIGTERM or SIGINT arrives, or its plugin traps.
+pub fn serve(
+    plugin: &guest::Plugin,
+    member: Member,
+    options: Options,
+    process: process::Options,
+) -> Result<End> {
+    serve_on(&Deployment::default(), plugin, member, options, process)
+}
+
+/// Like [`serve()`], but with a [`Deployment`] other than the default.
+pub fn serve_on(
+    deployment: &Deployment,
+    plugin: &guest::Plugin,
+    member: Member,
+    options: Options,
+    process: process::Options,
+) -> Result<End> {
+    runtime()?.block_on(serve::serve(deployment, plugin, member, options, process))
+}
+
+/// Builds the Tokio runtime for the NATS connection and its background tasks.
+pub fn runtime() -> Result<tokio::runtime::Runtime> {
+    Ok(tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .thread_name("nats")
+        .enable_all()
+        .build()?)
+}

@@ -1,0 +1,294 @@
+//! The format of a node's status reply, and the client that collects the replies of a cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::Result;
+use async_nats::Client;
+use futures_util::StreamExt;
+use glomers_runtime::node::SwapEvent;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+
+use super::counters::Counters;
+use super::membership::describe_conflict;
+use super::names::Names;
+
+/// How long to wait for the nodes' status replies.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Once all known members have replied, how long to wait for unlisted nodes and duplicate processes.
+const STRAGGLER_WAIT: Duration = Duration::from_millis(200);
+
+/// The body of a status request that also asks for the [`PluginFile`] and the counters' history.
+/// Earlier versions ignore it.
+pub(super) const WITH_FILE: &str = "file";
+
+/// Identifies a plugin in status replies and metrics.
+#[derive(Clone, Debug)]
+pub struct Plugin {
+    /// The path of the plugin's file.
+    pub path: PathBuf,
+    /// The first digits of the BLAKE3 hash of its contents.
+    pub version: String,
+}
+
+/// A node's configuration, counters and state.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Status {
+    /// The node's name.
+    pub node: String,
+    /// The node's `--nodes` list.
+    pub nodes: Vec<String>,
+    /// The plugin's name.
+    pub plugin: String,
+    /// The first digits of the hash of the plugin's file.
+    pub version: String,
+    /// The node's uptime, in seconds.
+    pub up: u64,
+    /// The NATS server that it is connected to.
+    pub server: String,
+    /// Messages handled, sent, and lost.
+    pub messages: [u64; 3],
+    /// Linear memory of the plugin, in bytes.
+    pub memory: usize,
+    /// The plugin's inspected state, if it exports one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state: Option<Box<RawValue>>,
+}
+
+/// A node's reply to a status request.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Report {
+    /// The node's configuration, counters and state.
+    #[serde(flatten)]
+    pub status: Status,
+    /// The reasons why the node is unhealthy; empty if it is healthy.
+    pub problems: Vec<String>,
+    /// The outcome of the last hot swap, if there was one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) last_swap: Option<LastSwap>,
+    /// The time since a swap or a rollback last changed the version, if one has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) version_age_ms: Option<u64>,
+    /// Whether a crash of the running version would be rolled back.
+    pub(super) on_probation: bool,
+    /// The version that crashed: the running one if the node is degraded or about to roll back, or else the
+    /// one that it has rejected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) crashed_version: Option<String>,
+    /// Those of the `problems` that are lasting failures of client requests or service calls.
+    pub(super) failures: Vec<String>,
+    pub(super) errors: Errors,
+    /// The outcomes of client requests, by type. A host that lacks them also lacks trial starts on request,
+    /// and does not recognize a repeated upgrade request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) requests: Option<BTreeMap<String, Counters>>,
+    /// The types of request that worked before the last swap, and have only failed since.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) regressions: Vec<String>,
+    /// Whether an open request may yet show a regression.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) awaits_evidence: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) file: Option<PluginFile>,
+}
+
+/// The present contents of a node's plugin file.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PluginFile {
+    /// Its version, or `None` if it is unreadable.
+    pub version: Option<String>,
+    /// The version that the next start would run. It differs after a rollback, and for a bundled plugin.
+    pub after_restart: Option<String>,
+}
+
+/// A node's plugin file, if the report is from [`reports_with_files`] and its host is recent enough.
+pub fn plugin_file(report: &Report) -> Option<&PluginFile> {
+    report.file.as_ref()
+}
+
+/// The number of errors since a node started, by code.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Errors {
+    /// Error replies to clients.
+    pub replies: BTreeMap<String, u64>,
+    /// Errors of the calls to each service. A call without a response has code 0.
+    pub services: BTreeMap<String, BTreeMap<String, u64>>,
+}
+
+/// A node's error counts.
+pub fn errors(report: &Report) -> &Errors {
+    &report.errors
+}
+
+/// The outcome of a hot swap.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LastSwap {
+    /// `swapped`, `unverified`, `refused`, `rolled-back` or `degraded`. It is text, because a newer node may
+    /// know further outcomes.
+    pub outcome: String,
+    /// The details, or the reason for a failure.
+    pub text: String,
+}
+
+impl LastSwap {
+    pub(super) fn of(event: SwapEvent) -> LastSwap {
+        let (outcome, text) = match event {
+            SwapEvent::Swapped { text, warning: None, .. } => ("swapped", text),
+            SwapEvent::Swapped { warning: Some(warning), .. } => ("unverified", warning),
+            SwapEvent::Checked { outcome: Ok(text), .. } => ("checked", text),
+            SwapEvent::Refused(reason) | SwapEvent::Checked { outcome: Err(reason), .. } => {
+                ("refused", reason)
+            }
+            SwapEvent::RolledBack { trap, .. } => ("rolled-back", trap.reason),
+            SwapEvent::Degraded { trap, .. } => ("degraded", trap.reason),
+            other => ("unknown", format!("{other:?}")),
+        };
+        LastSwap { outcome: outcome.to_owned(), text }
+    }
+
+    /// Whether the new version crashed after the swap.
+    pub(super) fn is_crash(&self) -> bool {
+        matches!(self.outcome.as_str(), "rolled-back" | "degraded")
+    }
+}
+
+impl fmt::Display for LastSwap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.outcome, self.text)
+    }
+}
+
+/// The digits of a plugin's hash that name its version.
+pub(super) fn version_of(hash: blake3::Hash) -> String {
+    hash.to_hex()[..12].to_owned()
+}
+
+/// The outcome of a node's last hot swap. A public field of [`Report`] would become part of the released API.
+pub fn last_swap(report: &Report) -> Option<&LastSwap> {
+    report.last_swap.as_ref()
+}
+
+/// Whether a node's version is on probation.
+pub fn is_on_probation(report: &Report) -> bool {
+    report.on_probation
+}
+
+impl Report {
+    /// Parses a status reply. It takes two passes, because serde cannot read a raw value through `flatten`.
+    pub(super) fn parse(payload: &[u8]) -> serde_json::Result<Report> {
+        #[derive(Default, Deserialize)]
+        #[serde(default)]
+        struct Additions {
+            problems: Vec<String>,
+            last_swap: Option<LastSwap>,
+            version_age_ms: Option<u64>,
+            on_probation: bool,
+            crashed_version: Option<String>,
+            failures: Vec<String>,
+            errors: Errors,
+            requests: Option<BTreeMap<String, Counters>>,
+            regressions: Vec<String>,
+            awaits_evidence: bool,
+            file: Option<PluginFile>,
+        }
+        let more: Additions = serde_json::from_slice(payload)?;
+        Ok(Report {
+            status: serde_json::from_slice(payload)?,
+            problems: more.problems,
+            last_swap: more.last_swap,
+            version_age_ms: more.version_age_ms,
+            on_probation: more.on_probation,
+            crashed_version: more.crashed_version,
+            failures: more.failures,
+            errors: more.errors,
+            requests: more.requests,
+            regressions: more.regressions,
+            awaits_evidence: more.awaits_evidence,
+            file: more.file,
+        })
+    }
+}
+
+/// The names in any node's `--nodes`, sorted.
+pub fn members(reports: &[Report]) -> BTreeSet<&String> {
+    reports.iter().flat_map(|report| &report.status.nodes).collect()
+}
+
+/// One sentence for each reason why the cluster is unhealthy.
+pub fn problems(reports: &[Report]) -> Vec<String> {
+    let statuses = || reports.iter().map(|report| &report.status);
+    let mut problems = Vec::new();
+    for node in members(reports) {
+        match statuses().filter(|status| status.node == *node).count() {
+            0 => problems.push(format!("{node} is not responding: it is down, disconnected or stuck")),
+            1 => {}
+            count => problems.push(format!("{count} processes are running as {node}; stop all but one")),
+        }
+    }
+    if let Some((one, other)) =
+        statuses().zip(statuses().skip(1)).find(|(one, other)| one.nodes != other.nodes)
+    {
+        problems.push(describe_conflict((&one.node, &one.nodes), (&other.node, &other.nodes)));
+    }
+    for report in reports {
+        problems.extend(report.problems.iter().map(|problem| format!("{}: {problem}", report.status.node)));
+    }
+    problems
+}
+
+impl Plugin {
+    /// Identifies the plugin at `path`, whose contents are `wasm`.
+    pub fn new(path: PathBuf, wasm: &[u8]) -> Plugin {
+        let mut plugin = Plugin { path: glomers_stdio::process::anchored(&path), version: String::new() };
+        plugin.set_version(blake3::hash(wasm));
+        plugin
+    }
+
+    pub(super) fn set_version(&mut self, hash: blake3::Hash) {
+        self.version = version_of(hash);
+    }
+
+    pub(super) fn name(&self) -> String {
+        self.path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
+    }
+}
+
+/// Requests the status of all nodes, and returns the replies sorted by name. It returns shortly after every
+/// known member has replied, or at a timeout. If two processes have the same name, both are listed.
+pub async fn ask(client: &Client, names: &Names) -> Result<Vec<Status>> {
+    Ok(reports(client, names).await?.into_iter().map(|report| report.status).collect())
+}
+
+/// Like [`ask`], with each node's health.
+pub async fn reports(client: &Client, names: &Names) -> Result<Vec<Report>> {
+    collect(client, names, "").await
+}
+
+/// Like [`reports`], but each node also reads its plugin file.
+pub async fn reports_with_files(client: &Client, names: &Names) -> Result<Vec<Report>> {
+    collect(client, names, WITH_FILE).await
+}
+
+async fn collect(client: &Client, names: &Names, request: &'static str) -> Result<Vec<Report>> {
+    let inbox = client.new_inbox();
+    let mut answers = client.subscribe(inbox.clone()).await?;
+    client.publish_with_reply(names.all_status(), inbox, request.into()).await?;
+    let mut found = Vec::<Report>::new();
+    let until = tokio::time::Instant::now() + REPLY_TIMEOUT;
+    loop {
+        let has_replied = |node: &String| found.iter().any(|report| report.status.node == *node);
+        let is_complete = !found.is_empty() && members(&found).into_iter().all(has_replied);
+        let until = if is_complete { until.min(tokio::time::Instant::now() + STRAGGLER_WAIT) } else { until };
+        let Ok(Some(answer)) = tokio::time::timeout_at(until, answers.next()).await else { return Ok(found) };
+        if let Ok(report) = Report::parse(&answer.payload) {
+            found.insert(found.partition_point(|other| other.status.node <= report.status.node), report);
+        } else if answer.status.is_some() {
+            return Ok(found); // The server reports that no node is subscribed.
+        }
+    }
+}

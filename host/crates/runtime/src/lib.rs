@@ -1,8 +1,0 @@
-//! The WebAssembly sandbox, and a node that runs a plugin without doing I/O.
-
-pub mod conversation;
-pub mod coverage;
-pub mod guest;
-pub mod node;
-pub mod program;
-pub mod sandbox;
