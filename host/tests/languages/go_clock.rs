@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{Protection, SwapModel, Timeouts, new_node};
+use glomers_runtime::node::{CopyMethod, SwapModel, Timeouts, new_node};
 use glomers_test_support::driver::{Driver, Message, Network, World};
 use glomers_test_support::tools::with_language;
 use serde_json::{Value, json};
@@ -24,7 +24,7 @@ impl Network for Peer {
 /// Swaps a node while it holds its lease. Returns the time of its last write under that lease.
 fn last_write_ms(plugin: &Plugin, model: SwapModel, clock: &str) -> u64 {
     let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..Timeouts::default() };
-    let rules = (model, Protection::Replay);
+    let rules = (model, CopyMethod::Replay);
     let node = new_node(plugin, World::default(), Limits::default(), timeouts, Vec::new(), rules);
     let mut node: Driver<Peer> = Driver::from_node(node.unwrap());
     node.init(&["n1", "n2"]);

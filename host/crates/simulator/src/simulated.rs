@@ -9,7 +9,7 @@ use glomers_protocol::{Envelope, quote};
 use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
-    DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, SwapModel, SwapOptions,
+    DroppedReply, Environment, Node, OPERATOR, Otherwise, CopyMethod, SwapEvent, SwapModel, SwapOptions,
     Timeouts, check_swap_invariants, final_state_warnings, is_changed_by_inspection, isolate_inspection,
     new_node,
 };
@@ -386,8 +386,8 @@ impl Cluster for SimulatedCluster<'_> {
         let build = self.builds.get(slot.build);
         let plugin = build.as_ref().or(self.successor.filter(|_| slot.runs_successor)).unwrap_or(first);
         let needs_recording = self.isolates_inspection && is_changed_by_inspection(plugin);
-        let protection =
-            if needs_recording { Protection::Replay } else { self.swap_model.simulated_protection() };
+        let copy_method =
+            if needs_recording { CopyMethod::Replay } else { self.swap_model.simulated_copy_method() };
         let shortage = Watch::start();
         match new_node(
             plugin,
@@ -395,7 +395,7 @@ impl Cluster for SimulatedCluster<'_> {
             self.setup.limits,
             timeouts,
             self.setup.settings.clone(),
-            (self.swap_model, protection),
+            (self.swap_model, copy_method),
         ) {
             Ok(mut running) => {
                 running.environment().update(&mut self.wall_clock);

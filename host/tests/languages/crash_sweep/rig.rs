@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use glomers_protocol::ErrorCode;
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{Otherwise, Protection, SwapEvent, SwapModel, SwapOptions, Timeouts, new_node};
+use glomers_runtime::node::{Otherwise, CopyMethod, SwapEvent, SwapModel, SwapOptions, Timeouts, new_node};
 use glomers_test_support::driver::{Driver, Message, Network, SWAP_LIMIT_MS, World};
 use serde_json::{Value, json};
 
@@ -52,7 +52,7 @@ pub struct Rig {
 impl Rig {
     pub fn start(plugin: &Plugin, model: SwapModel, settings: &[(&str, &str)]) -> Rig {
         let settings = settings.iter().map(|&(key, value)| (key.to_owned(), value.to_owned())).collect();
-        let rules = (model, Protection::Replay);
+        let rules = (model, CopyMethod::Replay);
         let node =
             new_node(plugin, World::default(), Limits::default(), Timeouts::default(), settings, rules);
         let mut driver = Driver::from_node(node.unwrap());

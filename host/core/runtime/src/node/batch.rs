@@ -6,7 +6,7 @@ use wasmtime::Result;
 use wasmtime::error::Context;
 
 use super::environment::Environment;
-use super::{Node, Phase};
+use super::{Node, Phase, hooks};
 use crate::guest::{Answer, Answers, Entry, Host, Message, Trap};
 
 /// Larger batches would save no time, and a whole batch must finish within the time limit of one event.
@@ -55,7 +55,7 @@ impl<E: Environment> Node<E> {
         let Envelope { src, body, fields, .. } = message;
         // Do not batch while recording: a rollback must redeliver only the message that crashed.
         let is_ordinary =
-            matches!(self.phase, Phase::Running) && !self.swapper.has_wait() && !self.runner.is_recording();
+            matches!(self.phase, Phase::Running) && !hooks::is_waiting(self) && !self.runner.is_recording();
         if !is_ordinary
             || !self.runner.guest.takes_batches()
             || fields.in_reply_to.is_some()
@@ -78,9 +78,9 @@ impl<E: Environment> Node<E> {
     pub fn receive_gathered(&mut self) -> Result<(), Trap> {
         let batch = std::mem::take(&mut self.batch);
         let handled = match batch.only() {
-            Some(message) => self.event(|guest| guest.on_message(message)),
+            Some(message) => self.call_guest(|guest| guest.on_message(message)),
             None if batch.entries.is_empty() => Ok(()),
-            None => self.event(|guest| {
+            None => self.call_guest(|guest| {
                 let answers = guest.on_messages(&batch.text, &batch.entries)?;
                 send_replies(&answers, guest.host()).map_err(|error| Trap::new(error.to_string()))
             }),

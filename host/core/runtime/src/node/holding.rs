@@ -16,7 +16,7 @@ use super::calls::is_service;
 use super::environment::Environment;
 use super::event::Event;
 use super::outbox::Outbox;
-use super::{Node, Phase, swap};
+use super::{Node, Phase, hooks};
 use crate::guest::Trap;
 
 /// How long every node but the first waits before it calls a service. Maelstrom starts its services before
@@ -128,7 +128,7 @@ impl<E: Environment> Node<E> {
         }
         let mark = self.core().begin_event();
         let work = self.runner.guest.work().map_err(|trap| self.die(mark, trap))?;
-        swap::record(self, Event::ListWork);
+        hooks::record(self, Event::ListWork);
         Ok(work.iter().any(|work| work.is_calling && work.is_init_handler))
     }
 

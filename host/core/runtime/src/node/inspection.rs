@@ -3,7 +3,7 @@
 use glomers_protocol::{json, quote};
 
 use super::event::Event;
-use super::{Environment, Node, Phase, swap};
+use super::{Environment, Node, Phase, hooks};
 use crate::guest::Trap;
 
 /// The size limit of an inspected state, in bytes of JSON. A guest may stop serializing once it exceeds the
@@ -43,13 +43,13 @@ impl<E: Environment> Node<E> {
         });
         match state.and_then(checked) {
             Ok(shown) => {
-                swap::record(self, Event::Inspect);
+                hooks::record(self, Event::Inspect);
                 self.is_too_large = shown.as_deref() == Some(TOO_LARGE);
                 self.check_invariants();
                 Ok(shown)
             }
             Err(trap) => {
-                swap::recover(self, mark, trap, Event::Inspect)?;
+                hooks::recover(self, mark, trap, Event::Inspect)?;
                 self.has_trapped_in_inspect = false;
                 let now_ns = self.core().now_ns;
                 self.end_input(now_ns).map(|()| None)
@@ -60,7 +60,7 @@ impl<E: Environment> Node<E> {
 
 /// Why the running plugin has declared its node unhealthy, if it has.
 pub fn declared_problem<E: Environment>(node: &mut Node<E>) -> Option<&str> {
-    node.core().gate.problem.as_deref()
+    node.core().gate.problem()
 }
 
 /// Validates the result of `inspect.state`, and replaces an oversized state with the placeholder.

@@ -15,7 +15,9 @@ mod inspection;
 mod outbox;
 mod recorder;
 mod requests;
+mod runner;
 mod swap;
+mod task_names;
 #[cfg(test)]
 mod tests;
 
@@ -35,12 +37,14 @@ pub use self::inspection::{SHOWING, declared_problem};
 use self::outbox::Mark;
 pub use self::outbox::{Outbox, drop_late_replies};
 use self::recorder::Recorder;
+use self::runner::Runner;
+pub use self::runner::observer::{is_changed_by_inspection, isolate_inspection};
+pub use self::runner::{CopyMethod, Subprocess};
 pub use self::swap::{
-    Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped,
-    check_swap_invariants, final_state_warnings, has_pending_upgrade, is_changed_by_inspection,
-    isolate_inspection, require_restartable, try_restart, withdraw_upgrade,
+    Handover, Otherwise, SwapEvent, SwapModel, SwapOptions, Swapped, check_swap_invariants,
+    final_state_warnings, has_pending_upgrade, require_restartable, try_restart, withdraw_upgrade,
 };
-use self::swap::{Runner, Swapper};
+use self::swap::{History, Swapper, hooks};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
 pub use glomers_protocol::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};
 
@@ -51,7 +55,9 @@ pub struct Node<E: Environment> {
     phase: Phase,
     /// Messages to deliver to the guest in one call.
     batch: Batch,
+    /// The swap's data. Outside `swap`, the node reaches it only through [`hooks`].
     swapper: Swapper,
+    history: History,
     /// Whether the guest's state exceeded the size limit of `inspect`. Finding that out is slow, so it is not
     /// retried.
     is_too_large: bool,
@@ -67,7 +73,7 @@ enum Phase {
     Running,
 }
 
-/// Like [`Node::new`], but the caller chooses the swap model and how the node survives a crash in `save`. The
+/// Like [`Node::new`], but the caller chooses the swap model and how the node copies its guest. The
 /// simulator and the drivers use it.
 pub fn new_node<E: Environment>(
     plugin: &Plugin,
@@ -75,16 +81,18 @@ pub fn new_node<E: Environment>(
     limits: Limits,
     timeouts: Timeouts,
     settings: Vec<(String, String)>,
-    (model, protection): (SwapModel, Protection),
+    (model, copy_method): (SwapModel, CopyMethod),
 ) -> Result<Node<E>, Trap> {
     let Timeouts { cluster_wait, request_timeout } = timeouts;
-    let core = Core::new(environment, request_timeout);
+    let mut core = Core::new(environment, request_timeout);
+    let (swapper, history) = hooks::new(model, &mut core);
     Ok(Node {
-        runner: Runner::new(plugin, core, limits, settings, model, protection)?,
+        runner: Runner::new(plugin, core, limits, settings, copy_method)?,
         cluster_wait,
         phase: Phase::Waiting(Inbox::default()),
         batch: Batch::default(),
-        swapper: Swapper::new(model),
+        swapper,
+        history,
         is_too_large: false,
         has_trapped_in_inspect: false,
     })
@@ -104,7 +112,7 @@ impl<E: Environment> Node<E> {
     ) -> Result<Node<E>, Trap> {
         // A swap needs a copy of the running instance. A library must not fork its caller's process, so the
         // node makes that copy by replay.
-        new_node(plugin, environment, limits, timeouts, settings, (SwapModel::CURRENT, Protection::Replay))
+        new_node(plugin, environment, limits, timeouts, settings, (SwapModel::CURRENT, CopyMethod::Replay))
     }
 
     fn core(&mut self) -> &mut Core<E> {
@@ -178,13 +186,13 @@ impl<E: Environment> Node<E> {
 
     /// The next time at which [`Node::fire`] has work to do, on the same clock as its `now_ns` argument.
     pub fn next_alarm_ns(&mut self) -> Option<u64> {
-        let with_timers = !swap::defers_timers(self);
+        let with_timers = !hooks::defers_timers(self);
         let core = self.runner.core();
         let alarm_ns = match &self.phase {
             Phase::Holding(holding) => Some(holding.next_alarm_ns()),
             _ => core.calls.next_alarm_ns(with_timers).into_iter().chain(core.next_expiry_ns()).min(),
         };
-        swap::next_alarm_ns(self).into_iter().chain(alarm_ns).min()
+        hooks::next_alarm_ns(self).into_iter().chain(alarm_ns).min()
     }
 
     /// Handles one message. After a trap, the outbox holds an error 13 for every pending request, and the
@@ -204,7 +212,7 @@ impl<E: Environment> Node<E> {
             }
             Phase::Holding(_) => self.end_holding(now_ns),
         }
-        if swap::intercept(self, message) {
+        if hooks::intercept(self, message) {
             self.check_invariants();
             return Ok(());
         }
@@ -242,7 +250,7 @@ impl<E: Environment> Node<E> {
     /// Lets a swap or a rollback continue, after the node has handled an input.
     #[inline]
     fn end_input(&mut self, now_ns: u64) -> Result<(), Trap> {
-        swap::advance(self, now_ns)?;
+        hooks::advance(self, now_ns)?;
         self.check_invariants();
         Ok(())
     }
@@ -257,20 +265,25 @@ impl<E: Environment> Node<E> {
     /// timers that a swap has deferred.
     fn fire_alarms(&mut self, now_ns: u64, ends_window: bool) -> Result<(), Trap> {
         loop {
-            let with_timers = ends_window || !swap::defers_timers(self);
+            let with_timers = ends_window || !hooks::defers_timers(self);
             let Some(due) = self.core().calls.pop_due(now_ns, with_timers) else { break };
             match due {
-                Due::Timer(timer) => self.run(Event::Timer(timer))?,
-                Due::Synced(call) => self.run(Event::Synced(call))?,
+                Due::Timer(timer) => hooks::deliver(self, Event::Timer(timer))?,
+                Due::Synced(call) => hooks::deliver(self, Event::Synced(call))?,
                 Due::TimedOut(call, identity) => {
                     let text = format!("no answer from {} in time", self.core().calls.destination(identity));
-                    swap::run_outcome(self, call, identity, Err(calls::failure(ErrorCode::TIMEOUT, &text)))?;
+                    hooks::deliver_outcome(
+                        self,
+                        call,
+                        identity,
+                        Err(calls::failure(ErrorCode::TIMEOUT, &text)),
+                    )?;
                 }
             }
         }
         // Requests expire after the timers have fired, because a timer may still reply at the last moment.
         while let Some(request) = self.core().pop_expired() {
-            self.run(Event::Expired(request))?;
+            hooks::deliver(self, Event::Expired(request))?;
         }
         Ok(())
     }
@@ -313,7 +326,7 @@ impl<E: Environment> Node<E> {
         let settings = std::mem::take(&mut self.runner.settings);
         self.core().calls.begin_incarnation(src);
         let started = with_context(&init.node_id, &init.node_ids, &settings, |context| {
-            self.event(|guest| {
+            self.call_guest(|guest| {
                 let started = guest.init(context)?;
                 started.map_err(|reason| guest.refusal(format!("the plugin refused to start: {reason}")))
             })
@@ -347,17 +360,17 @@ impl<E: Environment> Node<E> {
         }
         self.send_or_hold(&sent);
         self.continue_init(now_ns)?;
-        self.deliver(&early)
+        self.deliver_queued(&early)
     }
 
     /// Delivers queued messages to the guest.
-    fn deliver(&mut self, inbox: &Inbox) -> Result<(), Trap> {
+    fn deliver_queued(&mut self, inbox: &Inbox) -> Result<(), Trap> {
         let mut waiting = inbox.iter();
-        while let Some(QueuedMessage { src, body, arrived_ns }) = waiting.next() {
+        while let Some(message @ QueuedMessage { src, body, arrived_ns }) = waiting.next() {
             let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
             // An earlier message may have crashed the guest and started a rollback, which holds the remaining
             // requests.
-            if fields.in_reply_to.is_none() && self.swapper.hold(src, body, *arrived_ns) {
+            if fields.in_reply_to.is_none() && hooks::hold(self, message) {
                 continue;
             }
             if let Err(trap) = self.dispatch(src, body, fields, *arrived_ns) {
@@ -389,7 +402,7 @@ impl<E: Environment> Node<E> {
             return Ok(());
         }
         let request = self.core().open_request(src, fields.msg_id, arrived_ns);
-        self.run(Event::Message { src: src.into(), request, body: body.into() })
+        hooks::deliver(self, Event::Message { src: src.into(), request, body: body.into() })
     }
 
     /// Delivers a reply as the outcome of its call. Drops the reply if that call is not open.
@@ -402,7 +415,7 @@ impl<E: Environment> Node<E> {
             );
             return Ok(());
         };
-        swap::run_outcome(self, call, identity, kind.outcome(body, fields))
+        hooks::deliver_outcome(self, call, identity, kind.outcome(body, fields))
     }
 
     /// Sets the time of the next event. The time does not advance in [`Phase::Holding`].
@@ -452,21 +465,14 @@ impl<E: Environment> Node<E> {
         holding.release(&mut core.outbox);
     }
 
-    /// Delivers an event. If it traps, the node rolls back or ends.
-    #[inline]
-    fn run(&mut self, event: Event<'_>) -> Result<(), Trap> {
-        swap::announce_deferral(self);
-        if self.runner.is_recording() {
-            return swap::run_recorded(self, event);
-        }
-        let mark = self.core().begin_event();
-        event.deliver(&mut self.runner.guest).map_err(|trap| self.die(mark, trap))
-    }
-
     /// Runs a call into the guest that is never rolled back.
-    fn event(&mut self, event: impl FnOnce(&mut Guest<Recorder<E>>) -> Result<(), Trap>) -> Result<(), Trap> {
+    #[inline]
+    fn call_guest(
+        &mut self,
+        call: impl FnOnce(&mut Guest<Recorder<E>>) -> Result<(), Trap>,
+    ) -> Result<(), Trap> {
         let mark = self.core().begin_event();
-        event(&mut self.runner.guest).map_err(|trap| self.die(mark, trap))
+        call(&mut self.runner.guest).map_err(|trap| self.die(mark, trap))
     }
 
     /// Ends the node. The event that began at `mark` has no effects, and every open request gets error 13.
@@ -477,7 +483,7 @@ impl<E: Environment> Node<E> {
             Phase::Waiting(inbox) => std::mem::take(inbox),
             _ => Inbox::default(),
         };
-        let held = self.swapper.abort();
+        let held = hooks::abort(self);
         self.fail_queued(early.iter().chain(held.iter()), &trap.reason);
         trap
     }

@@ -13,7 +13,7 @@ mod wake;
 mod watch;
 
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{Node, Protection, SwapModel, Timeouts, new_node, require_restartable};
+use glomers_runtime::node::{CopyMethod, Node, SwapModel, Timeouts, new_node, require_restartable};
 
 pub use self::disk::{FileDisk, has_disk};
 pub use self::environment::{Data, Log, LogFormat, Process, file_disk};
@@ -56,7 +56,7 @@ pub fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload
     options.reload.files().take_if(|_| !has_directory);
     options.reload.log_changes(options.log);
     let process = Process::new(options.log, options.data);
-    let swaps = (SwapModel::CURRENT, Protection::Subprocess(subprocess::run));
+    let swaps = (SwapModel::CURRENT, CopyMethod::Subprocess(subprocess::run));
     match new_node(plugin, process, options.limits, options.timeouts, options.settings, swaps) {
         Ok(mut node) => {
             if has_directory {

@@ -15,28 +15,113 @@ use super::Core;
 #[derive(Clone, Default)]
 pub(in crate::node) struct Gate {
     /// Why this instance has declared itself unable to serve, if it has.
-    pub problem: Option<String>,
+    pub(super) problem: Option<String>,
     /// The calls that are kept back instead of sent, or `None` if the node is not withholding. A swap can
     /// safely drop them, because no receiver has seen them.
-    pub withheld: Option<Vec<Unsent>>,
+    withheld: Option<Vec<Unsent>>,
     /// Whether new calls are sent although `withheld` is set. Only [`Core::withhold_sent`] then withholds
     /// calls.
-    pub passes_calls: bool,
+    passes_calls: bool,
     /// Set while the timers of the guest's own runtime are deferred. It stays set between two windows of a
     /// hold, when `withheld` is briefly `None`.
-    pub deferral: Option<Deferral>,
+    pub(super) deferral: Option<Deferral>,
     /// Set while tasks must wait before they begin a job.
-    pub barrier: Option<Barrier>,
+    barrier: Option<Barrier>,
     /// The peers whose messages a degraded node drops, in both directions.
-    pub silenced: FxHashSet<String>,
+    silenced: FxHashSet<String>,
     /// Whether the node sends to silenced peers anyway, so that its work can finish before a swap.
-    pub is_draining: bool,
+    sends_to_silenced: bool,
     /// The hashes of the calls on whose outcomes the guest crashed. Equal calls are dropped, so that no other
     /// task repeats their effects.
-    pub crashed_calls: FxHashSet<u64>,
+    crashed_calls: FxHashSet<u64>,
     /// Whether writes to services are dropped, because a task crashed before it could record a successful
     /// write in the state.
-    pub drops_writes: bool,
+    drops_writes: bool,
+}
+
+/// The calls that a node withholds while it defers timers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::node) enum Withholding {
+    AllCalls,
+    Polls,
+}
+
+impl Gate {
+    /// The gate of a copy of this instance. It withholds the same calls, and lets all else pass.
+    pub fn for_copy(&self) -> Gate {
+        Gate { withheld: self.withheld.clone(), ..Gate::default() }
+    }
+
+    /// Lets everything pass, and keeps only the declared problem.
+    pub fn reset(&mut self) {
+        *self = Gate { problem: self.problem.take(), ..Gate::default() };
+    }
+
+    pub fn problem(&self) -> Option<&str> {
+        self.problem.as_deref()
+    }
+
+    /// Withholds calls until [`Core::send_withheld`].
+    pub fn withhold_calls(&mut self, which: Withholding) {
+        self.withheld.get_or_insert_default();
+        self.passes_calls = which == Withholding::Polls;
+    }
+
+    #[inline]
+    pub fn is_withholding(&self) -> bool {
+        self.withheld.is_some()
+    }
+
+    pub fn withheld(&self) -> &[Unsent] {
+        self.withheld.as_deref().unwrap_or_default()
+    }
+
+    /// Begins to defer the timers of the guest's runtime, or with `None` stops that.
+    pub fn defer_timers(&mut self, how: Option<Deferral>) {
+        self.deferral = how;
+    }
+
+    #[inline]
+    pub fn deferral(&self) -> Option<Deferral> {
+        self.deferral
+    }
+
+    /// Makes new jobs wait until [`Core::remove_barrier`].
+    pub fn set_barrier(&mut self, barrier: Barrier) {
+        self.barrier = Some(barrier);
+    }
+
+    pub fn has_barrier(&self) -> bool {
+        self.barrier.is_some()
+    }
+
+    /// Drops the messages to and from these peers.
+    pub fn silence(&mut self, peers: FxHashSet<String>) {
+        self.silenced = peers;
+    }
+
+    pub fn silenced(&self) -> &FxHashSet<String> {
+        &self.silenced
+    }
+
+    pub fn send_to_silenced(&mut self, is_allowed: bool) {
+        self.sends_to_silenced = is_allowed;
+    }
+
+    #[inline]
+    pub(super) fn drops_message_to(&self, dest: &str) -> bool {
+        !self.silenced.is_empty() && !self.sends_to_silenced && self.silenced.contains(dest)
+    }
+
+    /// Drops the calls with these hashes from now on, and with `writes` all writes to services.
+    pub fn suppress(&mut self, calls: &[u64], writes: bool) {
+        self.crashed_calls.extend(calls);
+        self.drops_writes |= writes;
+    }
+
+    pub fn is_suppressing(&self) -> bool {
+        self.drops_writes || !self.crashed_calls.is_empty()
+    }
 }
 
 /// Stops new jobs, so that the open ones can end.

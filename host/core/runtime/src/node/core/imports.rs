@@ -280,7 +280,7 @@ impl<E: Environment> Core<E> {
     /// Adds a message from the guest to the outbox, and enforces the event's output limit.
     fn post_guest(&mut self, dest: &str, body: &str, stamp: Stamp<'_>) -> Result<()> {
         self.check_effect_allowed("sent a message")?;
-        if !self.gate.silenced.is_empty() && !self.gate.is_draining && self.gate.silenced.contains(dest) {
+        if self.gate.drops_message_to(dest) {
             return Ok(());
         }
         let check_size = |bytes: usize| {

@@ -14,7 +14,7 @@ use glomers_protocol::json::SyntaxError;
 use glomers_protocol::{ErrorCode, MsgId, Stamp, is_client};
 use smol_str::SmolStr;
 
-pub(super) use self::gate::{Barrier, Deferral, Gate, StoppedClock};
+pub(super) use self::gate::{Barrier, Deferral, Gate, StoppedClock, Withholding};
 pub(super) use self::isolation::{ScratchDisk, VirtualWorld};
 use self::staging::Staged;
 use super::calls::{self, Calls, Replies};
@@ -73,6 +73,8 @@ pub(super) struct Core<E> {
     pub(super) stages_writes: bool,
     /// Whether the swap model gives the events of a copy a short timeout.
     pub(super) limits_copies: bool,
+    /// Whether the swap model exempts the memory that `save` allocates from the limit.
+    pub(super) exempts_saves: bool,
     /// The size of the last state with which a copy ran. That timeout grows with it.
     pub(super) state_bytes: usize,
     /// The time of the last call with a timeout of 0, and the number of events that made one at that time.
@@ -128,6 +130,7 @@ impl<E: Environment> Core<E> {
             hashes_service: true,
             stages_writes: true,
             limits_copies: true,
+            exempts_saves: true,
             state_bytes: 0,
             instant_calls: (0, 0),
             has_instant_call: false,

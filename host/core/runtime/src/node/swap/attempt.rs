@@ -62,12 +62,12 @@ fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Nex
     };
     // A degraded node that has silenced its peers still sends to them while a swap waits, so that its
     // work can finish.
-    node.core().gate.is_draining =
-        awaits_jobs || matches!((goal, node.swapper.request_state()), (Goal::Swap, RequestState::Waiting(_)));
+    let is_waiting = matches!((goal, node.swapper.request_state()), (Goal::Swap, RequestState::Waiting(_)));
+    node.core().gate.send_to_silenced(awaits_jobs || is_waiting);
     let Some(occasion) = node.swapper.begin_attempt(&node.runner.core().outbox, now_ns) else {
         return Ok(Next::Later);
     };
-    node.runner.begin_pause();
+    node.history.begin_pause(&mut node.runner);
     let attempt = match goal {
         Goal::Swap => request::attempt(node, now_ns, occasion)?,
         Goal::Rollback => rollback::attempt(node, now_ns, occasion)?,

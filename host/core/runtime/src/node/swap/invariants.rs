@@ -2,9 +2,9 @@
 //! input that a node survives, and so do this crate's tests.
 
 use super::model::Procedure;
-use super::runner::Runner;
 use super::state::{Contact, Health, MAX_FALLBACKS, Probation, RequestState, Swapper};
 use crate::node::core::Gate;
+use crate::node::runner::Runner;
 use crate::node::{Environment, Node, Phase, Recorder};
 
 /// The error is an invariant that does not hold.
@@ -21,7 +21,7 @@ pub fn check_swap_invariants<E: Environment>(node: &mut Node<E>) -> Checked {
     check_health(node)?;
     check_gate(&node.swapper, &node.runner.core().gate)?;
     check_runner(&mut node.runner)?;
-    if node.runner.rules.procedure == Procedure::Current && node.swapper.has_wait() {
+    if node.history.rules.procedure == Procedure::Current && node.swapper.has_wait() {
         check_deadline(&node.swapper)?;
     }
     Ok(())
@@ -78,15 +78,14 @@ fn check_health<E: Environment>(Node { swapper, runner, phase, .. }: &Node<E>) -
 }
 
 fn check_gate(swapper: &Swapper, gate: &Gate) -> Checked {
-    require(swapper.is_holding() || gate.withheld.is_none(), "only a hold withholds calls")?;
-    require(gate.withheld.is_some() || gate.deferral.is_none(), "all timers are deferred together")?;
-    require(swapper.has_wait() || gate.barrier.is_none(), "only a wait delays jobs")?;
+    require(swapper.is_holding() || !gate.is_withholding(), "only a hold withholds calls")?;
+    require(gate.is_withholding() || gate.deferral().is_none(), "all timers are deferred together")?;
+    require(swapper.has_wait() || !gate.has_barrier(), "only a wait delays jobs")?;
     let is_silent = swapper.degradation().is_some_and(|it| it.contact == Contact::Silent);
-    let has_silenced = !gate.silenced.is_empty();
+    let has_silenced = !gate.silenced().is_empty();
     require(is_silent == has_silenced, "a node ignores its peers exactly if it is silent")?;
     if swapper.crashed_tasks().is_empty() {
-        require(gate.crashed_calls.is_empty(), "only a crashed task suppresses calls")?;
-        require(!gate.drops_writes, "only a crashed task suppresses writes")?;
+        require(!gate.is_suppressing(), "only a crashed task suppresses calls")?;
     }
     Ok(())
 }
@@ -96,9 +95,9 @@ fn check_runner<E: Environment>(runner: &mut Runner<E>) -> Checked {
     require(core.world.is_none(), "the guest has the real clocks")?;
     require(core.scratch_disk.is_none() && core.staged.is_none(), "the guest has the real disk")?;
     require(runner.recording.is_some() == tape.is_some(), "events are recorded with their imports")?;
-    require(core.gate.barrier.is_some() || !core.calls.has_waiting_jobs(), "a job waits only at a barrier")?;
+    require(core.gate.has_barrier() || !core.calls.has_waiting_jobs(), "a job waits only at a barrier")?;
     require(
-        core.gate.withheld.is_none() || core.calls.jobs.oldest().is_none(),
+        !core.gate.is_withholding() || core.calls.jobs.oldest().is_none(),
         "an open job gets its timers",
     )?;
     let replayed = runner.standby.replica.as_ref().map(|replica| replica.events);

@@ -4,7 +4,8 @@
 //! it a row in [`SwapModel::rules`], and each difference a field of [`Rules`]. Other code reads those fields,
 //! and never tests for a model.
 
-use super::instances::saving::Protection;
+use crate::node::core::Withholding;
+use crate::node::runner::CopyMethod;
 
 /// A version of the swap rules. A schedule records the model's number, so that it replays with the same
 /// rules.
@@ -64,13 +65,6 @@ pub(super) struct Rules {
     /// Whether a cure waits for the jobs that have not crashed, and a swap warns of each handler that it
     /// ends.
     pub spares_healthy_work: bool,
-}
-
-/// The calls that a node withholds while it defers timers.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Withholding {
-    AllCalls,
-    Polls,
 }
 
 /// The code that waits for the guest and recovers from its crashes. All but the current one are in `compat`.
@@ -137,8 +131,8 @@ impl SwapModel {
     }
 
     /// How a simulated node survives a failure of `save`.
-    pub fn simulated_protection(self) -> Protection {
-        if self.rules().is_verified { Protection::Replay } else { Protection::InProcess }
+    pub fn simulated_copy_method(self) -> CopyMethod {
+        if self.rules().is_verified { CopyMethod::Replay } else { CopyMethod::InProcess }
     }
 
     /// Whether a run reports a crash from which its node has not recovered.

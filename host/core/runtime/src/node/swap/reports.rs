@@ -3,11 +3,11 @@
 use std::collections::VecDeque;
 
 use super::handover::{Harm, Installation, OnLoss, Refusal};
-use super::instances::saving::Protection;
 use super::outcome::{SwapEvent, SwapOptions, Swapped};
 use super::state::Request;
-use super::wait::obstacle::summarize;
 use crate::guest::{Level, Trap, TrapCause, Work};
+use crate::node::runner::{CopyMethod, describe_pause};
+use crate::node::task_names::summarize;
 use crate::node::{Environment, Node};
 
 /// The limit on queued swap events. If the driver does not take them, the oldest are dropped.
@@ -35,7 +35,8 @@ pub(super) fn swap<E: Environment>(node: &mut Node<E>, now_ns: u64, installation
     let (caveats, has_warning) = take_caveats(node);
     let level = if has_warning || warning.is_some() || remark.is_some() { Level::Warn } else { Level::Info };
     let remark = remark.map(|it| format!("; {it}")).unwrap_or_default();
-    let text = format!("{}{remark}{caveats}", with_pause(swapped.clone(), node.runner.pause_ns()));
+    let text =
+        format!("{}{remark}{caveats}", with_pause(swapped.clone(), node.history.pause_ns(&mut node.runner)));
     let doubt = warning.as_ref().map(|it| format!("; but {it}")).unwrap_or_default();
     node.log(level, &format!("swapped the plugin {text}{doubt}"));
     node.swapper.reports.push(SwapEvent::Swapped { text, warning });
@@ -47,7 +48,7 @@ pub(super) fn passed_check<E: Environment>(node: &mut Node<E>, now_ns: u64, inst
     let waited_ns = now_ns.saturating_sub(node.swapper.wait().began_ns);
     let doubt = warning.or(remark).map(|warning| format!("; but {warning}")).unwrap_or_default();
     let (caveats, _) = take_caveats(node);
-    let swapped = with_pause(Swapped { waited_ns, held: 0, state }, node.runner.pause_ns());
+    let swapped = with_pause(Swapped { waited_ns, held: 0, state }, node.history.pause_ns(&mut node.runner));
     let text = format!("it can be swapped {swapped}{caveats}{doubt}");
     node.swapper.reports.push(SwapEvent::Checked { outcome: Ok(text) });
 }
@@ -56,11 +57,6 @@ pub(super) fn passed_check<E: Environment>(node: &mut Node<E>, now_ns: u64, inst
 fn with_pause(mut swapped: Swapped, pause_ns: u64) -> String {
     swapped.waited_ns += pause_ns;
     describe_pause(pause_ns).map_or_else(|| swapped.to_string(), |pause| format!("{swapped}; {pause}"))
-}
-
-pub(super) fn describe_pause(pause_ns: u64) -> Option<String> {
-    let pause_ms = pause_ns / 1_000_000;
-    (pause_ms > 0).then(|| format!("the node paused for {pause_ms} ms"))
 }
 
 /// Removes the caveats and formats them, each after a semicolon. Also returns whether the log should warn of
@@ -79,7 +75,7 @@ pub(super) fn refusal<E: Environment>(node: &mut Node<E>, request: &Request, ref
         let is_named = request.on_loss == OnLoss::Warn || harm == Harm::LostState;
         node.swapper.named_loss = is_named.then_some(request.plugin.digest);
         // Suggest force only on a real node. A simulated or embedded one has no flag or signal for it.
-        if matches!(node.runner.protection, Protection::Subprocess(_)) {
+        if matches!(node.runner.copy_method, CopyMethod::Subprocess(_)) {
             let how = if request.options.is_upgrade { "pass --force" } else { "send SIGUSR2 to the node" };
             reason += &format!(". To swap anyway, {how}");
         }
@@ -108,7 +104,7 @@ pub(super) fn rollback<E: Environment>(
     let summary = "the new plugin crashed, so the node rolled back and the old plugin keeps running";
     log_crash(node, summary, &trap);
     let warning = warning.map(|text| (Level::Warn, text));
-    let pause = describe_pause(node.runner.pause_ns()).map(|text| (Level::Info, text));
+    let pause = describe_pause(node.history.pause_ns(&mut node.runner)).map(|text| (Level::Info, text));
     for (level, caveat) in warning.into_iter().chain(node.swapper.take_caveats()).chain(pause) {
         node.log(level, &format!("in the rollback, {caveat}"));
     }

@@ -9,7 +9,7 @@ use glomers_protocol::Envelope;
 use glomers_test_support::unstable::version_of;
 use serde_json::{Value, json};
 
-use super::super::{Node, Otherwise, Protection, SwapEvent, SwapModel, SwapOptions, Timeouts, new_node};
+use super::super::{CopyMethod, Node, Otherwise, SwapEvent, SwapModel, SwapOptions, Timeouts, new_node};
 use super::{NANOS_PER_MILLI, Plugin, World, load};
 use crate::guest::{Limits, Trap};
 
@@ -56,7 +56,7 @@ impl Cluster {
                 settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
             let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..Timeouts::default() };
             let world = World { random: (index as u64) << 32, ..World::default() };
-            new_node(version('A'), world, Limits::default(), timeouts, settings, (model, Protection::Replay))
+            new_node(version('A'), world, Limits::default(), timeouts, settings, (model, CopyMethod::Replay))
                 .unwrap()
         };
         let mut cluster = Cluster {

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::super::disk::{Change, Contents, Disk, DiskLimits};
 use super::super::{
-    Environment, Node, Otherwise, Protection, SwapModel, SwapOptions, declared_problem, new_node,
+    CopyMethod, Environment, Node, Otherwise, SwapModel, SwapOptions, declared_problem, new_node,
 };
 use super::rollback::new_version;
 use super::{INIT, Limits, Timeouts, puppet, script};
@@ -67,7 +67,7 @@ impl Environment for Storage {
 fn start(model: SwapModel) -> Node<Storage> {
     let storage =
         Storage { contents: Contents::new(DiskLimits { bytes: 4, value_bytes: 2 }), ..Storage::default() };
-    let rules = (model, Protection::Replay);
+    let rules = (model, CopyMethod::Replay);
     let mut node =
         new_node(puppet(), storage, Limits::default(), Timeouts::default(), Vec::new(), rules).unwrap();
     node.receive(0, &Envelope::parse(INIT.as_bytes()).unwrap()).unwrap();

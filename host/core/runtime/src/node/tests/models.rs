@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::super::{Otherwise, Protection, SwapEvent, SwapModel, SwapOptions, new_node};
+use super::super::{CopyMethod, Otherwise, SwapEvent, SwapModel, SwapOptions, new_node};
 use super::cluster::{Cluster, version};
 use super::{Driven, INIT, Limits, Timeouts, World, answer, puppet};
 
@@ -11,7 +11,7 @@ use super::{Driven, INIT, Limits, Timeouts, World, answer, puppet};
 fn only_model_5_awaits_a_call_to_a_lossy_peer_beyond_the_first_hold() {
     let call = |timeout_ms| format!(r#"{{"do":"call","dest":"n2","body":"{{}}","timeout_ms":{timeout_ms}}}"#);
     for (model, expected_ms) in [(SwapModel::Forecasting, 1200), (SwapModel::Quiescing, 1300)] {
-        let rules = (model, Protection::Replay);
+        let rules = (model, CopyMethod::Replay);
         let node =
             new_node(puppet(), World::default(), Limits::default(), Timeouts::default(), Vec::new(), rules);
         let mut node = Driven::from_node(node.unwrap());

@@ -1,6 +1,6 @@
 //! Rolling back a version that crashes during its probation.
 
-use super::super::{Otherwise, Protection, SwapEvent, SwapModel, new_node};
+use super::super::{CopyMethod, Otherwise, SwapEvent, SwapModel, new_node};
 use super::{Driven, INIT, Limits, Plugin, Timeouts, World, load, puppet, puppet_file, script};
 
 /// Returns a patched copy of the puppet. Unlike the original, it panics on the `fragile` command.
@@ -111,7 +111,7 @@ fn without_a_safe_way_back_the_node_ends_and_says_why_in_model_2() {
         (r#""version":2,"state":"new""#, "version 2 is not known"),
         (r#""refuse":"no room""#, "cannot save its state: no room"),
     ] {
-        let rules = (SwapModel::Verified, Protection::InProcess);
+        let rules = (SwapModel::Verified, CopyMethod::InProcess);
         let node =
             new_node(puppet(), World::default(), Limits::default(), Timeouts::default(), Vec::new(), rules);
         let mut node = Driven::from_node(node.unwrap());

@@ -197,6 +197,6 @@ fn a_slow_swap_logs_its_pause_and_fires_no_timer_early() {
 #[test]
 fn a_violated_invariant_is_named() {
     let mut node = Driven::puppet();
-    node.node.core().gate.withheld = Some(Vec::new());
+    node.node.core().gate.withhold_calls(crate::node::core::Withholding::AllCalls);
     assert_eq!(super::super::check_swap_invariants(&mut node.node), Err("only a hold withholds calls"));
 }

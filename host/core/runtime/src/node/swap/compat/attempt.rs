@@ -6,11 +6,12 @@ use super::{recovery, unfinished};
 use crate::guest::Trap;
 use crate::node::swap::attempt::Next;
 use crate::node::swap::handover::{Harm, Refusal};
-use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::hooks;
+use crate::node::swap::reports;
 use crate::node::swap::request::upgrade;
+use crate::node::swap::saving::Transfer;
 use crate::node::swap::state::{Goal, Request, Retry};
 use crate::node::swap::wait::{hold, readiness};
-use crate::node::swap::{dispatch, reports};
 use crate::node::{Environment, Node, Phase};
 
 /// Makes one attempt, if one is due.
@@ -25,7 +26,7 @@ pub(super) fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) ->
     let Some(obstacle) = obstacle else { return Ok(Next::Now) };
     match (occasion, request) {
         (Occasion::Event, _) => {
-            let is_due = dispatch::next_alarm_ns(node).is_some_and(|at_ns| at_ns <= now_ns);
+            let is_due = hooks::next_alarm_ns(node).is_some_and(|at_ns| at_ns <= now_ns);
             return Ok(if is_due { Next::Now } else { Next::Later });
         }
         (Occasion::EndOfWindow, _) => end_window(node, now_ns)?,
@@ -92,7 +93,7 @@ fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tra
 pub(super) fn end_hold<E: Environment>(node: &mut Node<E>, next: Drain) -> Result<(), Trap> {
     node.swapper.old_mut().drain = next;
     let held = node.swapper.release_held();
-    node.deliver(&held)?;
+    node.deliver_queued(&held)?;
     note_event(node);
     Ok(())
 }

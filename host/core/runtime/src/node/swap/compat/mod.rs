@@ -21,13 +21,14 @@ use self::drain::Drain;
 use self::unfinished::Findings;
 use super::attempt::Next;
 use super::handover::{Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
-use super::instances::saving::{self, Transfer};
 use super::lost_work::forecast::Changes;
 use super::model::Procedure;
 use super::outcome::Handover;
+use super::saving::{self, Transfer};
 use super::state::{Request, Swapper};
 use crate::guest::{Failure, Guest, Plugin, Trap};
 use crate::node::calls::Identity;
+use crate::node::swap::hooks;
 use crate::node::{Core, Environment, Event, Node};
 
 pub(super) struct OldState {
@@ -66,7 +67,7 @@ impl Swapper {
 }
 
 fn is_draining<E: Environment>(node: &Node<E>) -> bool {
-    node.runner.rules.procedure == Procedure::Draining
+    node.history.rules.procedure == Procedure::Draining
 }
 
 pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, request: Request) {
@@ -113,7 +114,7 @@ pub(super) fn run_outcome<E: Environment>(
 ) -> Result<(), Trap> {
     let has_failed = outcome.as_ref().is_err_and(|failure| failure.code != ErrorCode::KEY_DOES_NOT_EXIST.0);
     let (mark, newest_timer) = (node.core().outbox.mark(), node.core().calls.newest_timer());
-    node.run(Event::Reply { call, outcome: outcome.map(Into::into) })?;
+    hooks::deliver(node, Event::Reply { call, outcome: outcome.map(Into::into) })?;
     let Core { calls, outbox, now_ns, .. } = node.runner.core();
     let backoffs = &mut node.swapper.old_mut().backoffs;
     if has_failed && calls.has_timers() && outbox.bytes_since(mark) == 0 {
@@ -139,11 +140,11 @@ pub(super) fn contain_crash<E: Environment>(
 }
 
 pub(super) fn save<E: Environment>(node: &mut Node<E>) -> Result<Transfer, Trap> {
-    if node.runner.rules.is_verified {
+    if node.history.rules.is_verified {
         return saving::save_with(node, Event::Save, Guest::save_with_headroom);
     }
     let mut result = Ok(None);
-    node.event(|guest| guest.save().map(|saved| result = saved))?;
+    node.call_guest(|guest| guest.save().map(|saved| result = saved))?;
     Ok(result.into())
 }
 
@@ -156,7 +157,8 @@ pub(super) fn hand_over<E: Environment>(
     let fallbacks = node.swapper.fallbacks();
     let (change, due_changes) = (node.swapper.change(), &Changes::new());
     let criteria = Criteria { direction, on_loss: OnLoss::Refuse, change, fallbacks, due_changes };
-    let installation = node.runner.old_hand_over(plugin, initial, criteria)?;
+    let installation =
+        handover::old_hand_over(&mut node.runner, &mut node.history, plugin, initial, criteria)?;
     // A version that starts without the state repeats none of the earlier calls.
     if matches!(installation.state, Handover::Lost { .. }) {
         node.swapper.old_mut().backoffs = Backoffs::default();

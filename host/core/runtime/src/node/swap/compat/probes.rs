@@ -4,12 +4,14 @@
 //! Each probe runs a temporary instance whose effects are taken back, so it works for any guest, with or
 //! without an SDK.
 
+use super::handover;
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::calls::Identity;
 use crate::node::calls::{CallKind, Due};
 use crate::node::recorder::{Kind, Recorder};
+use crate::node::runner::Runner;
 use crate::node::swap::handover::{REPEATED_WRITE, hash};
-use crate::node::swap::runner::Runner;
+use crate::node::swap::model::Rules;
 use crate::node::{Environment, Event};
 
 /// The limit on the events of one probe. It is low because a probe saves the state after each event.
@@ -109,84 +111,102 @@ pub(super) fn run_ahead<E: Environment>(
     instance.host().core.now_ns = now_ns;
 }
 
-impl<E: Environment> Runner<E> {
-    /// The first of these calls that an instance of `plugin` with this state does not make by itself.
-    pub(super) fn first_unrepeated(
-        &mut self,
-        plugin: &Plugin,
-        saved: &Saved,
-        mut calls: Vec<Identity>,
-    ) -> Option<Identity> {
-        let mut seen = 0;
-        let mut has_made_all = |instance: &mut Guest<Recorder<E>>| {
-            let imports = instance.host().tape.as_ref().map_or(&[][..], |tape| &tape.imports);
-            calls.retain(|call| imports[seen..].iter().all(|import| import.arguments != call.digest));
-            seen = imports.len();
-            calls.is_empty()
-        };
-        self.with_temporary(plugin, Some(saved), |instance| {
-            if !has_made_all(instance) {
-                run_ahead(instance, has_made_all);
-            }
-            Some(())
-        })?;
-        calls.first().copied()
-    }
-
-    /// Whether an instance of `plugin` with this state reacts to the outcome of each open call.
-    pub(super) fn takes_over_calls(&mut self, plugin: &Plugin, saved: &Saved) -> bool {
-        let outcome =
-            |(call, kind)| if kind == CallKind::Sync { Event::Synced(call) } else { Event::timeout(call) };
-        let outcomes: Vec<_> = self.core().calls.open_calls().into_iter().map(outcome).collect();
-        let reacts_to_all = |instance: &mut Guest<Recorder<E>>| {
-            let mut probe = Probe::new(instance, &Event::timeout(UNKNOWN_ID))?;
-            Some(outcomes.iter().all(|event| probe.reacts(event, Kind::leaves_the_node) == Some(true)))
-        };
-        outcomes.len() <= MAX_EVENTS && self.with_temporary(plugin, Some(saved), reacts_to_all) == Some(true)
-    }
-
-    /// Whether an instance of `plugin` with this state starts no background work, and ignores all of these
-    /// timers.
-    fn drops_timers(&mut self, plugin: &Plugin, saved: &Saved, timers: &[u64]) -> bool {
-        let ignores_all = |instance: &mut Guest<Recorder<E>>| {
-            if Start::of(instance, Vec::new()).has_background_work {
-                return Some(false);
-            }
-            let mut probe = Probe::new(instance, &Event::Timer(UNKNOWN_ID))?;
-            let counts = |kind: Kind| kind.leaves_the_node() || kind == Kind::SetTimer;
-            let mut events = timers.iter().take(MAX_EVENTS).map(|timer| Event::Timer(*timer));
-            Some(events.all(|event| probe.reacts(&event, counts) == Some(false)))
-        };
-        self.with_temporary(plugin, Some(saved), ignores_all) == Some(true)
-    }
-
-    /// Refuses a swap that would end the background work of the running version. If that version does resume
-    /// it after `load`, the new one has dropped it on purpose.
-    pub(super) fn check_timers(
-        &mut self,
-        plugin: &Plugin,
-        saved: &Saved,
-        start: &Start,
-    ) -> Result<(), String> {
-        let timers = &start.timers;
-        let outgoing = self.plugin.clone();
-        let is_lost = !timers.is_empty()
-            && !start.has_background_work
-            && self.drops_timers(&outgoing, saved, timers)
-            && self.drops_timers(plugin, saved, timers);
-        if is_lost { Err("the background work of the old plugin ends".to_owned()) } else { Ok(()) }
-    }
-
-    /// Refuses a `load` that repeats a write of `init` to a key-value service, which would undo later writes.
-    pub(super) fn check_init(&mut self, plugin: &Plugin, start: &Start) -> Result<(), String> {
-        if start.writes.is_empty() {
-            return Ok(());
+/// The first of these calls that an instance of `plugin` with this state does not make by itself.
+pub(super) fn first_unrepeated<E: Environment>(
+    runner: &mut Runner<E>,
+    rules: Rules,
+    plugin: &Plugin,
+    saved: &Saved,
+    mut calls: Vec<Identity>,
+) -> Option<Identity> {
+    let mut seen = 0;
+    let mut has_made_all = |instance: &mut Guest<Recorder<E>>| {
+        let imports = instance.host().tape.as_ref().map_or(&[][..], |tape| &tape.imports);
+        calls.retain(|call| imports[seen..].iter().all(|import| import.arguments != call.digest));
+        seen = imports.len();
+        calls.is_empty()
+    };
+    handover::with_temporary(runner, rules, plugin, Some(saved), |instance| {
+        if !has_made_all(instance) {
+            run_ahead(instance, has_made_all);
         }
-        let of_init =
-            self.with_temporary(plugin, None, |instance| Some(Start::of(instance, Vec::new()).writes));
-        if !of_init.unwrap_or_default().iter().any(|write| start.writes.contains(write)) {
-            return Ok(());
+        Some(())
+    })?;
+    calls.first().copied()
+}
+
+/// Whether an instance of `plugin` with this state reacts to the outcome of each open call.
+pub(super) fn takes_over_calls<E: Environment>(
+    runner: &mut Runner<E>,
+    rules: Rules,
+    plugin: &Plugin,
+    saved: &Saved,
+) -> bool {
+    let outcome =
+        |(call, kind)| if kind == CallKind::Sync { Event::Synced(call) } else { Event::timeout(call) };
+    let outcomes: Vec<_> = runner.core().calls.open_calls().into_iter().map(outcome).collect();
+    let reacts_to_all = |instance: &mut Guest<Recorder<E>>| {
+        let mut probe = Probe::new(instance, &Event::timeout(UNKNOWN_ID))?;
+        Some(outcomes.iter().all(|event| probe.reacts(event, Kind::leaves_the_node) == Some(true)))
+    };
+    outcomes.len() <= MAX_EVENTS
+        && handover::with_temporary(runner, rules, plugin, Some(saved), reacts_to_all) == Some(true)
+}
+
+/// Whether an instance of `plugin` with this state starts no background work, and ignores all of these
+/// timers.
+fn drops_timers<E: Environment>(
+    runner: &mut Runner<E>,
+    rules: Rules,
+    plugin: &Plugin,
+    saved: &Saved,
+    timers: &[u64],
+) -> bool {
+    let ignores_all = |instance: &mut Guest<Recorder<E>>| {
+        if Start::of(instance, Vec::new()).has_background_work {
+            return Some(false);
         }
-        Err(REPEATED_WRITE.to_owned())
+        let mut probe = Probe::new(instance, &Event::Timer(UNKNOWN_ID))?;
+        let counts = |kind: Kind| kind.leaves_the_node() || kind == Kind::SetTimer;
+        let mut events = timers.iter().take(MAX_EVENTS).map(|timer| Event::Timer(*timer));
+        Some(events.all(|event| probe.reacts(&event, counts) == Some(false)))
+    };
+    handover::with_temporary(runner, rules, plugin, Some(saved), ignores_all) == Some(true)
+}
+
+/// Refuses a swap that would end the background work of the running version. If that version does resume
+/// it after `load`, the new one has dropped it on purpose.
+pub(super) fn check_timers<E: Environment>(
+    runner: &mut Runner<E>,
+    rules: Rules,
+    plugin: &Plugin,
+    saved: &Saved,
+    start: &Start,
+) -> Result<(), String> {
+    let timers = &start.timers;
+    let outgoing = runner.plugin.clone();
+    let is_lost = !timers.is_empty()
+        && !start.has_background_work
+        && drops_timers(runner, rules, &outgoing, saved, timers)
+        && drops_timers(runner, rules, plugin, saved, timers);
+    if is_lost { Err("the background work of the old plugin ends".to_owned()) } else { Ok(()) }
+}
+
+/// Refuses a `load` that repeats a write of `init` to a key-value service, which would undo later writes.
+pub(super) fn check_init<E: Environment>(
+    runner: &mut Runner<E>,
+    rules: Rules,
+    plugin: &Plugin,
+    start: &Start,
+) -> Result<(), String> {
+    if start.writes.is_empty() {
+        return Ok(());
     }
+    let of_init = handover::with_temporary(runner, rules, plugin, None, |instance| {
+        Some(Start::of(instance, Vec::new()).writes)
+    });
+    if !of_init.unwrap_or_default().iter().any(|write| start.writes.contains(write)) {
+        return Ok(());
+    }
+    Err(REPEATED_WRITE.to_owned())
 }

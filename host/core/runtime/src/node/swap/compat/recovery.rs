@@ -16,9 +16,10 @@ use crate::guest::Trap;
 use crate::node::calls::{CallKind, Wakeup};
 use crate::node::swap::dispatch;
 use crate::node::swap::handover::{Direction, InitialState, OnLoss};
-use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::hooks;
 use crate::node::swap::recovery::rollback::CurrentState;
 use crate::node::swap::recovery::{degraded, rollback};
+use crate::node::swap::saving::Transfer;
 use crate::node::swap::state::Retry;
 use crate::node::{Environment, Event, Node};
 
@@ -50,7 +51,7 @@ pub(super) fn restart_recording<E: Environment>(node: &mut Node<E>) -> Result<()
     {
         // The new recording starts from a state that this version saved, so a rollback cannot treat it as the
         // previous version's own.
-        node.runner.baseline = None;
+        node.history.baseline = None;
         node.swapper.degradation_mut().size_at_reload = 0;
     }
     Ok(())
@@ -86,7 +87,7 @@ pub(super) fn contain<E: Environment>(
     if is_degraded || is_stuck {
         node.swapper.old_mut().drain.wait_only_until(now_ns, now_ns);
     }
-    dispatch::advance(node, now_ns)
+    hooks::advance(node, now_ns)
 }
 
 /// Reschedules the event that crashed, for which the rebuilt instance still waits. A reply becomes a timeout,

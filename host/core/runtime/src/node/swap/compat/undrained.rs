@@ -8,10 +8,11 @@ use glomers_protocol::ErrorCode;
 use super::recovery;
 use crate::guest::Trap;
 use crate::node::swap::attempt::Next;
-use crate::node::swap::instances::saving::Transfer;
+use crate::node::swap::hooks;
 use crate::node::swap::recovery::rollback::{self, CurrentState};
 use crate::node::swap::reports;
 use crate::node::swap::request::upgrade;
+use crate::node::swap::saving::Transfer;
 use crate::node::swap::wait::readiness;
 use crate::node::{Environment, Event, Node, calls};
 
@@ -47,7 +48,7 @@ pub(super) fn advance_swap<E: Environment>(node: &mut Node<E>, now_ns: u64) -> R
         }
     }
     let held = node.swapper.release_held();
-    node.deliver(&held).map(|()| Next::Now)
+    node.deliver_queued(&held).map(|()| Next::Now)
 }
 
 /// Starts a rollback after a crash on `event`. The caller has undone the event's effects.
@@ -77,7 +78,7 @@ fn advance_rollback<E: Environment>(node: &mut Node<E>, now_ns: u64, waited_ns: 
     let restored =
         rollback::install_previous(node, state).map_err(|reason| rollback::end_node(node, &reason))?;
     let deferred = rollback::end_recovery(node, now_ns, restored);
-    deferred.into_iter().try_for_each(|event| node.run(event)).map(|()| Next::Now)
+    deferred.into_iter().try_for_each(|event| hooks::deliver(node, event)).map(|()| Next::Now)
 }
 
 /// Delivers a timeout in place of the reply on which the guest crashed, because the guest may stay busy until
@@ -87,5 +88,5 @@ fn fail_deferred_call<E: Environment>(node: &mut Node<E>) -> Result<Next, Trap> 
     let is_answered = |event: &mut Event<'_>| matches!(event, Event::Reply { outcome: Ok(_), .. });
     let Some(Event::Reply { call, .. }) = deferred.pop_if(is_answered) else { return Ok(Next::Later) };
     let failure = calls::failure(ErrorCode::TIMEOUT, "the plugin crashed on the reply to this call");
-    node.run(Event::Reply { call, outcome: Err(failure) }).map(|()| Next::Now)
+    hooks::deliver(node, Event::Reply { call, outcome: Err(failure) }).map(|()| Next::Now)
 }

@@ -8,11 +8,13 @@ use std::fmt;
 use glomers_protocol::quote;
 
 use super::drain::{MAX_WAIT_NS, Occasion};
+use super::handover;
+use super::probes;
 use super::recovery;
 use crate::guest::{Guest, Plugin, Saved, Task, Trap};
 use crate::node::calls::Identity;
-use crate::node::swap::instances::saving;
-use crate::node::swap::wait::obstacle::summarize;
+use crate::node::swap::saving;
+use crate::node::task_names::summarize;
 use crate::node::{Core, Environment, Event, Node};
 
 const START_HOOK: &str = "start that work in the start hook, which also runs after a swap";
@@ -93,7 +95,7 @@ pub(super) fn obstacle_after_save<E: Environment>(
 ) -> Result<Option<Obstacle>, Trap> {
     if let Some(obstacle) = calls_obstacle(node) {
         node.swapper.old_mut().findings.ignores_calls = true;
-        if !node.runner.takes_over_calls(plugin, saved) {
+        if !probes::takes_over_calls(&mut node.runner, node.history.rules, plugin, saved) {
             return Ok(Some(obstacle));
         }
     }
@@ -103,8 +105,11 @@ pub(super) fn obstacle_after_save<E: Environment>(
     // Probe the running version, because a new one may change its messages. If the running version repeats
     // the calls after `load`, their data is in the state.
     let (retries, running) = (expected_retries(node), node.runner.plugin.clone());
-    let unrepeated =
-        if retries.is_empty() { None } else { node.runner.first_unrepeated(&running, saved, retries) };
+    let unrepeated = if retries.is_empty() {
+        None
+    } else {
+        probes::first_unrepeated(&mut node.runner, node.history.rules, &running, saved, retries)
+    };
     node.swapper.old_mut().findings.unrepeated = unrepeated.map(|call| call.digest);
     Ok(unrepeated.map(|call| retry_obstacle(node, call)))
 }
@@ -121,8 +126,13 @@ fn lost_tasks<E: Environment>(
     let mut restarted = 0;
     for version in [&node.runner.plugin.clone(), plugin] {
         // A failed `load` is not an obstacle here, because the handover will report it.
-        let count =
-            node.runner.with_temporary(version, Some(saved), |instance| Some(instance.tasks().ok()?.len()));
+        let count = handover::with_temporary(
+            &mut node.runner,
+            node.history.rules,
+            version,
+            Some(saved),
+            |instance| Some(instance.tasks().ok()?.len()),
+        );
         restarted = restarted.max(count.unwrap_or(usize::MAX));
         if restarted >= tasks.len() {
             return Ok(None);

@@ -4,11 +4,12 @@ use glomers_protocol::quote;
 use rustc_hash::FxHashMap;
 
 use super::start_checks::lost;
+use super::trial;
 use super::trial::{Purpose, Trial};
 use super::verification::{Difference, difference, enclosing, list};
 use crate::guest::{Host, Plugin, Saved};
 use crate::node::environment::Environment;
-use crate::node::swap::runner::Runner;
+use crate::node::runner::Runner;
 
 pub(super) struct DiskLoss {
     pub text: String,
@@ -16,48 +17,55 @@ pub(super) struct DiskLoss {
     pub is_likely: bool,
 }
 
-impl<E: Environment> Runner<E> {
-    /// Compares a trial start of the running version with one of `incoming`.
-    pub(super) fn disk_loss(&mut self, incoming: &Plugin, old: &Trial, new: &Trial) -> Option<DiskLoss> {
-        if new.is_loading {
-            let text = "may lack data: the trial start was still reading the disk at its time limit";
-            return Some(DiskLoss { text: text.to_owned(), is_likely: false });
-        }
-        // A key that the start hook has removed counts as converted.
-        let is_stored = |key: &&Vec<u8>| matches!(self.core().disk_read(key), Ok(Ok(Some(_))));
-        let unread = old.keys.keys().filter(|key| !new.keys.contains_key(*key)).filter(is_stored);
-        let unread: Vec<_> =
-            unread.map(|key| format!("{:?}", quote(&String::from_utf8_lossy(key)))).collect();
-        let states = old.state.as_ref().zip(new.state.as_ref()).filter(|(before, after)| before != after);
-        let values = states.and_then(|states| self.missing(incoming, states, !unread.is_empty()));
-        let keys = format!("would not read {} of the stored keys ({})", unread.len(), list(&unread));
-        let (text, is_likely) = match (unread.is_empty(), values) {
-            (true, values) => (format!("would lose data from the disk: {}", values?), false),
-            (false, None) => (keys, false),
-            (false, Some(values)) => (format!("{keys}, and would lose their data: {values}"), true),
-        };
-        Some(DiskLoss { text, is_likely })
+/// Compares a trial start of the running version with one of `incoming`.
+pub(super) fn disk_loss<E: Environment>(
+    runner: &mut Runner<E>,
+    incoming: &Plugin,
+    old: &Trial,
+    new: &Trial,
+) -> Option<DiskLoss> {
+    if new.is_loading {
+        let text = "may lack data: the trial start was still reading the disk at its time limit";
+        return Some(DiskLoss { text: text.to_owned(), is_likely: false });
     }
+    // A key that the start hook has removed counts as converted.
+    let is_stored = |key: &&Vec<u8>| matches!(runner.core().disk_read(key), Ok(Ok(Some(_))));
+    let unread = old.keys.keys().filter(|key| !new.keys.contains_key(*key)).filter(is_stored);
+    let unread: Vec<_> = unread.map(|key| format!("{:?}", quote(&String::from_utf8_lossy(key)))).collect();
+    let states = old.state.as_ref().zip(new.state.as_ref()).filter(|(before, after)| before != after);
+    let values = states.and_then(|states| missing(runner, incoming, states, !unread.is_empty()));
+    let keys = format!("would not read {} of the stored keys ({})", unread.len(), list(&unread));
+    let (text, is_likely) = match (unread.is_empty(), values) {
+        (true, values) => (format!("would lose data from the disk: {}", values?), false),
+        (false, None) => (keys, false),
+        (false, Some(values)) => (format!("{keys}, and would lose their data: {values}"), true),
+    };
+    Some(DiskLoss { text, is_likely })
+}
 
-    fn missing(&mut self, incoming: &Plugin, states: (&Saved, &Saved), has_unread: bool) -> Option<String> {
-        // The incoming version loads the other's state, so that both states have one format.
-        let converted = self.restored_state(incoming, states.0, false);
-        let (expected, after) = (converted.as_ref().unwrap_or(states.0), states.1);
-        let Difference::Losses(mut losses) = difference(expected, after, true) else {
-            let is_shorter = after.bytes.len() < expected.bytes.len() && has_unread;
-            return is_shorter.then(|| "the state is shorter".to_owned());
-        };
-        // The values that a start on an empty disk lacks, and whether each belongs to a collection.
-        let world = self.core().present();
-        let empty = self.trial(incoming, world, Purpose::RepeatEmpty(0)).state;
-        let stored = empty.map(|it| lost(expected, &it)).unwrap_or_default();
-        let stored = stored.iter().filter(|it| it.is_erasure);
-        let stored: FxHashMap<_, _> = stored.map(|it| (&*it.path, it.is_dropped || it.was_list)).collect();
-        // A single value may differ because it counts the starts, so that needs the second sign.
-        let is_stale = |path: &str| {
-            enclosing(path).filter_map(|it| stored.get(it)).any(|is_member| *is_member || has_unread)
-        };
-        losses.retain(|loss| loss.is_erasure && !loss.was_blank || is_stale(&loss.path));
-        (!losses.is_empty()).then(|| list(&losses))
-    }
+fn missing<E: Environment>(
+    runner: &mut Runner<E>,
+    incoming: &Plugin,
+    states: (&Saved, &Saved),
+    has_unread: bool,
+) -> Option<String> {
+    // The incoming version loads the other's state, so that both states have one format.
+    let converted = runner.restored_state(incoming, states.0, false);
+    let (expected, after) = (converted.as_ref().unwrap_or(states.0), states.1);
+    let Difference::Losses(mut losses) = difference(expected, after, true) else {
+        let is_shorter = after.bytes.len() < expected.bytes.len() && has_unread;
+        return is_shorter.then(|| "the state is shorter".to_owned());
+    };
+    // The values that a start on an empty disk lacks, and whether each belongs to a collection.
+    let world = runner.core().present();
+    let empty = trial::trial(runner, incoming, world, Purpose::RepeatEmpty(0)).state;
+    let stored = empty.map(|it| lost(expected, &it)).unwrap_or_default();
+    let stored = stored.iter().filter(|it| it.is_erasure);
+    let stored: FxHashMap<_, _> = stored.map(|it| (&*it.path, it.is_dropped || it.was_list)).collect();
+    // A single value may differ because it counts the starts, so that needs the second sign.
+    let is_stale = |path: &str| {
+        enclosing(path).filter_map(|it| stored.get(it)).any(|is_member| *is_member || has_unread)
+    };
+    losses.retain(|loss| loss.is_erasure && !loss.was_blank || is_stale(&loss.path));
+    (!losses.is_empty()).then(|| list(&losses))
 }

@@ -9,9 +9,9 @@ use super::start_checks::{lost, lost_paths};
 use crate::guest::{Plugin, Saved};
 use crate::node::calls::CallKind;
 use crate::node::core::VirtualWorld;
-use crate::node::swap::instances::copies::{Instance, snapshot};
+use crate::node::runner::Runner;
+use crate::node::runner::copies::{Instance, snapshot};
 use crate::node::swap::lost_work::forecast::{Forecast, container};
-use crate::node::swap::runner::Runner;
 use crate::node::{Environment, Event};
 
 /// How many times a copy's calls are timed out, to see whether it puts its unsent values back into the state.
@@ -40,43 +40,46 @@ struct Start {
     uses_values: bool,
 }
 
-impl<E: Environment> Runner<E> {
-    /// Examines how `incoming` starts. `saved` is the state that it loaded, and `started` is its state after
-    /// the start hook.
-    pub(super) fn first_tick(&mut self, incoming: &Plugin, saved: &Saved, started: &Saved) -> FirstTick {
-        let (outgoing, world) = (self.plugin.clone(), self.core().present());
-        let newest = self.core().calls.newest_call();
-        let after_failures = self.with_reloaded(incoming, saved, world, |copy| {
-            let mut forecast = Forecast::new(incoming);
-            let rounds = (0..FAILED_ROUNDS).map_while(|_| match copy.host().core.calls.jobs.oldest() {
-                // A protected job may sleep while it holds the values.
-                Some(_) => forecast.advance(copy).ok().and_then(|()| snapshot(copy)),
-                None => state_after_timeouts(copy, newest),
-            });
-            rounds.map(|state| lost(saved, &state)).collect()
+/// Examines how `incoming` starts. `saved` is the state that it loaded, and `started` is its state after
+/// the start hook.
+pub(super) fn first_tick<E: Environment>(
+    runner: &mut Runner<E>,
+    incoming: &Plugin,
+    saved: &Saved,
+    started: &Saved,
+) -> FirstTick {
+    let (outgoing, world) = (runner.plugin.clone(), runner.core().present());
+    let newest = runner.core().calls.newest_call();
+    let after_failures = runner.with_reloaded(incoming, saved, world, |copy| {
+        let mut forecast = Forecast::new(incoming);
+        let rounds = (0..FAILED_ROUNDS).map_while(|_| match copy.host().core.calls.jobs.oldest() {
+            // A protected job may sleep while it holds the values.
+            Some(_) => forecast.advance(copy).ok().and_then(|()| snapshot(copy)),
+            None => state_after_timeouts(copy, newest),
         });
-        let mut start = |plugin| self.observe_start(plugin, saved, started, world);
-        let is_working = start(incoming).is_some_and(|new| new.uses_values || start(&outgoing) == Some(new));
-        FirstTick { is_working, after_failures: after_failures.unwrap_or_default() }
-    }
+        rounds.map(|state| lost(saved, &state)).collect()
+    });
+    let mut start = |plugin| observe_start(runner, plugin, saved, started, world);
+    let is_working = start(incoming).is_some_and(|new| new.uses_values || start(&outgoing) == Some(new));
+    FirstTick { is_working, after_failures: after_failures.unwrap_or_default() }
+}
 
-    fn observe_start(
-        &mut self,
-        plugin: &Plugin,
-        saved: &Saved,
-        started: &Saved,
-        world: VirtualWorld,
-    ) -> Option<Start> {
-        let observe = |copy: &mut Instance<E>| {
-            let (state, core) = (snapshot(copy)?, &copy.host().core);
-            Some((state, core.outbox.bytes().to_vec(), core.scratch_disk.as_ref()?.values.clone()))
-        };
-        let with_values = self.with_reloaded(plugin, saved, world, observe)??;
-        let (state, sent, written) = &with_values;
-        let uses_values = !(sent.is_empty() && written.is_empty())
-            && self.with_reloaded(plugin, started, world, observe).flatten().as_ref() != Some(&with_values);
-        Some(Start { taken: lost_paths(saved, state), uses_values })
-    }
+fn observe_start<E: Environment>(
+    runner: &mut Runner<E>,
+    plugin: &Plugin,
+    saved: &Saved,
+    started: &Saved,
+    world: VirtualWorld,
+) -> Option<Start> {
+    let observe = |copy: &mut Instance<E>| {
+        let (state, core) = (snapshot(copy)?, &copy.host().core);
+        Some((state, core.outbox.bytes().to_vec(), core.scratch_disk.as_ref()?.values.clone()))
+    };
+    let with_values = runner.with_reloaded(plugin, saved, world, observe)??;
+    let (state, sent, written) = &with_values;
+    let uses_values = !(sent.is_empty() && written.is_empty())
+        && runner.with_reloaded(plugin, started, world, observe).flatten().as_ref() != Some(&with_values);
+    Some(Start { taken: lost_paths(saved, state), uses_values })
 }
 
 /// Whether a missing value is back in a state that has only the `later` losses. A record in a list may have

@@ -4,10 +4,8 @@
 pub(super) mod comparison;
 mod disk_loss;
 mod first_tick;
-pub(super) mod recorded_outcomes;
 pub(super) mod restart;
 mod start_checks;
-pub(super) mod startup;
 pub(super) mod state_warnings;
 mod trial;
 mod type_table;
@@ -17,17 +15,19 @@ pub(super) mod verification;
 use std::sync::Arc;
 
 use self::restart::Change;
-use self::startup::{Startup, Step};
-use super::instances::recording::Recording;
-use super::instances::saving::{Query, SaveResult};
-use super::instances::standby::Standby;
 use super::lost_work::forecast::Changes;
 use super::outcome::Handover;
-use super::runner::Runner;
+use super::saving::{Query, SaveResult};
 use crate::guest::{Guest, Level, Plugin, Saved};
 use crate::node::core::{Gate, Outstanding};
 use crate::node::outbox::Mark;
 use crate::node::recorder::{Recorder, Tape};
+use crate::node::runner::Runner;
+use crate::node::runner::recording::Recording;
+use crate::node::runner::standby::Standby;
+use crate::node::runner::startup::{Startup, Step};
+use crate::node::swap::history::History;
+use crate::node::swap::model::Rules;
 use crate::node::{Environment, Event};
 
 pub(super) const REPEATED_WRITE: &str = "the new plugin repeats a write of its `init` to a key-value service, which would overwrite later \
@@ -120,6 +120,14 @@ pub(super) struct Baseline {
     pub hash: Option<blake3::Hash>,
 }
 
+/// An instance that has started, and has lent its host to the running guest.
+pub(super) struct Successor<'a, E> {
+    pub plugin: &'a Plugin,
+    pub instance: Guest<Recorder<E>>,
+    /// The calls with which it was started.
+    pub steps: Vec<Step>,
+}
+
 /// What to restore if a new instance is discarded.
 pub(super) struct Checkpoint {
     mark: Mark,
@@ -128,182 +136,206 @@ pub(super) struct Checkpoint {
     tape: Option<Box<Tape>>,
 }
 
-impl<E: Environment> Runner<E> {
-    /// Replaces the guest with a verified instance of `plugin`, or leaves it as it is.
-    pub(super) fn replace_guest(
-        &mut self,
-        plugin: &Plugin,
-        initial: InitialState,
-        criteria: Criteria<'_>,
-    ) -> Result<Installation, Refusal> {
-        let InitialState::Saved(saved) = &initial else { return self.replace_without_state(plugin, initial) };
-        let mut remark = None;
-        loop {
-            let (mut successor, checkpoint) = self.begin_instance(plugin, false).map_err(Refusal::failure)?;
-            let mut startup = Startup::new(remark.is_none() && plugin.has_handover());
-            startup.is_on_probation =
-                matches!(criteria.direction, Direction::Forward | Direction::Check) && !self.runs(plugin);
-            let mut variables = None;
-            let resaved = self
-                .restore(&mut successor, saved, &mut startup)
-                .and_then(|()| self.start(&mut successor, saved, &mut startup))
-                .and_then(|()| variables::report(&mut successor, &mut startup).map(|it| variables = it))
-                .and_then(|()| save_again(&mut successor, Guest::snapshot));
-            // Return the host to the old guest, because the checks below borrow it from there for their
-            // temporary instances.
-            let successor = successor.lend_host(&mut self.guest);
-            if let (true, Ok(Some(resaved))) = (startup.with_init, &resaved) {
-                startup.init_problem = self.revived_by_init(plugin, saved, resaved);
-            }
-            if let Some(problem) = startup.init_problem.take() {
-                self.discard_instance(checkpoint).map_err(Refusal::failure)?;
-                remark = Some(format!(
-                    "`init` was skipped, so new fields and variables outside the state lack its values: {problem}"
-                ));
-                continue;
-            }
-            let checked = resaved.map_err(Refusal::failure).and_then(|resaved| {
-                // A version that resumes gets the disk as it left it.
-                let disk = (criteria.direction != Direction::Resume)
-                    .then(|| self.check_restart(plugin, criteria.change));
-                let state = self.check_start(plugin, saved, resaved.as_ref(), &startup, criteria);
-                match (disk.unwrap_or(Ok(None)), state) {
-                    (Ok(disk), Ok(state)) => Ok((join(state, disk), resaved)),
-                    // Name both losses, so that one forced swap can accept them.
-                    (Err(disk @ Refusal { harm: Some(_), .. }), Err(Refusal { reason, harm, .. })) => {
-                        Err(Refusal { reason: format!("{reason}. Also, {}", disk.reason), harm, ..disk })
-                    }
-                    (Err(refusal), _) | (_, Err(refusal)) => Err(refusal),
-                }
-            });
-            let (warning, resaved) = match checked {
-                Ok(checked) => checked,
-                Err(refusal) => return Err(self.discard_for(refusal, checkpoint)),
-            };
-            if criteria.direction == Direction::Check {
-                self.discard_instance(checkpoint).map_err(Refusal::failure)?;
-                return Ok(Installation { state: migrated(saved), warning, remark });
-            }
-            if startup.has_skipped_write {
-                self.log(Level::Info, "a key-value write from the node's start was not repeated");
-            }
-            let reset = variables
-                .filter(|_| criteria.direction == Direction::Forward)
-                .and_then(|it| self.reset_variables(&it));
-            startup.steps.push(Step::Event(Event::Snapshot));
-            let state =
-                self.install(plugin, successor, &checkpoint, initial, startup.steps, resaved.as_ref());
-            return Ok(Installation { state, warning: join(warning, reset), remark });
-        }
-    }
-
-    fn replace_without_state(
-        &mut self,
-        plugin: &Plugin,
-        initial: InitialState,
-    ) -> Result<Installation, Refusal> {
-        let is_running = matches!(initial, InitialState::Fresh);
+/// Replaces the guest with a verified instance of `plugin`, or leaves it as it is.
+pub(super) fn replace_guest<E: Environment>(
+    runner: &mut Runner<E>,
+    history: &mut History,
+    plugin: &Plugin,
+    initial: InitialState,
+    criteria: Criteria<'_>,
+) -> Result<Installation, Refusal> {
+    let InitialState::Saved(saved) = &initial else {
+        return replace_without_state(runner, history, plugin, initial);
+    };
+    let mut remark = None;
+    loop {
         let (mut successor, checkpoint) =
-            self.begin_instance(plugin, is_running).map_err(Refusal::failure)?;
-        let started = if is_running { self.run_step(&mut successor, &Step::Init, None) } else { Ok(()) };
-        let successor = successor.lend_host(&mut self.guest);
-        if let Err(reason) = started {
-            return Err(self.discard_for(Refusal::failure(reason), checkpoint));
+            begin_instance(runner, history.rules, plugin, false).map_err(Refusal::failure)?;
+        let mut startup = Startup::new(remark.is_none() && plugin.has_handover());
+        startup.is_on_probation =
+            matches!(criteria.direction, Direction::Forward | Direction::Check) && !runner.runs(plugin);
+        let mut variables = None;
+        let resaved = runner
+            .restore(&mut successor, saved, &mut startup)
+            .and_then(|()| runner.start(&mut successor, saved, &mut startup))
+            .and_then(|()| variables::report(&mut successor, &mut startup).map(|it| variables = it))
+            .and_then(|()| save_again(&mut successor, Guest::snapshot));
+        // Return the host to the old guest, because the checks below borrow it from there for their
+        // temporary instances.
+        let successor = successor.lend_host(&mut runner.guest);
+        if let (true, Ok(Some(resaved))) = (startup.with_init, &resaved) {
+            startup.init_problem = start_checks::revived_by_init(runner, plugin, saved, resaved);
         }
-        self.note_init();
-        let state = self.install(plugin, successor, &checkpoint, initial, vec![Step::Init], None);
-        Ok(Installation { state, warning: None, remark: None })
-    }
-
-    /// Replaces the node's guest with `successor`, which has already started, and begins a new recording.
-    pub(super) fn install(
-        &mut self,
-        plugin: &Plugin,
-        successor: Guest<Recorder<E>>,
-        checkpoint: &Checkpoint,
-        initial: InitialState,
-        steps: Vec<Step>,
-        resaved: Option<&Saved>,
-    ) -> Handover {
-        self.guest.replace_instance(successor);
-        self.plugin = plugin.clone();
-        let (pause_ns, host) = (self.pause_ns(), self.guest.host());
-        // The successor's deadlines count from the start of the attempt. After a long pause, its timers would
-        // be early, and its calls would time out before they are sent.
-        host.core.calls.postpone_since(&checkpoint.outstanding.calls, pause_ns);
-        host.commit_writes();
-        let (state, start) = match initial {
-            InitialState::Saved(saved) => (migrated(&saved), Some(saved)),
-            InitialState::Fresh => {
-                let reason = "the plugin was swapped without its state";
-                (Handover::Lost { requests: host.core.abandon(&checkpoint.outstanding, reason) }, None)
+        if let Some(problem) = startup.init_problem.take() {
+            discard_instance(runner, checkpoint).map_err(Refusal::failure)?;
+            remark = Some(format!(
+                "`init` was skipped, so new fields and variables outside the state lack its values: {problem}"
+            ));
+            continue;
+        }
+        let checked = resaved.map_err(Refusal::failure).and_then(|resaved| {
+            // A version that resumes gets the disk as it left it.
+            let disk = (criteria.direction != Direction::Resume)
+                .then(|| restart::check_restart(runner, history, plugin, criteria.change));
+            let state = start_checks::check_start(
+                runner,
+                history.rules,
+                plugin,
+                saved,
+                resaved.as_ref(),
+                &startup,
+                criteria,
+            );
+            match (disk.unwrap_or(Ok(None)), state) {
+                (Ok(disk), Ok(state)) => Ok((join(state, disk), resaved)),
+                // Name both losses, so that one forced swap can accept them.
+                (Err(disk @ Refusal { harm: Some(_), .. }), Err(Refusal { reason, harm, .. })) => {
+                    Err(Refusal { reason: format!("{reason}. Also, {}", disk.reason), harm, ..disk })
+                }
+                (Err(refusal), _) | (_, Err(refusal)) => Err(refusal),
             }
-            InitialState::BeforeInit => (Handover::Nothing, None),
+        });
+        let (warning, resaved) = match checked {
+            Ok(checked) => checked,
+            Err(refusal) => return Err(discard_for(runner, refusal, checkpoint)),
         };
-        let is_quiet = host.core.outbox.bytes_since(checkpoint.mark) == 0;
-        self.baseline = (start.is_some() && is_quiet).then(|| Baseline { hash: resaved.map(hash) });
-        if let Some(tape) = &mut host.tape {
-            tape.commit();
+        if criteria.direction == Direction::Check {
+            discard_instance(runner, checkpoint).map_err(Refusal::failure)?;
+            return Ok(Installation { state: migrated(saved), warning, remark });
         }
-        self.standby = Standby::after_pause(pause_ns);
-        self.recording = self.rules.is_verified.then(|| Box::new(Recording::new(start, steps)));
-        state
+        if startup.has_skipped_write {
+            runner.log(Level::Info, "a key-value write from the node's start was not repeated");
+        }
+        let reset = variables
+            .filter(|_| criteria.direction == Direction::Forward)
+            .and_then(|it| variables::reset_variables(runner, &it));
+        startup.steps.push(Step::Event(Event::Snapshot));
+        let successor = Successor { plugin, instance: successor, steps: startup.steps };
+        let state = install(runner, history, successor, &checkpoint, initial, resaved.as_ref());
+        return Ok(Installation { state, warning: join(warning, reset), remark });
     }
+}
 
-    /// Makes a replica of `plugin` the guest, and keeps the recording. Returns the version that it replaces.
-    pub(super) fn continue_with(&mut self, plugin: &Plugin, replica: Guest<Recorder<E>>) -> Plugin {
-        self.guest.replace_instance(replica);
-        self.core().send_withheld();
-        self.core().remove_barrier();
-        let problem = self.core().gate.problem.take();
-        (self.core().gate, self.baseline) = (Gate { problem, ..Gate::default() }, None);
-        std::mem::replace(&mut self.plugin, plugin.clone())
+fn replace_without_state<E: Environment>(
+    runner: &mut Runner<E>,
+    history: &mut History,
+    plugin: &Plugin,
+    initial: InitialState,
+) -> Result<Installation, Refusal> {
+    let is_running = matches!(initial, InitialState::Fresh);
+    let (mut successor, checkpoint) =
+        begin_instance(runner, history.rules, plugin, is_running).map_err(Refusal::failure)?;
+    let started = if is_running { runner.run_step(&mut successor, &Step::Init, None) } else { Ok(()) };
+    let successor = successor.lend_host(&mut runner.guest);
+    if let Err(reason) = started {
+        return Err(discard_for(runner, Refusal::failure(reason), checkpoint));
     }
+    runner.note_init();
+    let successor = Successor { plugin, instance: successor, steps: vec![Step::Init] };
+    let state = install(runner, history, successor, &checkpoint, initial, None);
+    Ok(Installation { state, warning: None, remark: None })
+}
 
-    /// Creates an instance with a new tape, and moves the guest's host to it. With `is_cold`, it inherits no
-    /// requests, calls or timers.
-    pub(super) fn begin_instance(
-        &mut self,
-        plugin: &Plugin,
-        is_cold: bool,
-    ) -> Result<(Guest<Recorder<E>>, Checkpoint), String> {
-        let host = self.guest.host();
-        let tape = self.rules.is_verified.then(Box::default);
-        let checkpoint = Checkpoint {
-            mark: host.core.begin_event(),
-            outstanding: if is_cold { host.core.take_outstanding() } else { host.core.outstanding() },
-            tape: std::mem::replace(&mut host.tape, tape),
-            gate: std::mem::take(&mut host.core.gate),
-        };
-        host.core.forget_predecessor(&checkpoint.gate);
-        host.core.stage_writes();
-        match self.guest.successor(plugin) {
-            Ok(instance) => Ok((instance, checkpoint)),
-            Err(trap) => {
-                // The undo cannot fail, because the instance has not written to the disk.
-                let _ = self.discard_instance(checkpoint);
-                Err(format!("the new plugin cannot start: {trap}"))
-            }
+/// Replaces the node's guest with a successor, and begins a new recording.
+pub(super) fn install<E: Environment>(
+    runner: &mut Runner<E>,
+    history: &mut History,
+    Successor { plugin, instance, steps }: Successor<'_, E>,
+    checkpoint: &Checkpoint,
+    initial: InitialState,
+    resaved: Option<&Saved>,
+) -> Handover {
+    runner.guest.replace_instance(instance);
+    runner.plugin = plugin.clone();
+    let (pause_ns, host) = (history.pause_ns(runner), runner.guest.host());
+    // The successor's deadlines count from the start of the attempt. After a long pause, its timers would
+    // be early, and its calls would time out before they are sent.
+    host.core.calls.postpone_since(&checkpoint.outstanding.calls, pause_ns);
+    host.commit_writes();
+    let (state, start) = match initial {
+        InitialState::Saved(saved) => (migrated(&saved), Some(saved)),
+        InitialState::Fresh => {
+            let reason = "the plugin was swapped without its state";
+            (Handover::Lost { requests: host.core.abandon(&checkpoint.outstanding, reason) }, None)
+        }
+        InitialState::BeforeInit => (Handover::Nothing, None),
+    };
+    let is_quiet = host.core.outbox.bytes_since(checkpoint.mark) == 0;
+    history.baseline = (start.is_some() && is_quiet).then(|| Baseline { hash: resaved.map(hash) });
+    if let Some(tape) = &mut host.tape {
+        tape.commit();
+    }
+    runner.standby = Standby::after_pause(pause_ns);
+    runner.recording = history.rules.is_verified.then(|| Box::new(Recording::new(start, steps)));
+    state
+}
+
+/// Makes a replica of `plugin` the guest, and keeps the recording. Returns the version that it replaces.
+pub(super) fn continue_with<E: Environment>(
+    runner: &mut Runner<E>,
+    history: &mut History,
+    plugin: &Plugin,
+    replica: Guest<Recorder<E>>,
+) -> Plugin {
+    runner.guest.replace_instance(replica);
+    runner.core().send_withheld();
+    runner.core().remove_barrier();
+    runner.core().gate.reset();
+    history.baseline = None;
+    std::mem::replace(&mut runner.plugin, plugin.clone())
+}
+
+/// Creates an instance with a new tape, and moves the guest's host to it. With `is_cold`, it inherits no
+/// requests, calls or timers.
+pub(super) fn begin_instance<E: Environment>(
+    runner: &mut Runner<E>,
+    rules: Rules,
+    plugin: &Plugin,
+    is_cold: bool,
+) -> Result<(Guest<Recorder<E>>, Checkpoint), String> {
+    let host = runner.guest.host();
+    let tape = rules.is_verified.then(Box::default);
+    let checkpoint = Checkpoint {
+        mark: host.core.begin_event(),
+        outstanding: if is_cold { host.core.take_outstanding() } else { host.core.outstanding() },
+        tape: std::mem::replace(&mut host.tape, tape),
+        gate: std::mem::take(&mut host.core.gate),
+    };
+    host.core.forget_predecessor(&checkpoint.gate);
+    host.core.stage_writes();
+    match runner.guest.successor(plugin) {
+        Ok(instance) => Ok((instance, checkpoint)),
+        Err(trap) => {
+            // The undo cannot fail, because the instance has not written to the disk.
+            let _ = discard_instance(runner, checkpoint);
+            Err(format!("the new plugin cannot start: {trap}"))
         }
     }
+}
 
-    /// Drops the effects since the checkpoint. Only swap models 2 to 5 can fail here, if they cannot restore
-    /// the disk.
-    pub(super) fn discard_instance(&mut self, checkpoint: Checkpoint) -> Result<(), String> {
-        let host = self.guest.host();
-        let effects = std::mem::replace(&mut host.tape, checkpoint.tape).map(|tape| tape.undo);
-        let undone = host.core.undo(effects.unwrap_or_default());
-        host.core.restore(checkpoint.mark, checkpoint.outstanding);
-        host.core.gate = checkpoint.gate;
-        undone
-    }
+/// Drops the effects since the checkpoint. Only swap models 2 to 5 can fail here, if they cannot restore
+/// the disk.
+pub(super) fn discard_instance<E: Environment>(
+    runner: &mut Runner<E>,
+    checkpoint: Checkpoint,
+) -> Result<(), String> {
+    let host = runner.guest.host();
+    let effects = std::mem::replace(&mut host.tape, checkpoint.tape).map(|tape| tape.undo);
+    let undone = host.core.undo(effects.unwrap_or_default());
+    host.core.restore(checkpoint.mark, checkpoint.outstanding);
+    host.core.gate = checkpoint.gate;
+    undone
+}
 
-    pub(super) fn discard_for(&mut self, refusal: Refusal, checkpoint: Checkpoint) -> Refusal {
-        match self.discard_instance(checkpoint) {
-            Ok(()) => refusal,
-            Err(failure) => {
-                Refusal::failure(format!("{}; its disk writes remain, because {failure}", refusal.reason))
-            }
+pub(super) fn discard_for<E: Environment>(
+    runner: &mut Runner<E>,
+    refusal: Refusal,
+    checkpoint: Checkpoint,
+) -> Refusal {
+    match discard_instance(runner, checkpoint) {
+        Ok(()) => refusal,
+        Err(failure) => {
+            Refusal::failure(format!("{}; its disk writes remain, because {failure}", refusal.reason))
         }
     }
 }

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::recorded_outcomes::RecordedOutcomes;
 use crate::guest::{Plugin, Saved, Trap};
 use crate::node::core::{Core, VirtualWorld};
-use crate::node::swap::instances::copies::Instance;
-use crate::node::swap::runner::Runner;
+use crate::node::runner::Runner;
+use crate::node::runner::copies::Instance;
+use crate::node::runner::recorded_outcomes::RecordedOutcomes;
 use crate::node::{Environment, Event, Recorder, with_context};
 
 /// A copy with a periodic timer never becomes idle, so a trial has limits. It always delivers this many
@@ -53,70 +53,78 @@ pub struct FailedStart {
     pub events: usize,
 }
 
-impl<E: Environment> Runner<E> {
-    pub(super) fn trial(&mut self, plugin: &Plugin, world: VirtualWorld, purpose: Purpose) -> Trial {
-        let staged = self.core().staged.take();
-        let mut run = |end| {
-            // Staged writes meet the real disk's limits. The copy adds its own to those of the successor.
-            self.core().staged = Some(staged.clone().unwrap_or_default());
-            self.with_instance(plugin, world, |it, copy| it.run_trial(copy, purpose, end)).unwrap_or_default()
-        };
-        let mut trial = run(usize::MAX);
-        // A copy that has crashed cannot save its state, so stop another one before that event.
-        if let (Some(FailedStart { events: end @ 2.., .. }), true) = (&trial.failure, trial.is_loading) {
-            let earlier = run(*end);
-            trial = Trial { failure: trial.failure, ..earlier };
-        }
-        self.core().staged = staged;
-        trial
+pub(super) fn trial<E: Environment>(
+    runner: &mut Runner<E>,
+    plugin: &Plugin,
+    world: VirtualWorld,
+    purpose: Purpose,
+) -> Trial {
+    let staged = runner.core().staged.take();
+    let mut run = |end| {
+        // Staged writes meet the real disk's limits. The copy adds its own to those of the successor.
+        runner.core().staged = Some(staged.clone().unwrap_or_default());
+        runner.with_instance(plugin, world, |it, copy| run_trial(it, copy, purpose, end)).unwrap_or_default()
+    };
+    let mut trial = run(usize::MAX);
+    // A copy that has crashed cannot save its state, so stop another one before that event.
+    if let (Some(FailedStart { events: end @ 2.., .. }), true) = (&trial.failure, trial.is_loading) {
+        let earlier = run(*end);
+        trial = Trial { failure: trial.failure, ..earlier };
     }
+    runner.core().staged = staged;
+    trial
+}
 
-    fn run_trial(&self, copy: &mut Instance<E>, purpose: Purpose, end: usize) -> Option<Trial> {
-        let (host, ids) = (copy.host(), serde_json::from_str(&self.node_ids).ok()?);
-        let (tape, id) = (host.tape.as_mut()?, host.core.id.clone());
-        let is_loading = matches!(purpose, Purpose::Recover | Purpose::RepeatEmpty(0));
-        let mut trial = Trial { is_loading, ..Trial::default() };
-        let extra = if let Purpose::Repeat(it) | Purpose::RepeatEmpty(it) = purpose { it } else { 0 };
-        tape.hides_disk = matches!(purpose, Purpose::RepeatEmpty(_));
-        tape.keys_read = trial.is_loading.then(BTreeSet::new);
-        host.core.scratch_disk.take_if(|_| !tape.hides_disk);
-        host.core.take_outstanding();
-        let started = with_context(&id, &ids, &self.settings, |context| copy.init(context));
-        if let Err(reason) = started.unwrap_or_else(|trap| Err(trap.reason)) {
-            trial.failure = Some(FailedStart { reason, is_certain: true, events: 0 });
-            return Some(trial);
-        }
-        let core = &mut copy.host().core;
-        let (horizon_ns, deadline_ns) = (core.now_ns + HORIZON_NS, core.environment.now_ns() + MAX_PAUSE_NS);
-        let (mut replies, mut is_certain) = (self.init_calls.outcomes.clone(), true);
-        // Put the instance on probation, so that an uncaught exception traps.
-        let (mut next, mut events, mut last_read) = (Some(Event::Probation(true)), 1, (1, core.now_ns));
-        while let Some(event) = next {
-            if let Err(Trap { reason, .. }) = event.deliver(copy) {
-                return Some(Trial { failure: Some(FailedStart { reason, is_certain, events }), ..trial });
-            }
-            let Recorder { core, tape } = copy.host();
-            for key in tape.as_mut()?.keys_read.iter_mut().flat_map(std::mem::take) {
-                // A plugin may load a key after it has converted it, but further reads are a periodic check.
-                if *trial.keys.entry(key).and_modify(|count| *count += 1).or_insert(1) <= 3 {
-                    (trial.is_loading, last_read) = (true, (events, core.now_ns));
-                }
-            }
-            let is_late = core.now_ns >= horizon_ns || core.environment.now_ns() >= deadline_ns;
-            core.outbox.clear();
-            core.begin_event();
-            events += 1;
-            next = next_event(core, &mut replies).filter(|_| events < end);
-            is_certain &= matches!(next, Some(Event::Synced(_)));
-            let is_quiet = events > last_read.0 + QUIET_EVENTS || core.now_ns > last_read.1 + QUIET_NS;
-            if trial.is_loading && (is_quiet || next.is_none()) {
-                let Ok(state) = copy.snapshot() else { break };
-                (trial.state, trial.is_loading) = (state.ok().flatten(), false);
-            }
-            next.take_if(|_| is_late && events > MIN_EVENTS + extra);
-        }
-        Some(trial)
+fn run_trial<E: Environment>(
+    runner: &Runner<E>,
+    copy: &mut Instance<E>,
+    purpose: Purpose,
+    end: usize,
+) -> Option<Trial> {
+    let (host, ids) = (copy.host(), serde_json::from_str(&runner.node_ids).ok()?);
+    let (tape, id) = (host.tape.as_mut()?, host.core.id.clone());
+    let is_loading = matches!(purpose, Purpose::Recover | Purpose::RepeatEmpty(0));
+    let mut trial = Trial { is_loading, ..Trial::default() };
+    let extra = if let Purpose::Repeat(it) | Purpose::RepeatEmpty(it) = purpose { it } else { 0 };
+    tape.hides_disk = matches!(purpose, Purpose::RepeatEmpty(_));
+    tape.keys_read = trial.is_loading.then(BTreeSet::new);
+    host.core.scratch_disk.take_if(|_| !tape.hides_disk);
+    host.core.take_outstanding();
+    let started = with_context(&id, &ids, &runner.settings, |context| copy.init(context));
+    if let Err(reason) = started.unwrap_or_else(|trap| Err(trap.reason)) {
+        trial.failure = Some(FailedStart { reason, is_certain: true, events: 0 });
+        return Some(trial);
     }
+    let core = &mut copy.host().core;
+    let (horizon_ns, deadline_ns) = (core.now_ns + HORIZON_NS, core.environment.now_ns() + MAX_PAUSE_NS);
+    let (mut replies, mut is_certain) = (runner.init_calls.outcomes.clone(), true);
+    // Put the instance on probation, so that an uncaught exception traps.
+    let (mut next, mut events, mut last_read) = (Some(Event::Probation(true)), 1, (1, core.now_ns));
+    while let Some(event) = next {
+        if let Err(Trap { reason, .. }) = event.deliver(copy) {
+            return Some(Trial { failure: Some(FailedStart { reason, is_certain, events }), ..trial });
+        }
+        let Recorder { core, tape } = copy.host();
+        for key in tape.as_mut()?.keys_read.iter_mut().flat_map(std::mem::take) {
+            // A plugin may load a key after it has converted it, but further reads are a periodic check.
+            if *trial.keys.entry(key).and_modify(|count| *count += 1).or_insert(1) <= 3 {
+                (trial.is_loading, last_read) = (true, (events, core.now_ns));
+            }
+        }
+        let is_late = core.now_ns >= horizon_ns || core.environment.now_ns() >= deadline_ns;
+        core.outbox.clear();
+        core.begin_event();
+        events += 1;
+        next = next_event(core, &mut replies).filter(|_| events < end);
+        is_certain &= matches!(next, Some(Event::Synced(_)));
+        let is_quiet = events > last_read.0 + QUIET_EVENTS || core.now_ns > last_read.1 + QUIET_NS;
+        if trial.is_loading && (is_quiet || next.is_none()) {
+            let Ok(state) = copy.snapshot() else { break };
+            (trial.state, trial.is_loading) = (state.ok().flatten(), false);
+        }
+        next.take_if(|_| is_late && events > MIN_EVENTS + extra);
+    }
+    Some(trial)
 }
 
 /// Chooses the next event of a trial restart: a completed sync or a recorded reply, or else the earliest

@@ -7,12 +7,12 @@
 use glomers_protocol::excerpt;
 use serde::Deserialize;
 
-use super::startup::{Startup, Step};
 use super::state_warnings;
 use crate::guest::{Plugin, Trap};
-use crate::node::swap::instances::copies::Instance;
-use crate::node::swap::instances::saving::{self, Transfer};
-use crate::node::swap::runner::Runner;
+use crate::node::runner::Runner;
+use crate::node::runner::copies::Instance;
+use crate::node::runner::startup::{Startup, Step};
+use crate::node::swap::saving::{self, Transfer};
 use crate::node::{Environment, Event, Node};
 use crate::sandbox::Toolchain;
 
@@ -43,18 +43,16 @@ pub(super) fn report<E: Environment>(
     Ok(report.inspect(|_| startup.steps.push(Step::Event(Event::ListVariables))))
 }
 
-impl<E: Environment> Runner<E> {
-    /// Compares the running guest's variables with a successor's report. Call it only when the swap is
-    /// certain, because the guest's answer is not recorded, and may trap.
-    pub(super) fn reset_variables(&mut self, successor: &str) -> Option<String> {
-        let toolchain = self.plugin.toolchain;
-        if successor == "[]" && toolchain != Toolchain::Go {
-            return None;
-        }
-        let world = self.core().present();
-        let old = self.isolated(world, |runner| runner.guest.variables()).ok()??;
-        losses("the swap reset", toolchain, &old, successor)
+/// Compares the running guest's variables with a successor's report. Call it only when the swap is
+/// certain, because the guest's answer is not recorded, and may trap.
+pub(super) fn reset_variables<E: Environment>(runner: &mut Runner<E>, successor: &str) -> Option<String> {
+    let toolchain = runner.plugin.toolchain;
+    if successor == "[]" && toolchain != Toolchain::Go {
+        return None;
     }
+    let world = runner.core().present();
+    let old = runner.isolated(world, |runner| runner.guest.variables()).ok()??;
+    losses("the swap reset", toolchain, &old, successor)
 }
 
 /// Names the variables that a swap to `plugin` would reset, for a check or a refusal. The guest keeps

@@ -13,7 +13,7 @@ use super::comparison::{CHANGES, Loss, losses};
 use super::{Criteria, Direction};
 use crate::guest::{Level, Plugin, Saved};
 use crate::node::environment::Environment;
-use crate::node::swap::runner::Runner;
+use crate::node::runner::Runner;
 
 /// The maximum number of differences that an error message lists.
 const MAX_NAMED: usize = 3;
@@ -62,6 +62,8 @@ struct Control {
     initial: Option<Saved>,
 }
 
+type Reload<E> = dyn Fn(&mut Runner<E>, &Plugin, Option<&Saved>) -> Option<Saved>;
+
 /// The inputs for verifying the state of one handover.
 pub(in crate::node::swap) struct Verification<'a, E: Environment> {
     pub incoming: &'a Plugin,
@@ -70,76 +72,78 @@ pub(in crate::node::swap) struct Verification<'a, E: Environment> {
     pub has_sent: bool,
     pub criteria: Criteria<'a>,
     /// Returns what a temporary instance saves after it has loaded a state, or after `init`.
-    pub reload: fn(&mut Runner<E>, &Plugin, Option<&Saved>) -> Option<Saved>,
+    pub reload: &'a Reload<E>,
     /// The paths whose changes are known to be harmless.
     pub exempt: FxHashSet<String>,
 }
 
-impl<E: Environment> Runner<E> {
-    /// Compares the state that the running version saved with the one that the incoming version saved after
-    /// loading it, unless it was busy. Returns an error if the handover must be refused.
-    pub(in crate::node::swap) fn verify(
-        &mut self,
-        it: &Verification<'_, E>,
-        resaved: Option<&Saved>,
-    ) -> Result<(), String> {
-        if it.criteria.direction == Direction::Resume {
-            return Ok(());
-        }
-        let later = if resaved.is_none() { (it.reload)(self, it.incoming, Some(it.saved)) } else { None };
-        match resaved.or(later.as_ref()) {
-            Some(resaved) => self.compare(it, resaved)?,
-            // A rollback is automatic, so it must not proceed with an unverified state.
-            None if it.criteria.direction == Direction::Back => {
-                return Err(format!("the state cannot be verified, because {BUSY}"));
-            }
-            None => self.log(Level::Info, &format!("the two states are not compared, because {BUSY}")),
-        }
-        Ok(())
+/// Compares the state that the running version saved with the one that the incoming version saved after
+/// loading it, unless it was busy. Returns an error if the handover must be refused.
+pub fn verify<E: Environment>(
+    runner: &mut Runner<E>,
+    it: &Verification<'_, E>,
+    resaved: Option<&Saved>,
+) -> Result<(), String> {
+    if it.criteria.direction == Direction::Resume {
+        return Ok(());
     }
+    let later = if resaved.is_none() { (it.reload)(runner, it.incoming, Some(it.saved)) } else { None };
+    match resaved.or(later.as_ref()) {
+        Some(resaved) => compare(runner, it, resaved)?,
+        // A rollback is automatic, so it must not proceed with an unverified state.
+        None if it.criteria.direction == Direction::Back => {
+            return Err(format!("the state cannot be verified, because {BUSY}"));
+        }
+        None => runner.log(Level::Info, &format!("the two states are not compared, because {BUSY}")),
+    }
+    Ok(())
+}
 
-    fn compare(&mut self, verification: &Verification<'_, E>, resaved: &Saved) -> Result<(), String> {
-        let Verification { incoming, saved, has_sent, criteria, reload, ref exempt } = *verification;
-        let difference = |after: &Saved| match difference(saved, after, true) {
-            Difference::Losses(found) => {
-                Difference::Losses(found.into_iter().filter(|loss| !exempt.contains(&loss.path)).collect())
-            }
-            other => other,
-        };
-        // A different format version means that the plugin has converted the state, so the two cannot be
-        // compared.
-        if resaved.version != saved.version {
-            return Ok(());
+fn compare<E: Environment>(
+    runner: &mut Runner<E>,
+    verification: &Verification<'_, E>,
+    resaved: &Saved,
+) -> Result<(), String> {
+    let Verification { incoming, saved, has_sent, criteria, reload, ref exempt } = *verification;
+    let difference = |after: &Saved| match difference(saved, after, true) {
+        Difference::Losses(found) => {
+            Difference::Losses(found.into_iter().filter(|loss| !exempt.contains(&loss.path)).collect())
         }
-        let found = difference(resaved);
-        if matches!(found, Difference::None) {
-            return Ok(());
-        }
-        let outgoing = self.plugin.clone();
-        let control = Control {
-            difference: reload(self, &outgoing, Some(saved)).map(|control| difference(&control)),
-            initial: reload(self, &outgoing, None),
-        };
-        let judge = |found: &Difference, after: &Saved| match found {
-            Difference::None => Ok(()),
-            Difference::Losses(found) => control.judge_losses(found, after, has_sent, criteria.direction),
-            Difference::Bytes => control.judge_bytes(saved, after),
-        };
-        // Dropping a field that the old version would restore is allowed only if the field is blank or
-        // changes anyway, or in a return to an earlier version. Otherwise a rename could reset a non-zero
-        // initial value, such as a balance, unnoticed.
-        let of_both = control.paths();
-        let is_dispensable = |loss: &Loss| loss.was_blank || of_both.contains(loss.path.as_str());
-        let may_drop_defaults = criteria.fallbacks.iter().any(|plugin| plugin.digest == incoming.digest)
-            || matches!(&found, Difference::Losses(found) if found.iter().all(is_dispensable));
-        let is_restorable = |again: Saved| judge(&difference(&again), &again).is_ok();
-        let verdict = judge(&found, resaved);
-        let may_retry = verdict.is_err() && may_drop_defaults;
-        if may_retry && reload(self, &outgoing, Some(resaved)).is_some_and(is_restorable) {
-            return Ok(());
-        }
-        verdict
+        other => other,
+    };
+    // A different format version means that the plugin has converted the state, so the two cannot be
+    // compared.
+    if resaved.version != saved.version {
+        return Ok(());
     }
+    let found = difference(resaved);
+    if matches!(found, Difference::None) {
+        return Ok(());
+    }
+    let outgoing = runner.plugin.clone();
+    let control = Control {
+        difference: reload(runner, &outgoing, Some(saved)).map(|control| difference(&control)),
+        initial: reload(runner, &outgoing, None),
+    };
+    let judge = |found: &Difference, after: &Saved| match found {
+        Difference::None => Ok(()),
+        Difference::Losses(found) => control.judge_losses(found, after, has_sent, criteria.direction),
+        Difference::Bytes => control.judge_bytes(saved, after),
+    };
+    // Dropping a field that the old version would restore is allowed only if the field is blank or
+    // changes anyway, or in a return to an earlier version. Otherwise a rename could reset a non-zero
+    // initial value, such as a balance, unnoticed.
+    let of_both = control.paths();
+    let is_dispensable = |loss: &Loss| loss.was_blank || of_both.contains(loss.path.as_str());
+    let may_drop_defaults = criteria.fallbacks.iter().any(|plugin| plugin.digest == incoming.digest)
+        || matches!(&found, Difference::Losses(found) if found.iter().all(is_dispensable));
+    let is_restorable = |again: Saved| judge(&difference(&again), &again).is_ok();
+    let verdict = judge(&found, resaved);
+    let may_retry = verdict.is_err() && may_drop_defaults;
+    if may_retry && reload(runner, &outgoing, Some(resaved)).is_some_and(is_restorable) {
+        return Ok(());
+    }
+    verdict
 }
 
 impl Control {

@@ -8,10 +8,12 @@ use serde::{Deserialize, Serialize};
 use super::traffic::Traffic;
 use crate::guest::{Plugin, Saved, Trap, Work};
 use crate::node::calls::Due;
+use crate::node::core::VirtualWorld;
+use crate::node::runner::Runner;
+use crate::node::runner::copies::{Instance, snapshot};
 use crate::node::swap::handover::comparison::losses;
 use crate::node::swap::handover::verification::is_permutation;
-use crate::node::swap::instances::copies::{Instance, snapshot};
-use crate::node::swap::wait::obstacle::summarize;
+use crate::node::task_names::{Counts, count_tasks, summarize};
 use crate::node::{Environment, Event};
 
 /// The number of time steps for which the running copy is simulated. Each is four times as long as the last,
@@ -41,9 +43,6 @@ pub(in crate::node::swap) struct Change {
     /// JSON.
     pub description: String,
 }
-
-/// The number of tasks with each name.
-pub(in crate::node::swap) type Counts = BTreeMap<String, usize>;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(in crate::node::swap) struct Forecast {
@@ -185,18 +184,34 @@ impl Forecast {
     }
 }
 
-pub fn count<'a>(names: impl Iterator<Item = &'a str>) -> Counts {
-    let mut counts = Counts::new();
-    names.for_each(|name| *counts.entry(name.to_owned()).or_default() += 1);
-    counts
+/// Starts a temporary instance of `plugin` from `saved`, or else with `init`, and returns the first state
+/// that it saves.
+pub fn started_state<E: Environment>(
+    runner: &mut Runner<E>,
+    plugin: &Plugin,
+    saved: Option<&Saved>,
+) -> Option<Saved> {
+    let Some(saved) = saved else { return runner.with_fresh(plugin, snapshot) };
+    let world = runner.core().present();
+    runner.with_reloaded(plugin, saved, world, |instance| {
+        let mut forecast = Forecast::new(plugin);
+        (1..=STEPS).find_map(|step| {
+            snapshot(instance).or_else(|| {
+                forecast.run_until(instance, step);
+                None
+            })
+        })
+    })?
 }
 
-pub fn count_tasks(work: &[Work]) -> Counts {
-    count(work.iter().map(|work| &*work.name))
-}
-
-pub fn count_of(counts: &Counts, name: &str) -> usize {
-    counts.get(name).copied().unwrap_or(0)
+pub fn forecast_running<E: Environment>(
+    runner: &mut Runner<E>,
+    saved: &Saved,
+    world: VirtualWorld,
+) -> Option<Forecast> {
+    let plugin = runner.plugin.clone();
+    runner.core().state_bytes = saved.bytes.len();
+    runner.with_running_copy(world, |copy| Forecast::of_running(&plugin, copy, saved))
 }
 
 /// Returns the differences between two states, by path. A change inside an array counts as a change of the

@@ -6,15 +6,17 @@ pub(super) mod forecast;
 pub(super) mod traffic;
 
 use self::finding::Finding;
-use self::forecast::{Changes, Counts, Forecast, STEPS, changes, count, count_of, count_tasks};
-use super::instances::copies::{INIT_AHEAD_NS, Instance};
+use self::forecast::{Changes, Forecast, STEPS, changes};
 use super::recovery::crashed::CrashedTask;
-use super::runner::Runner;
 use super::wait::drain::Peers;
 use super::wait::obstacle::LostWork;
 use crate::guest::{Plugin, Saved, Work};
 use crate::node::core::{Core, VirtualWorld};
 use crate::node::environment::Environment;
+use crate::node::runner::Runner;
+use crate::node::runner::copies::{INIT_AHEAD_NS, Instance};
+use crate::node::swap::history::History;
+use crate::node::task_names::{Counts, count, count_of, count_tasks};
 
 /// A reloaded copy runs for more steps than the running copy, because its loops may be in another phase. The
 /// control copy runs longer still, which reveals the message fields that are counters.
@@ -48,161 +50,161 @@ struct Running<'a> {
     world: VirtualWorld,
 }
 
-impl<E: Environment> Runner<E> {
-    /// Looks for work that would be lost if `incoming` took over with this state.
-    pub(super) fn compare_copies(
-        &mut self,
-        incoming: &Plugin,
-        saved: &Saved,
-        work: Vec<Work>,
-        crashed: &[CrashedTask],
-        earlier: Option<&Finding>,
-    ) -> Comparison {
-        // A task that waits to begin a job may have needed a reply to get there. Without that reply, the
-        // reloaded copy would never reach the job, although the state has all of its data.
-        if self.core().calls.has_waiting_jobs() {
-            self.core().known_replies = self.replies.take();
-        }
-        let comparison = self.compare_forecasts(incoming, saved, work, crashed, earlier);
-        self.replies = self.replies.take().or(self.core().known_replies.take());
-        comparison
+/// Looks for work that would be lost if `incoming` took over with this state.
+pub(super) fn compare_copies<E: Environment>(
+    runner: &mut Runner<E>,
+    history: &mut History,
+    incoming: &Plugin,
+    saved: &Saved,
+    work: Vec<Work>,
+    crashed: &[CrashedTask],
+    earlier: Option<&Finding>,
+) -> Comparison {
+    // A task that waits to begin a job may have needed a reply to get there. Without that reply, the
+    // reloaded copy would never reach the job, although the state has all of its data.
+    if runner.core().calls.has_waiting_jobs() {
+        runner.core().known_replies = history.replies.take();
     }
+    let comparison = compare_forecasts(runner, incoming, saved, work, crashed, earlier);
+    history.replies = history.replies.take().or(runner.core().known_replies.take());
+    comparison
+}
 
-    fn compare_forecasts(
-        &mut self,
-        incoming: &Plugin,
-        saved: &Saved,
-        mut work: Vec<Work>,
-        crashed: &[CrashedTask],
-        earlier: Option<&Finding>,
-    ) -> Comparison {
-        let (outgoing, world) = (self.plugin.clone(), self.core().present());
-        // Ignore the handlers whose requests have failed or expired. They block the swap only if they have
-        // effects in the copy.
-        let core = self.core();
-        work.retain(|work| {
-            work.request.is_none_or(|it| core.requests.get(it).is_some() || !core.is_unanswered(it))
+fn compare_forecasts<E: Environment>(
+    runner: &mut Runner<E>,
+    incoming: &Plugin,
+    saved: &Saved,
+    mut work: Vec<Work>,
+    crashed: &[CrashedTask],
+    earlier: Option<&Finding>,
+) -> Comparison {
+    let (outgoing, world) = (runner.plugin.clone(), runner.core().present());
+    // Ignore the handlers whose requests have failed or expired. They block the swap only if they have
+    // effects in the copy.
+    let core = runner.core();
+    work.retain(|work| {
+        work.request.is_none_or(|it| core.requests.get(it).is_some() || !core.is_unanswered(it))
+    });
+    let work = &work[..];
+    let has_timers = runner.core().calls.has_timers();
+    // A plugin without `handover` may have hidden work: it does not list its runtime's timers, and its
+    // `load` may repeat the calls of `init`.
+    let is_opaque = !outgoing.has_handover();
+    let can_act = has_timers
+        || runner.core().calls.has_calls()
+        || outgoing.polls_timers() && (is_opaque || !work.is_empty());
+    let copy = if can_act { forecast::forecast_running(runner, saved, world) } else { None };
+    let mut unchecked = match &copy {
+        Some(forecast) => forecast.unchecked(),
+        None => can_act.then(|| "the plugin's tasks, because it could not run a copy of them".to_owned()),
+    };
+    // If no copy could run, assume that an open call belongs to work that would be lost.
+    let is_unknown = copy.is_none() && runner.core().calls.has_calls();
+    let forecast = copy.unwrap_or_else(|| Forecast::of_work(work, has_timers));
+    let needs_reload = forecast.traffic.bytes > 0
+        || !forecast.changes.is_empty()
+        || work.iter().any(|work| !work.is_from_start)
+        || is_opaque && (forecast.keeps_timers || runner.has_called_in_init());
+    let running = Running { saved, work, crashed, forecast, world };
+    let reload = if needs_reload { compare_with(runner, &outgoing, &running) } else { Reload::KeepsAllWork };
+    let finding = match reload {
+        Reload::Loses(finding) => Some(finding).filter(|_| !is_restarted_by(runner, incoming, &running)),
+        Reload::KeepsAllWork => None,
+        Reload::Fails => {
+            unchecked =
+                Some("the plugin's tasks, because the old version does not load its own state".to_owned());
+            None
+        }
+    };
+    let finding = finding
+        .or_else(|| is_unknown.then(|| running.finding(LostWork::Tasks, &running.forecast, runner.core())));
+    // The node does not serve during a comparison. Delay the next one, so that comparisons take at most a
+    // tenth of its time.
+    let rest_ns = 10 * runner.core().environment.now_ns().saturating_sub(world.now_ns);
+    let since_ns = runner.core().now_ns + rest_ns;
+    let finding = finding.map(|finding| finding.valid_from(since_ns, earlier));
+    Comparison { finding, changes: running.forecast.changes, unchecked }
+}
+
+/// Whether `incoming` restarts the work that the running version would not.
+fn is_restarted_by<E: Environment>(runner: &mut Runner<E>, incoming: &Plugin, running: &Running<'_>) -> bool {
+    !runner.runs(incoming) && matches!(compare_with(runner, incoming, running), Reload::KeepsAllWork)
+}
+
+fn compare_with<E: Environment>(runner: &mut Runner<E>, plugin: &Plugin, running: &Running<'_>) -> Reload {
+    let copy =
+        runner.with_reloaded(plugin, running.saved, running.world, |it| running.run_reloaded(plugin, it));
+    let Some((reloaded, mut erased)) = copy else { return Reload::Fails };
+    if !erased.is_empty()
+        && let Some(started) = forecast::started_state(runner, plugin, Some(running.saved))
+    {
+        // Ignore the changes that `load` and the start hook make immediately, because the verification
+        // checks those. After a crash, ignore all erasures: the running copy may lack them only because
+        // its task has stopped.
+        let at_once = changes(running.saved, &started);
+        erased.retain(|path, _| !at_once.contains_key(path) && running.crashed.is_empty());
+    }
+    let unexplained = running.forecast.changes.keys().find(|path| !reloaded.changes.contains_key(*path));
+    let work = missing_message(runner, plugin, running, &reloaded)
+        .or_else(|| unexplained.cloned().map(LostWork::Change))
+        .or_else(|| lost_tasks(runner, running, &reloaded))
+        .or_else(|| erased.into_keys().next().map(LostWork::Erasure));
+    work.map_or(Reload::KeepsAllWork, |work| Reload::Loses(running.finding(work, &reloaded, runner.core())))
+}
+
+fn missing_message<E: Environment>(
+    runner: &mut Runner<E>,
+    plugin: &Plugin,
+    running: &Running<'_>,
+    reloaded: &Forecast,
+) -> Option<LostWork> {
+    let traffic = &running.forecast.traffic;
+    traffic.first_missing(&reloaded.traffic, None)?;
+    let mut control = Forecast::new(plugin);
+    if reloaded.traffic.bytes > 0 {
+        runner.with_reloaded(plugin, running.saved, running.world.after(INIT_AHEAD_NS), |it| {
+            control.run_until(it, CONTROL_STEPS)
         });
-        let work = &work[..];
-        let has_timers = self.core().calls.has_timers();
-        // A plugin without `handover` may have hidden work: it does not list its runtime's timers, and its
-        // `load` may repeat the calls of `init`.
-        let is_opaque = !outgoing.has_handover();
-        let can_act = has_timers
-            || self.core().calls.has_calls()
-            || outgoing.polls_timers() && (is_opaque || !work.is_empty());
-        let copy = if can_act { self.forecast_running(saved, world) } else { None };
-        let mut unchecked = match &copy {
-            Some(forecast) => forecast.unchecked(),
-            None => can_act.then(|| "the plugin's tasks, because it could not run a copy of them".to_owned()),
-        };
-        // If no copy could run, assume that an open call belongs to work that would be lost.
-        let is_unknown = copy.is_none() && self.core().calls.has_calls();
-        let forecast = copy.unwrap_or_else(|| Forecast::of_work(work, has_timers));
-        let needs_reload = forecast.traffic.bytes > 0
-            || !forecast.changes.is_empty()
-            || work.iter().any(|work| !work.is_from_start)
-            || is_opaque && (forecast.keeps_timers || self.has_called_in_init());
-        let running = Running { saved, work, crashed, forecast, world };
-        let reload = if needs_reload { self.compare_with(&outgoing, &running) } else { Reload::KeepsAllWork };
-        let finding = match reload {
-            Reload::Loses(finding) => Some(finding).filter(|_| !self.is_restarted_by(incoming, &running)),
-            Reload::KeepsAllWork => None,
-            Reload::Fails => {
-                unchecked = Some(
-                    "the plugin's tasks, because the old version does not load its own state".to_owned(),
-                );
-                None
-            }
-        };
-        let finding = finding
-            .or_else(|| is_unknown.then(|| running.finding(LostWork::Tasks, &running.forecast, self.core())));
-        // The node does not serve during a comparison. Delay the next one, so that comparisons take at most a
-        // tenth of its time.
-        let rest_ns = 10 * self.core().environment.now_ns().saturating_sub(world.now_ns);
-        let since_ns = self.core().now_ns + rest_ns;
-        let finding = finding.map(|finding| finding.valid_from(since_ns, earlier));
-        Comparison { finding, changes: running.forecast.changes, unchecked }
     }
+    let (dest, body) = traffic.first_missing(&reloaded.traffic, Some((&control.traffic, reloaded.step)))?;
+    Some(LostWork::Message { dest: dest.to_owned(), body: body.to_owned() })
+}
 
-    /// Whether `incoming` restarts the work that the running version would not.
-    fn is_restarted_by(&mut self, incoming: &Plugin, running: &Running<'_>) -> bool {
-        !self.runs(incoming) && matches!(self.compare_with(incoming, running), Reload::KeepsAllWork)
+/// Finds tasks that a swap would lose, although neither the messages nor the state show a difference.
+fn lost_tasks<E: Environment>(
+    runner: &Runner<E>,
+    running: &Running<'_>,
+    reloaded: &Forecast,
+) -> Option<LostWork> {
+    let (own, crashed) = (&running.forecast, running.crashed);
+    if !runner.guest.lists_tasks() {
+        return (own.keeps_timers && !reloaded.keeps_timers).then_some(LostWork::EndlessTasks);
     }
-
-    fn compare_with(&mut self, plugin: &Plugin, running: &Running<'_>) -> Reload {
-        let copy =
-            self.with_reloaded(plugin, running.saved, running.world, |it| running.run_reloaded(plugin, it));
-        let Some((reloaded, mut erased)) = copy else { return Reload::Fails };
-        if !erased.is_empty()
-            && let Some(started) = self.started_state(plugin, Some(running.saved))
-        {
-            // Ignore the changes that `load` and the start hook make immediately, because the verification
-            // checks those. After a crash, ignore all erasures: the running copy may lack them only because
-            // its task has stopped.
-            let at_once = changes(running.saved, &started);
-            erased.retain(|path, _| !at_once.contains_key(path) && running.crashed.is_empty());
-        }
-        let unexplained = running.forecast.changes.keys().find(|path| !reloaded.changes.contains_key(*path));
-        let work = self
-            .missing_message(plugin, running, &reloaded)
-            .or_else(|| unexplained.cloned().map(LostWork::Change))
-            .or_else(|| self.lost_tasks(running, &reloaded))
-            .or_else(|| erased.into_keys().next().map(LostWork::Erasure));
-        work.map_or(Reload::KeepsAllWork, |work| Reload::Loses(running.finding(work, &reloaded, self.core())))
+    // The guest still lists the calls and timers of a crashed handler. They are not lost work, because
+    // its request has failed.
+    if !crashed.is_empty() && crashed.iter().all(|task| task.request.is_some()) {
+        return None;
     }
-
-    fn missing_message(
-        &mut self,
-        plugin: &Plugin,
-        running: &Running<'_>,
-        reloaded: &Forecast,
-    ) -> Option<LostWork> {
-        let traffic = &running.forecast.traffic;
-        traffic.first_missing(&reloaded.traffic, None)?;
-        let mut control = Forecast::new(plugin);
-        if reloaded.traffic.bytes > 0 {
-            self.with_reloaded(plugin, running.saved, running.world.after(INIT_AHEAD_NS), |it| {
-                control.run_until(it, CONTROL_STEPS)
-            });
-        }
-        let (dest, body) =
-            traffic.first_missing(&reloaded.traffic, Some((&control.traffic, reloaded.step)))?;
-        Some(LostWork::Message { dest: dest.to_owned(), body: body.to_owned() })
-    }
-
-    /// Finds tasks that a swap would lose, although neither the messages nor the state show a difference.
-    fn lost_tasks(&self, running: &Running<'_>, reloaded: &Forecast) -> Option<LostWork> {
-        let (own, crashed) = (&running.forecast, running.crashed);
-        if !self.guest.lists_tasks() {
-            return (own.keeps_timers && !reloaded.keeps_timers).then_some(LostWork::EndlessTasks);
-        }
-        // The guest still lists the calls and timers of a crashed handler. They are not lost work, because
-        // its request has failed.
-        if !crashed.is_empty() && crashed.iter().all(|task| task.request.is_some()) {
-            return None;
-        }
-        // Skip the tasks that make calls, because the comparison of messages covers them. That does not apply
-        // after a crash, which may have kept a task from sending.
-        let is_caller = |name: &&String| {
-            crashed.is_empty() && (own.callers.contains(*name) || reloaded.callers.contains(*name))
+    // Skip the tasks that make calls, because the comparison of messages covers them. That does not apply
+    // after a crash, which may have kept a task from sending.
+    let is_caller = |name: &&String| {
+        crashed.is_empty() && (own.callers.contains(*name) || reloaded.callers.contains(*name))
+    };
+    // The start hook may restart a task under another name, so only the totals of the unmatched tasks
+    // count.
+    let has_more = |unmatched: fn(&Forecast, &Forecast, &str) -> usize| {
+        let total = |tasks: &Counts, one, other| -> usize {
+            tasks.keys().filter(|name| !is_caller(name)).map(|name| unmatched(one, other, name)).sum()
         };
-        // The start hook may restart a task under another name, so only the totals of the unmatched tasks
-        // count.
-        let has_more = |unmatched: fn(&Forecast, &Forecast, &str) -> usize| {
-            let total = |tasks: &Counts, one, other| -> usize {
-                tasks.keys().filter(|name| !is_caller(name)).map(|name| unmatched(one, other, name)).sum()
-            };
-            total(&running.own_tasks(), own, reloaded) > total(reloaded.first_tasks(), reloaded, own)
-        };
-        if has_more(lasting_surplus) {
-            return Some(if own.is_complete() { LostWork::EndlessTasks } else { LostWork::Tasks });
-        }
-        // A short-lived task matters only if the state changes. A loop that changes the same values would
-        // hide the task's changes.
-        let may_hide = !own.changes.is_empty();
-        (may_hide && has_more(exclusive_count)).then_some(LostWork::Tasks)
+        total(&running.own_tasks(), own, reloaded) > total(reloaded.first_tasks(), reloaded, own)
+    };
+    if has_more(lasting_surplus) {
+        return Some(if own.is_complete() { LostWork::EndlessTasks } else { LostWork::Tasks });
     }
+    // A short-lived task matters only if the state changes. A loop that changes the same values would
+    // hide the task's changes.
+    let may_hide = !own.changes.is_empty();
+    (may_hide && has_more(exclusive_count)).then_some(LostWork::Tasks)
 }
 
 /// How many more tasks of this name `one` has from its start to its end than `other` ever has.

@@ -3,13 +3,15 @@
 
 use std::collections::BTreeMap;
 
+use super::crashed;
 use super::probation;
 use crate::guest::{Plugin, Saved, Trap};
-use crate::node::swap::handover::recorded_outcomes::RecordedOutcomes;
-use crate::node::swap::instances::copies::Instance;
-use crate::node::swap::instances::saving::Transfer;
+use crate::node::runner::Runner;
+use crate::node::runner::copies::Instance;
+use crate::node::runner::recorded_outcomes::RecordedOutcomes;
 use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
-use crate::node::swap::runner::Runner;
+use crate::node::swap::model::Rules;
+use crate::node::swap::saving::Transfer;
 use crate::node::swap::state::Health;
 use crate::node::swap::{dispatch, reports};
 use crate::node::{Environment, Event, Node};
@@ -66,7 +68,7 @@ pub fn attribute<E: Environment>(
     }
     let Some(reproduction) = reproduction(node, trap, event)? else { return Ok(Attribution::NewCrash) };
     let mut fallbacks = node.swapper.fallbacks().to_vec();
-    if !fallbacks.pop().is_some_and(|previous| node.runner.crashes_too(&previous, &reproduction)) {
+    if !fallbacks.pop().is_some_and(|previous| crashes_too(&mut node.runner, &previous, &reproduction)) {
         return Ok(Attribution::NewCrash);
     }
     probation::set_guest_flag(node, false);
@@ -78,7 +80,7 @@ pub fn attribute<E: Environment>(
         Attribution::OldException
     } else if node.runner.restore_instance(mark).is_err() {
         return Ok(Attribution::Unknown);
-    } else if fallbacks.iter().all(|earlier| node.runner.crashes_too(earlier, &reproduction)) {
+    } else if fallbacks.iter().all(|earlier| crashes_too(&mut node.runner, earlier, &reproduction)) {
         Attribution::OldCrash
     } else {
         Attribution::NewCrash
@@ -94,44 +96,52 @@ fn reproduction<'a, E: Environment>(
     event: &Event<'_>,
 ) -> Result<Option<Reproduction<'a>>, Trap> {
     if event.wakeup().is_some() {
-        return Ok(node.runner.reproduction_of_task(trap, &event.clone().into_owned()));
+        return Ok(reproduction_of_task(
+            &mut node.runner,
+            node.history.rules,
+            trap,
+            &event.clone().into_owned(),
+        ));
     }
     let Transfer::Saved(state) = dispatch::save(node)? else { return Ok(None) };
     let message = Some(event.clone().into_owned());
     Ok(Some(Reproduction { state, message, outcomes: RecordedOutcomes::default(), later_trap: None }))
 }
 
-impl<E: Environment> Runner<E> {
-    fn reproduction_of_task<'a>(
-        &mut self,
-        trap: &'a Trap,
-        last: &Event<'static>,
-    ) -> Option<Reproduction<'a>> {
-        let causes = self.causes()?;
-        let mut chain = BTreeMap::from([(causes.events.len(), last)]);
-        chain.extend(causes.ancestors(last).into_iter().take(MAX_EVENTS).map(|it| (it, &causes.events[it])));
-        let (&oldest, &root) = chain.first_key_value()?;
-        let message = matches!(root, Event::Message { .. }).then(|| root.clone());
-        let woken = chain.iter().rfind(|(_, event)| message.is_none() && matches!(event, Event::Timer(_)));
-        let first = woken.map_or(oldest, |(index, _)| *index);
-        let mut outcomes = RecordedOutcomes::default();
-        for event in causes.events[first..].iter().chain([last]) {
-            if let Event::Reply { outcome, .. } = event
-                && let Some(import) = causes.import(event)
-            {
-                outcomes.push(import.arguments, outcome.as_deref());
-            }
+fn reproduction_of_task<'a, E: Environment>(
+    runner: &mut Runner<E>,
+    rules: Rules,
+    trap: &'a Trap,
+    last: &Event<'static>,
+) -> Option<Reproduction<'a>> {
+    let causes = crashed::causes(runner, rules)?;
+    let mut chain = BTreeMap::from([(causes.events.len(), last)]);
+    chain.extend(causes.ancestors(last).into_iter().take(MAX_EVENTS).map(|it| (it, &causes.events[it])));
+    let (&oldest, &root) = chain.first_key_value()?;
+    let message = matches!(root, Event::Message { .. }).then(|| root.clone());
+    let woken = chain.iter().rfind(|(_, event)| message.is_none() && matches!(event, Event::Timer(_)));
+    let first = woken.map_or(oldest, |(index, _)| *index);
+    let mut outcomes = RecordedOutcomes::default();
+    for event in causes.events[first..].iter().chain([last]) {
+        if let Event::Reply { outcome, .. } = event
+            && let Some(import) = causes.import(event)
+        {
+            outcomes.push(import.arguments, outcome.as_deref());
         }
-        let replica = self.replay_until(first).ok()?.guest.lend_host(&mut self.guest);
-        Some(Reproduction { state: self.state_of(replica).0?, message, outcomes, later_trap: Some(trap) })
     }
+    let replica = runner.replay_until(first).ok()?.guest.lend_host(&mut runner.guest);
+    Some(Reproduction { state: runner.state_of(replica).0?, message, outcomes, later_trap: Some(trap) })
+}
 
-    fn crashes_too(&mut self, plugin: &Plugin, reproduction: &Reproduction<'_>) -> bool {
-        let world = self.core().present();
-        let run = |copy: &mut Instance<E>| reproduction.run(plugin, copy).err();
-        let trap = self.with_reloaded(plugin, &reproduction.state, world, run).flatten();
-        trap.is_some_and(|trap| reproduction.later_trap.is_none_or(|original| is_alike(&trap, original)))
-    }
+fn crashes_too<E: Environment>(
+    runner: &mut Runner<E>,
+    plugin: &Plugin,
+    reproduction: &Reproduction<'_>,
+) -> bool {
+    let world = runner.core().present();
+    let run = |copy: &mut Instance<E>| reproduction.run(plugin, copy).err();
+    let trap = runner.with_reloaded(plugin, &reproduction.state, world, run).flatten();
+    trap.is_some_and(|trap| reproduction.later_trap.is_none_or(|original| is_alike(&trap, original)))
 }
 
 impl Reproduction<'_> {

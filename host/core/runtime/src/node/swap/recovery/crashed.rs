@@ -10,12 +10,14 @@ use glomers_protocol::{ErrorCode, is_client};
 use crate::guest::{Plugin, Work};
 use crate::node::calls::Wakeup;
 use crate::node::recorder::{Import, Kind, Recorder};
-use crate::node::swap::instances::copies::snapshot;
-use crate::node::swap::instances::recording::Recording;
-use crate::node::swap::instances::standby::{Replica, Standby};
+use crate::node::runner::Runner;
+use crate::node::runner::copies::snapshot;
+use crate::node::runner::recording::Recording;
+use crate::node::runner::standby::{Replica, Standby};
+use crate::node::swap::lost_work::forecast;
 use crate::node::swap::lost_work::forecast::changes;
 use crate::node::swap::model::Rules;
-use crate::node::swap::runner::Runner;
+use crate::node::swap::wait::open_jobs;
 use crate::node::{Environment, Event};
 
 /// The duration of the timer that older Go SDKs set to let the Go runtime check its own timers. Newer SDKs
@@ -194,153 +196,150 @@ impl<'a> Causes<'a> {
     }
 }
 
-impl<E: Environment> Runner<E> {
-    pub(in crate::node::swap) fn causes(&mut self) -> Option<Causes<'_>> {
-        let imports = &self.guest.host().tape.as_ref()?.imports;
-        Some(Causes::new(&self.plugin, self.rules, self.recording.as_ref()?, imports))
+pub fn causes<E: Environment>(runner: &mut Runner<E>, rules: Rules) -> Option<Causes<'_>> {
+    let imports = &runner.guest.host().tape.as_ref()?.imports;
+    Some(Causes::new(&runner.plugin, rules, runner.recording.as_ref()?, imports))
+}
+
+/// Makes sure that nothing wakes the task that waits for `event`, and fails its request.
+pub fn stop_task<E: Environment>(
+    runner: &mut Runner<E>,
+    rules: Rules,
+    event: Event<'static>,
+    work: &[Work],
+) -> Option<CrashedTask> {
+    let ended = rules.spares_healthy_work.then(|| open_jobs::jobs_ended_by(runner, &event)).flatten();
+    let Recorder { core, tape } = runner.guest.host();
+    let (recording, imports) = (runner.recording.as_ref()?, &tape.as_ref()?.imports);
+    let imports_of = |index: &usize| &imports[recording.imports[*index].clone()];
+    let causes = Causes::new(&runner.plugin, rules, recording, imports);
+    let ancestors = causes.ancestors(&event);
+    let root = ancestors.last().map(|root| &causes.events[*root]);
+    let request = root.and_then(Event::request).filter(|request| core.is_unanswered(*request));
+    let is_of_client = matches!(root, Some(Event::Message { src, .. }) if is_client(src));
+    let chain = || [&event].into_iter().chain(ancestors.iter().map(|index| &causes.events[*index]));
+    let outcomes: Vec<_> =
+        chain().take_while(|it| matches!(it, Event::Reply { .. } | Event::Synced(_))).collect();
+    let (role, own): (_, BTreeSet<_>) = match request {
+        Some(_) => (Role::Handler, ancestors.iter().copied().collect()),
+        // A loop is assumed to finish each update before it sleeps, so only the events since its last
+        // sleep count.
+        None => (Role::Background, ancestors.iter().copied().take(outcomes.len()).collect()),
+    };
+    let related = causes.with_descendants(own.clone());
+    let others = causes.with_causes(core.calls.wakeups());
+    // A job that the task has spawned keeps its timers and calls, if the crash was outside that job.
+    let wakeups: HashSet<_> = chain().filter_map(Event::wakeup).collect();
+    let first_of = |it| Some(core.calls.jobs.first_wakeups(imports_of(it), ended.as_ref()?));
+    let of_jobs = &related.iter().filter_map(first_of).flatten().collect::<HashSet<_>>() - &wakeups;
+    let is_spared = |it| !of_jobs.is_empty() && !causes.with_causes(vec![it]).is_disjoint(&of_jobs);
+    let origin = |wakeup| causes.origin(wakeup).filter(|_| !is_spared(wakeup));
+    let timers =
+        core.calls.take_timers(|it| origin(Wakeup::Timer(it)).is_some_and(|it| related.contains(&it)));
+    let is_related = |origin| related.contains(&origin) || ancestors.first() == Some(&origin);
+    let mut calls: Vec<_> = core.calls.open_calls().into_iter().map(|(call, _)| call).collect();
+    calls.retain(|call| origin(Wakeup::Call(*call)).is_some_and(is_related));
+
+    let effects: Vec<_> = outcomes.iter().filter_map(|outcome| causes.effect(outcome)).collect();
+    let has_written = outcomes.iter().any(|outcome| causes.confirms_write(outcome));
+    // If the task has not slept since the start hook spawned it, the hook's effects count as the task's.
+    let is_first_job = outcomes.len() > ancestors.len();
+    let mut own_imports =
+        own.iter().flat_map(imports_of).chain(causes.of_start.iter().filter(|_| is_first_job));
+    let has_output = rules.counts_all_effects && own_imports.any(|it| it.kind == Kind::Output);
+    // The task's job began in the last event of its chain that began any.
+    let start = causes.import(root.unwrap_or(&event)).map(|_| causes.of_start);
+    let (mut steps, jobs) = (ancestors.iter().map(imports_of).chain(start), &core.calls.jobs);
+    // During an outage, a healthy job may retry for as long as a copy runs.
+    let is_testable = rules.spares_healthy_work && !core.calls.has_unreachable(core.now_ns);
+    let suspects = steps.find(|it| is_testable && !jobs.begun_by(it).is_empty()).map(|it| match &ended {
+        Some(ended) => Vec::from_iter(jobs.begun_by(it).into_iter().filter(|job| ended.contains(job))),
+        None => Vec::from_iter(jobs.begun_before(it, &wakeups, &others)),
+    });
+    core.gate.suppress(&effects, has_written && request.is_none());
+
+    // If a handler wakes a background loop, the loop's calls appear in the handler's event. Calls that
+    // seem to be the handler's may therefore be the loop's.
+    let may_be_loop = request.is_none() || work.iter().any(|work| work.is_from_start && work.is_calling);
+    let has_failed = chain().take(2).any(is_failure);
+    let may_have_failed = ancestors.is_empty() && core.calls.has_unreachable(core.now_ns);
+    let has_changed = may_change_state(runner, if request.is_some() { &related } else { &own })
+        || rules.counts_all_effects && is_first_job && has_start_changed_state(runner);
+    let evidence = [
+        has_changed.then_some(Evidence::ChangedState),
+        has_written.then_some(Evidence::WroteToService),
+        (has_output || !effects.is_empty()).then_some(Evidence::HadEffect),
+        (has_failed || may_have_failed).then_some(Evidence::MayRetry),
+        (may_be_loop && !calls.is_empty()).then_some(Evidence::BlocksLoop),
+    ];
+    let risk = evidence.into_iter().flatten().map(|it| it.risk(role)).max().unwrap_or(Risk::None);
+    if let Some(request) = request {
+        runner.core().abandon_request(request);
     }
+    let (job, outcomes) = (suspects.and_then(|jobs| open_jobs::crashed_job(runner, &jobs)), vec![]);
+    Some(CrashedTask { event, timers, calls, outcomes, request, is_of_client, risk, job, has_changed })
+}
 
-    /// Makes sure that nothing wakes the task that waits for `event`, and fails its request.
-    pub(in crate::node::swap) fn stop_task(
-        &mut self,
-        event: Event<'static>,
-        work: &[Work],
-    ) -> Option<CrashedTask> {
-        let ended = self.rules.spares_healthy_work.then(|| self.jobs_ended_by(&event)).flatten();
-        let Recorder { core, tape } = self.guest.host();
-        let (recording, imports) = (self.recording.as_ref()?, &tape.as_ref()?.imports);
-        let imports_of = |index: &usize| &imports[recording.imports[*index].clone()];
-        let causes = Causes::new(&self.plugin, self.rules, recording, imports);
-        let ancestors = causes.ancestors(&event);
-        let root = ancestors.last().map(|root| &causes.events[*root]);
-        let request = root.and_then(Event::request).filter(|request| core.is_unanswered(*request));
-        let is_of_client = matches!(root, Some(Event::Message { src, .. }) if is_client(src));
-        let chain = || [&event].into_iter().chain(ancestors.iter().map(|index| &causes.events[*index]));
-        let outcomes: Vec<_> =
-            chain().take_while(|it| matches!(it, Event::Reply { .. } | Event::Synced(_))).collect();
-        let (role, own): (_, BTreeSet<_>) = match request {
-            Some(_) => (Role::Handler, ancestors.iter().copied().collect()),
-            // A loop is assumed to finish each update before it sleeps, so only the events since its last
-            // sleep count.
-            None => (Role::Background, ancestors.iter().copied().take(outcomes.len()).collect()),
-        };
-        let related = causes.with_descendants(own.clone());
-        let others = causes.with_causes(core.calls.wakeups());
-        // A job that the task has spawned keeps its timers and calls, if the crash was outside that job.
-        let wakeups: HashSet<_> = chain().filter_map(Event::wakeup).collect();
-        let first_of = |it| Some(core.calls.jobs.first_wakeups(imports_of(it), ended.as_ref()?));
-        let of_jobs = &related.iter().filter_map(first_of).flatten().collect::<HashSet<_>>() - &wakeups;
-        let is_spared = |it| !of_jobs.is_empty() && !causes.with_causes(vec![it]).is_disjoint(&of_jobs);
-        let origin = |wakeup| causes.origin(wakeup).filter(|_| !is_spared(wakeup));
-        let timers =
-            core.calls.take_timers(|it| origin(Wakeup::Timer(it)).is_some_and(|it| related.contains(&it)));
-        let is_related = |origin| related.contains(&origin) || ancestors.first() == Some(&origin);
-        let mut calls: Vec<_> = core.calls.open_calls().into_iter().map(|(call, _)| call).collect();
-        calls.retain(|call| origin(Wakeup::Call(*call)).is_some_and(is_related));
-
-        let effects: Vec<_> = outcomes.iter().filter_map(|outcome| causes.effect(outcome)).collect();
-        let has_written = outcomes.iter().any(|outcome| causes.confirms_write(outcome));
-        // If the task has not slept since the start hook spawned it, the hook's effects count as the task's.
-        let is_first_job = outcomes.len() > ancestors.len();
-        let mut own_imports =
-            own.iter().flat_map(imports_of).chain(causes.of_start.iter().filter(|_| is_first_job));
-        let has_output = self.rules.counts_all_effects && own_imports.any(|it| it.kind == Kind::Output);
-        // The task's job began in the last event of its chain that began any.
-        let start = causes.import(root.unwrap_or(&event)).map(|_| causes.of_start);
-        let (mut steps, jobs) = (ancestors.iter().map(imports_of).chain(start), &core.calls.jobs);
-        // During an outage, a healthy job may retry for as long as a copy runs.
-        let is_testable = self.rules.spares_healthy_work && !core.calls.has_unreachable(core.now_ns);
-        let suspects = steps.find(|it| is_testable && !jobs.begun_by(it).is_empty()).map(|it| match &ended {
-            Some(ended) => Vec::from_iter(jobs.begun_by(it).into_iter().filter(|job| ended.contains(job))),
-            None => Vec::from_iter(jobs.begun_before(it, &wakeups, &others)),
-        });
-        core.gate.crashed_calls.extend(&effects);
-        core.gate.drops_writes |= has_written && request.is_none();
-
-        // If a handler wakes a background loop, the loop's calls appear in the handler's event. Calls that
-        // seem to be the handler's may therefore be the loop's.
-        let may_be_loop = request.is_none() || work.iter().any(|work| work.is_from_start && work.is_calling);
-        let has_failed = chain().take(2).any(is_failure);
-        let may_have_failed = ancestors.is_empty() && core.calls.has_unreachable(core.now_ns);
-        let has_changed = self.may_change_state(if request.is_some() { &related } else { &own })
-            || self.rules.counts_all_effects && is_first_job && self.has_start_changed_state();
-        let evidence = [
-            has_changed.then_some(Evidence::ChangedState),
-            has_written.then_some(Evidence::WroteToService),
-            (has_output || !effects.is_empty()).then_some(Evidence::HadEffect),
-            (has_failed || may_have_failed).then_some(Evidence::MayRetry),
-            (may_be_loop && !calls.is_empty()).then_some(Evidence::BlocksLoop),
-        ];
-        let risk = evidence.into_iter().flatten().map(|it| it.risk(role)).max().unwrap_or(Risk::None);
-        if let Some(request) = request {
-            self.core().abandon_request(request);
-        }
-        let (job, outcomes) = (suspects.and_then(|jobs| self.crashed_job(&jobs)), vec![]);
-        Some(CrashedTask { event, timers, calls, outcomes, request, is_of_client, risk, job, has_changed })
+/// Whether dropping these tasks, and the handlers of these requests, could leave a half-finished update
+/// in the state.
+pub fn may_show_half_update<E: Environment>(
+    runner: &mut Runner<E>,
+    rules: Rules,
+    tasks: &[CrashedTask],
+    requests: &BTreeSet<u64>,
+) -> bool {
+    if Risk::of(tasks) == Risk::HalfUpdate {
+        return true;
     }
-
-    /// Whether dropping these tasks, and the handlers of these requests, could leave a half-finished update
-    /// in the state.
-    pub(in crate::node::swap) fn may_show_half_update(
-        &mut self,
-        tasks: &[CrashedTask],
-        requests: &BTreeSet<u64>,
-    ) -> bool {
-        if Risk::of(tasks) == Risk::HalfUpdate {
-            return true;
-        }
-        if requests.is_empty() {
-            return false;
-        }
-        let Some(causes) = self.causes() else { return true };
-        let is_request =
-            |event: &Event<'_>| event.request().is_some_and(|request| requests.contains(&request));
-        let is_poll = |event: &Event<'_>| matches!(event, Event::Timer(_)) && causes.of(event).is_none();
-        let events = causes.events.iter().enumerate().skip_while(|(_, event)| !is_request(event));
-        let events = events.filter(|(_, event)| is_request(event) || is_poll(event)).map(|(index, _)| index);
-        let events = causes.with_descendants(events.collect());
-        // A handler that waited for a lock resumes in another task's event, so a change by a crashed task may
-        // be that handler's.
-        tasks.iter().any(|task| task.has_changed) || self.may_change_state(&events)
+    if requests.is_empty() {
+        return false;
     }
+    let Some(causes) = causes(runner, rules) else { return true };
+    let is_request = |event: &Event<'_>| event.request().is_some_and(|request| requests.contains(&request));
+    let is_poll = |event: &Event<'_>| matches!(event, Event::Timer(_)) && causes.of(event).is_none();
+    let events = causes.events.iter().enumerate().skip_while(|(_, event)| !is_request(event));
+    let events = events.filter(|(_, event)| is_request(event) || is_poll(event)).map(|(index, _)| index);
+    let events = causes.with_descendants(events.collect());
+    // A handler that waited for a lock resumes in another task's event, so a change by a crashed task may
+    // be that handler's.
+    tasks.iter().any(|task| task.has_changed) || may_change_state(runner, &events)
+}
 
-    fn has_start_changed_state(&mut self) -> bool {
-        let Some(loaded) = self.recording.as_ref().and_then(|it| it.start.clone()) else { return false };
-        let started = self.started_state(&self.plugin.clone(), Some(&loaded));
-        started.is_some_and(|it| changes(&loaded, &it).values().any(|change| !change.description.is_empty()))
-    }
+fn has_start_changed_state<E: Environment>(runner: &mut Runner<E>) -> bool {
+    let Some(loaded) = runner.recording.as_ref().and_then(|it| it.start.clone()) else { return false };
+    let started = forecast::started_state(runner, &runner.plugin.clone(), Some(&loaded));
+    started.is_some_and(|it| changes(&loaded, &it).values().any(|change| !change.description.is_empty()))
+}
 
-    /// Whether these events may have changed the state. Replays the recording, and compares the state before
-    /// and after each consecutive group of them.
-    fn may_change_state(&mut self, events: &BTreeSet<usize>) -> bool {
-        let Some(recording) = &self.recording else { return true };
-        let (events, world) = (Vec::from_iter(events.iter().copied()), self.guest.host().core.present());
-        let is_run =
-            |one: &usize, next: &usize| !recording.events[one + 1..*next].iter().any(Event::is_input);
-        let runs: Vec<_> = events.chunk_by(is_run).map(|run| [run[0], run[run.len() - 1] + 1]).collect();
-        let mut state_before = |end| {
-            let replica = self.replay_until(end).ok()?;
-            let guest = replica.guest.lend_host(&mut self.guest);
-            let (state, guest) = self.with_replica(guest, world, snapshot);
-            self.standby.replica = Some(Box::new(Replica { guest, ..replica }));
-            state
-        };
-        let is_same = |run: &[usize; 2]| matches!(run.map(&mut state_before), [Some(before), Some(after)] if changes(&before, &after).is_empty());
-        let may_change = runs.len() > MAX_EVENTS || !runs.iter().all(is_same);
-        self.standby = Standby::default();
-        may_change
-    }
+/// Whether these events may have changed the state. Replays the recording, and compares the state before
+/// and after each consecutive group of them.
+fn may_change_state<E: Environment>(runner: &mut Runner<E>, events: &BTreeSet<usize>) -> bool {
+    let Some(recording) = &runner.recording else { return true };
+    let (events, world) = (Vec::from_iter(events.iter().copied()), runner.guest.host().core.present());
+    let is_run = |one: &usize, next: &usize| !recording.events[one + 1..*next].iter().any(Event::is_input);
+    let runs: Vec<_> = events.chunk_by(is_run).map(|run| [run[0], run[run.len() - 1] + 1]).collect();
+    let mut state_before = |end| {
+        let replica = runner.replay_until(end).ok()?;
+        let guest = replica.guest.lend_host(&mut runner.guest);
+        let (state, guest) = runner.with_replica(guest, world, snapshot);
+        runner.standby.replica = Some(Box::new(Replica { guest, ..replica }));
+        state
+    };
+    let is_same = |run: &[usize; 2]| matches!(run.map(&mut state_before), [Some(before), Some(after)] if changes(&before, &after).is_empty());
+    let may_change = runs.len() > MAX_EVENTS || !runs.iter().all(is_same);
+    runner.standby = Standby::default();
+    may_change
+}
 
-    /// Restores the timers of crashed tasks, and returns their undelivered events for the next version. That
-    /// version ignores any IDs that it does not know.
-    pub(in crate::node::swap) fn pass_on(&mut self, tasks: Vec<CrashedTask>) -> Vec<Event<'static>> {
-        for (timer, deadline_ns) in tasks.iter().flat_map(|task| &task.timers) {
-            self.core().calls.put_timer(*timer, *deadline_ns);
-        }
-        // One of those timers may have waited for a job's admission.
-        self.core().remove_barrier();
-        tasks.into_iter().flat_map(|task| [task.event].into_iter().chain(task.outcomes)).collect()
+/// Restores the timers of crashed tasks, and returns their undelivered events for the next version. That
+/// version ignores any IDs that it does not know.
+pub fn pass_on<E: Environment>(runner: &mut Runner<E>, tasks: Vec<CrashedTask>) -> Vec<Event<'static>> {
+    for (timer, deadline_ns) in tasks.iter().flat_map(|task| &task.timers) {
+        runner.core().calls.put_timer(*timer, *deadline_ns);
     }
+    // One of those timers may have waited for a job's admission.
+    runner.core().remove_barrier();
+    tasks.into_iter().flat_map(|task| [task.event].into_iter().chain(task.outcomes)).collect()
 }
 
 fn is_failure(event: &Event<'_>) -> bool {

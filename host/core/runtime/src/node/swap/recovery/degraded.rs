@@ -6,9 +6,10 @@ use super::crashed::Risk;
 use super::probation;
 use crate::guest::{Level, Plugin, Saved, Trap};
 use crate::node::swap::attempt::Attempt;
+use crate::node::swap::handover::restart;
 use crate::node::swap::handover::restart::Change;
 use crate::node::swap::handover::{Direction, InitialState, OnLoss};
-use crate::node::swap::instances::saving::{self, Transfer};
+use crate::node::swap::saving::{self, Transfer};
 use crate::node::swap::state::{Contact, Health, Retry};
 use crate::node::swap::wait::drain::Occasion;
 use crate::node::swap::wait::obstacle::Obstacle;
@@ -47,7 +48,9 @@ pub fn begin<E: Environment>(
     retry: Retry,
 ) -> Result<(), Trap> {
     let previous = node.swapper.previous_version();
-    let is_stranded = previous.is_some_and(|it| node.runner.check_restart(&it, Change::Rollback).is_err());
+    let is_stranded = previous.is_some_and(|it| {
+        restart::check_restart(&mut node.runner, &mut node.history, &it, Change::Rollback).is_err()
+    });
     declare(node, &format!("{reason}{}", if is_stranded { KEEP_THE_FILE } else { "" }), retry);
     limit_damage(node)?;
     hold::end(node, now_ns)?;
@@ -82,7 +85,8 @@ pub fn limit_damage<E: Environment>(node: &mut Node<E>) -> Result<(), Trap> {
             "the plugin crashes outside clients' requests, so the node stops talking to its peers until it \
              gets a corrected file",
         );
-        node.core().gate.silenced = serde_json::from_str(&node.runner.node_ids).unwrap_or_default();
+        let peers = serde_json::from_str(&node.runner.node_ids).unwrap_or_default();
+        node.core().gate.silence(peers);
     }
     Ok(())
 }
@@ -144,7 +148,7 @@ pub fn attempt_reload<E: Environment>(
 
 /// Replaces the guest with a new instance of the same version, if that is safe. Silenced peers stay silenced.
 fn reload<E: Environment>(node: &mut Node<E>, running: &Plugin, saved: Saved) -> Result<(), Trap> {
-    let (silenced, before) = (node.core().gate.silenced.clone(), node.core().outbox.mark());
+    let (silenced, before) = (node.core().gate.silenced().clone(), node.core().outbox.mark());
     if recovery::has_half_update(node)? {
         return Ok(());
     }
@@ -155,11 +159,11 @@ fn reload<E: Environment>(node: &mut Node<E>, running: &Plugin, saved: Saved) ->
     let core = node.core();
     let sent = core.outbox.split_off(before);
     core.outbox.append(&sent, |dest| !silenced.contains(dest));
-    core.gate.silenced = silenced;
+    core.gate.silence(silenced);
     // The new recording starts from a state that this version saved, so a rollback cannot treat it as the
     // previous version's own.
-    node.runner.baseline = None;
-    node.runner.log_pause("to reload the plugin that crashed");
+    node.history.baseline = None;
+    node.runner.log_pause(node.history.paused_ns, "to reload the plugin that crashed");
     probation::update_guest_flag(node);
     node.swapper.recovery_mut().tasks.clear();
     Ok(())

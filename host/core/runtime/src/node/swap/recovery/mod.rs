@@ -6,7 +6,6 @@
 pub(super) mod attribution;
 pub(super) mod crashed;
 pub(super) mod degraded;
-mod omission;
 pub(super) mod probation;
 pub(super) mod rollback;
 
@@ -18,12 +17,13 @@ use glomers_protocol::is_client;
 use self::attribution::{Attribution, attribute};
 use self::crashed::{CrashedTask, Risk};
 use super::handover::comparison::losses;
-use super::instances::copies::Instance;
-use super::instances::saving::{self, Transfer};
+use super::lost_work::forecast;
+use super::saving::{self, Transfer};
 use super::state::{Health, Recovery, Retry};
 use super::{attempt, dispatch, reports};
 use crate::guest::{Plugin, Saved, Trap};
 use crate::node::outbox::Mark;
+use crate::node::runner::copies::Instance;
 use crate::node::{Environment, Event, Node};
 
 /// A rollback replays the recording in the previous version only if that takes less than this.
@@ -71,7 +71,7 @@ fn choose_response(crash: Crash) -> Response {
 }
 
 /// Handles a trap in the event that began at `mark`. Without a probation, it ends the node.
-pub(in crate::node) fn recover<E: Environment>(
+pub fn recover<E: Environment>(
     node: &mut Node<E>,
     mark: Mark,
     trap: Trap,
@@ -83,7 +83,7 @@ pub(in crate::node) fn recover<E: Environment>(
     let (cause, now_ns) = (node.trap_cause(), node.core().now_ns);
     let undone = node.runner.undo_event(mark);
     // Do not reproduce a crash that exceeded a limit, because reaching the limit again would be just as slow.
-    let is_examined = node.runner.rules.attributes_crashes && undone.is_ok() && cause.is_none();
+    let is_examined = node.history.rules.attributes_crashes && undone.is_ok() && cause.is_none();
     let attribution = if is_examined { attribute(node, &trap, &event)? } else { Attribution::Unknown };
     if attribution == Attribution::OldException {
         return Ok(());
@@ -107,7 +107,7 @@ pub(super) fn contain<E: Environment>(
     event: Event<'static>,
     attribution: Attribution,
 ) -> Result<(), Trap> {
-    node.runner.begin_pause();
+    node.history.begin_pause(&mut node.runner);
     let omitted = event.wakeup().and_then(|wakeup| node.runner.omit_handler(wakeup));
     if omitted.is_none()
         && attribution == Attribution::Unknown
@@ -119,7 +119,8 @@ pub(super) fn contain<E: Environment>(
     let event = omitted.unwrap_or(event);
     // A new message wakes no task.
     let work = event.wakeup().map(|_| saving::list_work(node)).transpose()?;
-    let task = work.and_then(|work| node.runner.stop_task(event.clone(), &work));
+    let task =
+        work.and_then(|work| crashed::stop_task(&mut node.runner, node.history.rules, event.clone(), &work));
     // A crashed task may leave work unfinished, unless it is a request handler that is safe to drop.
     // Any open job may be its own.
     let has_jobs = node.core().calls.jobs.oldest().is_some();
@@ -181,8 +182,9 @@ pub(super) fn replay_in<E: Environment>(
         // state instead.
         _ => {
             let start = node.runner.recording.as_ref().and_then(|recording| recording.start.clone());
-            start
-                .and_then(|start| node.runner.started_state(plugin, Some(&start)).map(|after| (start, after)))
+            start.and_then(|start| {
+                forecast::started_state(&mut node.runner, plugin, Some(&start)).map(|after| (start, after))
+            })
         }
     };
     let is_kept = |(before, after): &(Arc<Saved>, Saved)| {
@@ -206,7 +208,12 @@ pub(super) fn blocked_requests<E: Environment>(node: &mut Node<E>) -> Result<BTr
 /// Whether dropping the crashed tasks and the open handlers could leave a half-finished update in the state.
 pub(super) fn has_half_update<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
     let requests = blocked_requests(node)?;
-    Ok(node.runner.may_show_half_update(node.swapper.crashed_tasks(), &requests))
+    Ok(crashed::may_show_half_update(
+        &mut node.runner,
+        node.history.rules,
+        node.swapper.crashed_tasks(),
+        &requests,
+    ))
 }
 
 /// Fails the requests whose handlers are still open some time after a task crashed. They may be waiting for

@@ -2,7 +2,7 @@
 
 use super::attribution::MAX_OLD_EXCEPTIONS;
 use crate::guest::{Level, Plugin, Trap};
-use crate::node::swap::instances::recording::Capacity;
+use crate::node::runner::recording::Capacity;
 use crate::node::swap::model::Procedure;
 use crate::node::swap::recovery;
 use crate::node::{Environment, Event, Node, Phase};
@@ -32,7 +32,7 @@ pub fn apply_to_guest<E: Environment>(node: &mut Node<E>) {
 
 /// Tells the guest whether it is on probation.
 pub fn update_guest_flag<E: Environment>(node: &mut Node<E>) {
-    if node.runner.rules.procedure != Procedure::Current || matches!(node.phase, Phase::Waiting(_)) {
+    if node.history.rules.procedure != Procedure::Current || matches!(node.phase, Phase::Waiting(_)) {
         return;
     }
     set_guest_flag(node, node.swapper.probation().is_some_and(|it| it.old_exceptions < MAX_OLD_EXCEPTIONS));
@@ -50,10 +50,7 @@ pub fn set_guest_flag<E: Environment>(node: &mut Node<E>, is_on_probation: bool)
 
 /// Delivers and records an event. If it traps, the node recovers or ends.
 #[inline(never)]
-pub(in crate::node) fn run_recorded<E: Environment>(
-    node: &mut Node<E>,
-    event: Event<'_>,
-) -> Result<(), Trap> {
+pub fn run_recorded<E: Environment>(node: &mut Node<E>, event: Event<'_>) -> Result<(), Trap> {
     let has_crashed = node.swapper.recovery().is_some();
     if has_crashed && node.swapper.recovery_mut().tasks.iter_mut().any(|task| task.keep_outcome(&event)) {
         return Ok(());
@@ -80,7 +77,7 @@ pub(in crate::node) fn run_recorded<E: Environment>(
 }
 
 /// Records an event that the guest has handled, and ends the probation if it is over.
-pub(in crate::node) fn record<E: Environment>(node: &mut Node<E>, event: Event<'_>) {
+pub fn record<E: Environment>(node: &mut Node<E>, event: Event<'_>) {
     let is_input = event.is_input();
     match node.runner.append(event) {
         Capacity::Exhausted => node.runner.stop_recording(),

@@ -3,14 +3,18 @@
 
 use std::sync::Arc;
 
+use super::crashed;
 use super::crashed::Risk;
 use super::{degraded, probation};
 use crate::guest::{Saved, Trap};
 use crate::node::swap::attempt::Attempt;
+use crate::node::swap::handover;
+use crate::node::swap::handover::restart;
 use crate::node::swap::handover::{Direction, InitialState, OnLoss, hash};
-use crate::node::swap::instances::saving::{self, Transfer};
+use crate::node::swap::hooks;
 use crate::node::swap::outcome::Otherwise;
 use crate::node::swap::request::upgrade;
+use crate::node::swap::saving::{self, Transfer};
 use crate::node::swap::state::Retry;
 use crate::node::swap::wait::drain::Occasion;
 use crate::node::swap::wait::obstacle::Obstacle;
@@ -130,7 +134,7 @@ pub fn state_for_previous<E: Environment>(node: &mut Node<E>, transfer: Transfer
         return CurrentState::Lost("its events were not recorded".to_owned());
     };
     let has_written = runner.guest.host().tape.as_ref().is_none_or(|tape| tape.has_written);
-    let baseline = runner.baseline.as_ref().filter(|_| probation.is_direct && !has_written);
+    let baseline = node.history.baseline.as_ref().filter(|_| probation.is_direct && !has_written);
     let original = baseline.and_then(|baseline| Some((recording.start.clone()?, baseline.hash)));
     match (transfer, original) {
         (_, Some((original, _))) if recording.inputs == 0 => CurrentState::Known(original, Direction::Resume),
@@ -172,8 +176,13 @@ pub fn install_previous<E: Environment>(node: &mut Node<E>, state: CurrentState)
 pub fn install_by_replay<E: Environment>(node: &mut Node<E>) -> Result<Option<Restored>, Trap> {
     let Some(previous) = node.swapper.previous_version() else { return Ok(None) };
     let Some(replayed) = recovery::replay_in(node, &previous)? else { return Ok(None) };
-    let Ok(warning) = node.runner.check_restart(&previous, node.swapper.change()) else { return Ok(None) };
-    let failed = node.runner.continue_with(&previous, replayed.replica).digest;
+    let Ok(warning) =
+        restart::check_restart(&mut node.runner, &mut node.history, &previous, node.swapper.change())
+    else {
+        return Ok(None);
+    };
+    let failed =
+        handover::continue_with(&mut node.runner, &mut node.history, &previous, replayed.replica).digest;
     Ok(Some(Restored { failed, warning }))
 }
 
@@ -182,11 +191,11 @@ pub fn finish<E: Environment>(node: &mut Node<E>, now_ns: u64, restored: Restore
     let events = end_recovery(node, now_ns, restored);
     node.swapper.restart_wait(now_ns);
     let held = node.swapper.release_held();
-    if let Err(trap) = events.into_iter().try_for_each(|event| node.run(event)) {
+    if let Err(trap) = events.into_iter().try_for_each(|event| hooks::deliver(node, event)) {
         node.fail_queued(held.iter(), &trap.reason);
         return Err(trap);
     }
-    node.deliver(&held)
+    node.deliver_queued(&held)
 }
 
 /// Records the rollback in the swapper, and reports it. Returns the events to deliver to the previous
@@ -203,7 +212,7 @@ pub fn end_recovery<E: Environment>(
         probation::apply_to_guest(node);
     }
     reports::rollback(node, recovery.trap, recovery.cause, restored.warning);
-    node.runner.pass_on(recovery.tasks).into_iter().chain(recovery.deferred).collect()
+    crashed::pass_on(&mut node.runner, recovery.tasks).into_iter().chain(recovery.deferred).collect()
 }
 
 /// Ends the node with the first crash, and the reason why it can neither roll back nor keep serving.

@@ -6,16 +6,19 @@ pub(super) mod upgrade;
 use self::overdue::{Abandoned, Resolution};
 use super::attempt::Attempt;
 use super::handover::{Installation, Refusal, join, variables};
-use super::instances::saving::{self, Transfer};
 use super::outcome::Otherwise;
+use super::recovery::crashed;
 use super::recovery::crashed::Risk;
+use super::saving::{self, Transfer};
 use super::state::Request;
 use super::wait::drain::Occasion;
-use super::wait::obstacle::{Obstacle, summarize};
+use super::wait::obstacle::Obstacle;
 use super::wait::readiness::Assessment;
 use super::wait::{hold, readiness};
 use super::{dispatch, recovery, reports};
 use crate::guest::{Level, Trap};
+use crate::node::swap::hooks;
+use crate::node::task_names::summarize;
 use crate::node::{Environment, Node};
 
 /// What a swap does about an obstacle.
@@ -148,8 +151,8 @@ fn end<E: Environment>(
         Ok(installation) => reports::swap(node, now_ns, installation),
         Err(refusal) => reports::refusal(node, request, refusal),
     }
-    for event in node.runner.pass_on(inherited) {
-        node.run(event)?;
+    for event in crashed::pass_on(&mut node.runner, inherited) {
+        hooks::deliver(node, event)?;
     }
     hold::end(node, now_ns)?;
     Ok(Attempt::Ended)

@@ -4,15 +4,21 @@
 
 use std::sync::Arc;
 
-use crate::guest::Trap;
+use crate::guest::{Saved, Trap};
+use crate::node::calls::CallKind;
+use crate::node::runner::Runner;
+use crate::node::runner::copies::snapshot;
 use crate::node::swap::handover::{Direction, Harm, InitialState, OnLoss, Refusal, variables};
-use crate::node::swap::instances::saving::{self, Transfer};
+use crate::node::swap::lost_work::forecast;
 use crate::node::swap::outcome::{Otherwise, SwapOptions};
+use crate::node::swap::recovery::crashed::CrashedTask;
+use crate::node::swap::saving::{self, Transfer};
 use crate::node::swap::state::{Contact, Request};
 use crate::node::swap::wait::obstacle::{LostWork, Obstacle};
+use crate::node::swap::wait::open_jobs;
 use crate::node::swap::wait::readiness;
 use crate::node::swap::{dispatch, recovery};
-use crate::node::{Environment, Node};
+use crate::node::{Environment, Event, Node};
 
 pub(in crate::node::swap) enum Resolution {
     Install(Transfer, Abandoned),
@@ -105,8 +111,9 @@ pub fn resolve<E: Environment>(
         _ => obstacle,
     };
     let cause = obstacle.explain(&saving::list_work(node)?);
-    let is_job = matches!(obstacle, Obstacle::Jobs(_)) && node.runner.rules.spares_healthy_work;
-    let advice = (is_job && !request.options.is_forced).then(|| node.runner.advice_on_jobs()).flatten();
+    let is_job = matches!(obstacle, Obstacle::Jobs(_)) && node.history.rules.spares_healthy_work;
+    let advice =
+        (is_job && !request.options.is_forced).then(|| open_jobs::advice_on_jobs(&mut node.runner)).flatten();
     node.swapper.request_mut().awaits_jobs = is_job && node.swapper.degradation().is_some();
     let is_cure = !is_job && cure_overrules(node, request, obstacle)?;
     let transfer = readiness::ignoring_work(node, &request.plugin)?;
@@ -143,11 +150,11 @@ pub fn resolve<E: Environment>(
 /// Finds the changes that the guest was about to make, which the verification must know. A comparison would
 /// have found them, but none runs while a call is open, for example.
 fn forecast_changes<E: Environment>(node: &mut Node<E>, transfer: &Transfer) {
-    if node.runner.rules.examines_first_tick
+    if node.history.rules.examines_first_tick
         && let Transfer::Saved(saved) = transfer
     {
         let world = node.core().present();
-        let forecast = node.runner.forecast_running(saved, world).unwrap_or_default();
+        let forecast = forecast::forecast_running(&mut node.runner, saved, world).unwrap_or_default();
         node.swapper.note_due_changes(forecast.changes);
     }
 }
@@ -175,16 +182,32 @@ fn state_for_force<E: Environment>(
     transfer: Transfer,
 ) -> (Transfer, Vec<u64>) {
     let (is_busy, crashed) = (matches!(transfer, Transfer::Busy), node.swapper.crashed_tasks());
+    let wakeups = Vec::from_iter(crashed.iter().filter_map(|task| task.event.wakeup()));
     // Leaving out the unanswered handlers also removes their locks and their partial updates from the state.
     if (request.options.is_forced || is_busy)
-        && let Some((saved, requests)) = node.runner.state_without_handlers(crashed)
+        && let Some((saved, requests)) = node.runner.state_without_handlers(&wakeups)
     {
         return (Transfer::Saved(saved), requests);
     }
-    if is_busy && let Some(saved) = node.runner.state_without_calls(crashed) {
+    if is_busy && let Some(saved) = state_without_calls(&mut node.runner, crashed) {
         return (Transfer::Saved(saved), Vec::new());
     }
     (transfer, Vec::new())
+}
+
+/// Times out all calls in a copy of the guest, and returns the copy's state. This is the last resort of a
+/// forced swap, for a guest that declines to save while a crashed task waits.
+fn state_without_calls<E: Environment>(runner: &mut Runner<E>, crashed: &[CrashedTask]) -> Option<Saved> {
+    let mut calls: Vec<_> = crashed.iter().flat_map(CrashedTask::undelivered_calls).collect();
+    calls.first()?;
+    let open = runner.core().calls.open_calls().into_iter().filter(|(_, kind)| *kind != CallKind::Sync);
+    calls.extend(open.map(|(call, _)| call));
+    let (replica, world) = (runner.replica().ok()?, runner.core().present());
+    let (saved, _) = runner.with_replica(replica, world, |copy| {
+        calls.into_iter().try_for_each(|call| Event::timeout(call).deliver(copy)).ok()?;
+        snapshot(copy)
+    });
+    saved
 }
 
 #[cfg(test)]

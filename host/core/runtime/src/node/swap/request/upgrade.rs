@@ -3,10 +3,12 @@
 use std::sync::Arc;
 
 use crate::guest::{Level, Plugin, Trap};
+use crate::node::swap::handover;
+use crate::node::swap::handover::restart;
 use crate::node::swap::handover::{Direction, Harm, InitialState, Installation, OnLoss, Refusal, migrated};
-use crate::node::swap::instances::saving::Transfer;
 use crate::node::swap::outcome::{Handover, Otherwise};
 use crate::node::swap::recovery::probation;
+use crate::node::swap::saving::Transfer;
 use crate::node::swap::state::Request;
 use crate::node::swap::{dispatch, recovery};
 use crate::node::{Environment, Node, Phase};
@@ -70,7 +72,7 @@ pub fn start_cold<E: Environment>(
     reason: &str,
 ) -> Result<Installation, Refusal> {
     debug_assert!(!matches!(node.phase, Phase::Waiting(_)), "only an initialised node has a state");
-    let warning = node.runner.check_restart(plugin, node.swapper.change())?;
+    let warning = restart::check_restart(&mut node.runner, &mut node.history, plugin, node.swapper.change())?;
     node.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
     dispatch::hand_over(node, plugin, InitialState::Fresh, Direction::Forward, OnLoss::Refuse)
         .map(|it| Installation { warning, ..it })
@@ -87,11 +89,14 @@ pub fn install_by_replay<E: Environment>(
     }
     node.swapper.request_mut().was_replayed = true;
     let Some(replayed) = recovery::replay_in(node, &request.plugin)? else { return Ok(None) };
-    let Ok(warning) = node.runner.check_restart(&request.plugin, node.swapper.change()) else {
+    let Ok(warning) =
+        restart::check_restart(&mut node.runner, &mut node.history, &request.plugin, node.swapper.change())
+    else {
         return Ok(None);
     };
     if !request.options.is_check {
-        let failed = node.runner.continue_with(&request.plugin, replayed.replica);
+        let failed =
+            handover::continue_with(&mut node.runner, &mut node.history, &request.plugin, replayed.replica);
         probation::begin(node, failed);
     }
     Ok(Some(Installation { state: migrated(&replayed.saved), warning, remark: None }))

@@ -182,7 +182,7 @@ impl Recovery {
 
 /// The state transitions.
 impl Swapper {
-    pub fn new(model: SwapModel) -> Swapper {
+    pub(super) fn new(model: SwapModel) -> Swapper {
         Swapper {
             health: Health::Stable,
             request: RequestState::None,
@@ -354,7 +354,7 @@ impl Swapper {
     }
 
     /// Queues a message. Returns false if the node is not holding requests, or if the queue is full.
-    pub fn hold(&mut self, src: &str, body: &str, arrived_ns: u64) -> bool {
+    pub(super) fn hold(&mut self, src: &str, body: &str, arrived_ns: u64) -> bool {
         self.is_holding() && self.progress().held.keep(src, body, arrived_ns)
     }
 
@@ -368,7 +368,7 @@ impl Swapper {
     }
 
     /// Drops the request and the recovery, because the node has ended. Returns the held requests.
-    pub fn abort(&mut self) -> Inbox {
+    pub(super) fn abort(&mut self) -> Inbox {
         let (probation, _) = take(&mut self.health).into_parts();
         self.health = Health::without_crash(probation);
         self.request = RequestState::None;
@@ -472,7 +472,7 @@ impl Swapper {
     }
 
     #[inline]
-    pub fn has_wait(&self) -> bool {
+    pub(super) fn has_wait(&self) -> bool {
         self.wait.is_some()
     }
 

@@ -9,11 +9,12 @@ use crate::guest::{Failure, Level};
 use crate::node::inbox::{Inbox, QueuedMessage};
 use crate::node::outbox::Outbox;
 use crate::node::swap::lost_work::Comparison;
-use crate::node::swap::lost_work::forecast::{Changes, Counts};
+use crate::node::swap::lost_work::forecast::Changes;
 use crate::node::swap::recovery::crashed::CrashedTask;
 use crate::node::swap::wait::admission::{Admission, Decision, Facts};
 use crate::node::swap::wait::drain::{Drain, HoldKind, Occasion, Peers, Polling};
 use crate::node::swap::wait::polls::Polls;
+use crate::node::task_names::Counts;
 
 /// The progress of a pending swap, rollback or reload. They share one wait, so that queued requests keep
 /// their order.

@@ -7,11 +7,11 @@ use super::drain::{Drain, HoldKind, Occasion, Peers};
 use super::obstacle::Obstacle;
 use super::{admission, own_timers, readiness};
 use crate::guest::Trap;
+use crate::node::core::Withholding;
 use crate::node::inbox::QueuedMessage;
 use crate::node::swap::attempt::Next;
-use crate::node::swap::instances::saving;
 use crate::node::swap::lost_work::finding::Prospect;
-use crate::node::swap::model::Withholding;
+use crate::node::swap::saving;
 use crate::node::swap::state::{Health, Wait};
 use crate::node::{Environment, Node};
 
@@ -134,7 +134,7 @@ fn begin_if_due<E: Environment>(
 /// A peer that swaps at the same time keeps old calls open, which hides such loops. A plugin with protected
 /// jobs therefore withholds whenever it has held a peer's request. Other plugins keep their released timing.
 fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
-    let awaits_lossy = node.runner.rules.awaits_lossy_calls;
+    let awaits_lossy = node.history.rules.awaits_lossy_calls;
     let may_await_peer = node.runner.plugin.has_jobs && node.swapper.wait().drain.is_contended();
     let (core, drain) = (node.runner.core(), &node.swapper.wait().drain);
     let oldest = core.calls.oldest_awaited(core.now_ns, false);
@@ -142,13 +142,15 @@ fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tra
     let are_all_lossy =
         awaits_lossy && oldest.is_some() && core.calls.oldest_awaited(core.now_ns, true).is_none();
     node.swapper.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
-    let deferral = core.gate.deferral;
+    let deferral = core.gate.deferral();
     core.send_withheld();
     // The guest's own timers stay deferred while the peers are served, if the next window withholds too.
-    core.gate.deferral = deferral;
+    core.gate.defer_timers(deferral);
     let withholds =
         (are_all_new || are_all_lossy || may_await_peer && oldest.is_some()) && may_withhold(node)?;
-    node.core().gate.deferral.take_if(|_| !withholds);
+    if !withholds {
+        node.core().gate.defer_timers(None);
+    }
     release_peers(node)?;
     if withholds && node.swapper.is_holding() {
         withhold(node);
@@ -173,13 +175,12 @@ fn may_withhold<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
 /// swap model.
 fn withhold<E: Environment>(node: &mut Node<E>) {
     debug_assert!(node.swapper.is_holding(), "only the end of a hold sends the withheld calls for certain");
-    node.core().gate.withheld.get_or_insert_default();
-    if node.runner.rules.withholding == Withholding::AllCalls {
-        return;
+    let which = node.history.rules.withholding;
+    node.core().gate.withhold_calls(which);
+    if which == Withholding::Polls {
+        node.swapper.expect_polls();
+        own_timers::defer(node);
     }
-    node.swapper.expect_polls();
-    node.core().gate.passes_calls = true;
-    own_timers::defer(node);
 }
 
 /// Ends the current hold, if any, and delivers the queued requests. Also ends the wait if no swap or recovery
@@ -191,19 +192,20 @@ pub fn end<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> 
     let core = node.runner.core();
     node.swapper.pause(now_ns, core.environment.wall_clock_ns(), core.requests.len());
     core.send_withheld();
-    core.gate.is_draining &= node.swapper.request().is_some();
+    if node.swapper.request().is_none() {
+        core.gate.send_to_silenced(false);
+    }
     let held = node.swapper.release_held();
-    node.deliver(&held)
+    node.deliver_queued(&held)
 }
 
 /// Queues a request during a hold, and drops a message from a silenced peer. Returns false if the message
 /// must be delivered now.
-#[inline]
-pub(in crate::node) fn intercept<E: Environment>(node: &mut Node<E>, message: &Envelope<'_>) -> bool {
-    if !node.swapper.has_wait() || message.fields.in_reply_to.is_some() {
+pub fn intercept<E: Environment>(node: &mut Node<E>, message: &Envelope<'_>) -> bool {
+    if message.fields.in_reply_to.is_some() {
         return false;
     }
-    if node.core().gate.silenced.contains(&*message.src) {
+    if node.core().gate.silenced().contains(&*message.src) {
         return true;
     }
     if message.fields.msg_id.is_none() || !node.swapper.is_holding() {

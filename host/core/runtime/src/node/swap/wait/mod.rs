@@ -5,7 +5,7 @@ pub(super) mod drain;
 pub(super) mod hold;
 mod long_polls;
 pub(super) mod obstacle;
-mod open_jobs;
+pub(super) mod open_jobs;
 pub(super) mod own_timers;
 pub(super) mod polls;
 pub(super) mod readiness;

@@ -6,11 +6,8 @@ use glomers_protocol::quote;
 
 use super::drain::{MAX_WAIT_NS, Polling};
 use crate::guest::Work;
-use crate::node::swap::lost_work::forecast::count;
 use crate::node::swap::lost_work::traffic::without_id;
-
-/// The maximum number of task names in a log message.
-const MAX_NAMED: usize = 3;
+use crate::node::task_names::summarize;
 
 const START_HOOK: &str = "start that work in the start hook, which also runs after a swap";
 
@@ -119,18 +116,6 @@ impl fmt::Display for Obstacle {
             LostWork::Tasks | LostWork::EndlessTasks => write!(f, "{lost}"),
         }
     }
-}
-
-/// Lists the first few names, if there are any.
-pub fn summarize<'a>(names: impl Iterator<Item = &'a str>) -> Option<String> {
-    let counts = count(names);
-    let describe = |(name, count): (&String, &usize)| match count {
-        1 => quote(name),
-        _ => format!("{} ({count} times)", quote(name)),
-    };
-    let mut names: Vec<String> = counts.iter().take(MAX_NAMED).map(describe).collect();
-    names.extend((counts.len() > MAX_NAMED).then(|| "and more".to_owned()));
-    (!names.is_empty()).then(|| names.join(", "))
 }
 
 /// Obstacles for the rows of table tests.

@@ -11,23 +11,23 @@ use crate::node::{Environment, Event, Node};
 
 /// Starts to defer the timers, if the guest has any of its own.
 pub(super) fn defer<E: Environment>(node: &mut Node<E>) {
-    if node.runner.rules.asks_to_defer && node.runner.plugin.can_defer_timers() {
-        node.core().gate.deferral = Some(Deferral::ByGuest);
-    } else if node.runner.plugin.polls_timers() && node.core().gate.deferral.is_none() {
+    if node.history.rules.asks_to_defer && node.runner.plugin.can_defer_timers() {
+        node.core().gate.defer_timers(Some(Deferral::ByGuest));
+    } else if node.runner.plugin.polls_timers() && node.core().gate.deferral().is_none() {
         // The clock jumps forward when it resumes, which shortens the guest's timeouts. Limit the jump to one
         // window, the delay that a swapping peer can cause anyway.
         let core = node.core();
         let (since_ns, reading_ns) = (core.now_ns, core.environment.now_ns());
         let clock = StoppedClock { since_ns, until_ns: since_ns + MAX_WINDOW_NS, reading_ns };
-        core.gate.deferral = Some(Deferral::ByClock(clock));
+        core.gate.defer_timers(Some(Deferral::ByClock(clock)));
     }
 }
 
 /// Tells the guest if it must defer its timers in the next event.
 #[inline]
-pub(in crate::node) fn announce_deferral<E: Environment>(node: &mut Node<E>) {
+pub fn announce_deferral<E: Environment>(node: &mut Node<E>) {
     // A trap can be ignored here: the next event then traps too, and the node handles that.
-    if matches!(node.core().gate.deferral, Some(Deferral::ByGuest))
+    if matches!(node.core().gate.deferral(), Some(Deferral::ByGuest))
         && node.runner.guest.defer_timers().is_ok()
     {
         probation::record(node, Event::DeferTimers);
@@ -37,7 +37,7 @@ pub(in crate::node) fn announce_deferral<E: Environment>(node: &mut Node<E>) {
 /// Advises a rebuild if a swap may have to stop the running guest's clock.
 pub fn warn_of_stopped_clock<E: Environment>(node: &mut Node<E>) {
     let plugin = &node.runner.plugin;
-    if node.runner.rules.asks_to_defer
+    if node.history.rules.asks_to_defer
         && plugin.polls_timers()
         && plugin.can_migrate()
         && !plugin.can_defer_timers()

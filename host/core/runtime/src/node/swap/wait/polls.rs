@@ -8,9 +8,9 @@ use super::obstacle::Obstacle;
 use crate::guest::Failure;
 use crate::node::calls::Replies;
 use crate::node::core::Deferral;
+use crate::node::core::Withholding;
 use crate::node::outbox::Mark;
-use crate::node::swap::instances::copies::{Instance, snapshot};
-use crate::node::swap::model::Withholding;
+use crate::node::runner::copies::{Instance, snapshot};
 use crate::node::{Environment, Node};
 
 /// How many times a copy must repeat the same calls before they count as polling.
@@ -51,7 +51,7 @@ impl Polls {
 /// event.
 pub fn withhold<E: Environment>(node: &mut Node<E>, answered: u64, newest: u64, mark: Mark) {
     let core = node.runner.core();
-    if core.gate.withheld.is_none() {
+    if !core.gate.is_withholding() {
         return;
     }
     let calls = newest + 1..=core.calls.newest_call();
@@ -65,15 +65,15 @@ pub fn withhold<E: Environment>(node: &mut Node<E>, answered: u64, newest: u64, 
 /// Checks in a copy that all withheld calls are polls. If they are not, sends them and returns them as an
 /// obstacle.
 pub fn confirm<E: Environment>(node: &mut Node<E>) -> Option<Obstacle> {
-    let Node { swapper, runner, .. } = node;
-    if runner.rules.withholding != Withholding::Polls {
+    let Node { swapper, runner, history, .. } = node;
+    if history.rules.withholding != Withholding::Polls {
         return None;
     }
     let (core, polls) = (runner.core(), &swapper.wait().polls);
-    let withheld = core.gate.withheld.as_ref()?;
+    let withheld = Some(core.gate.withheld()).filter(|it| !it.is_empty())?;
     let calls = core.calls.describe(|call| withheld.iter().any(|unsent| unsent.call == call))?;
     let mut world = core.present();
-    if let Some(Deferral::ByClock(clock)) = core.gate.deferral {
+    if let Some(Deferral::ByClock(clock)) = core.gate.deferral() {
         world.now_ns = clock.reading_ns;
     }
     if runner.with_running_copy(world, |copy| keeps_polling(copy, &polls.replies)) == Some(true) {
@@ -111,7 +111,7 @@ fn repeats_calls<E: Environment>(copy: &mut Instance<E>, replies: &Replies) -> b
 /// Returns the hash and the ID of each withheld call, sorted by hash.
 fn withheld_calls<E: Environment>(copy: &mut Instance<E>) -> Vec<(u64, u64)> {
     let core = &copy.host().core;
-    let withheld = core.gate.withheld.iter().flatten();
+    let withheld = core.gate.withheld().iter();
     let mut calls: Vec<_> = withheld.filter_map(|it| Some((core.calls.get(it.call)?.1, it.call))).collect();
     calls.sort_unstable();
     calls

@@ -1,14 +1,16 @@
 //! Finds out whether the guest can be replaced now. The checks run from the cheapest to the most expensive.
 
 use super::drain::Occasion;
-use super::obstacle::{Obstacle, summarize};
+use super::obstacle::Obstacle;
 use super::{long_polls, polls};
 use crate::guest::{Guest, Level, Plugin, Saved, Trap, Work};
+use crate::node::runner::copies::Instance;
 use crate::node::swap::dispatch;
-use crate::node::swap::instances::copies::Instance;
-use crate::node::swap::instances::saving::{self, Transfer};
+use crate::node::swap::lost_work;
 use crate::node::swap::lost_work::finding::{Finding, Validity};
-use crate::node::swap::lost_work::forecast::{Forecast, STEPS, count_tasks};
+use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
+use crate::node::swap::saving::{self, Transfer};
+use crate::node::task_names::{count_tasks, summarize};
 use crate::node::{Core, Environment, Event, Node, Phase};
 
 /// How long an open request blocks a swap. A limit is needed because a peer's request never expires. After
@@ -95,7 +97,7 @@ fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>) -> Option<Obstac
 }
 
 fn awaited_call<E: Environment>(node: &mut Node<E>, occasion: Occasion) -> Option<Obstacle> {
-    let skips_lossy = occasion >= Occasion::EndOfHold && !node.runner.rules.awaits_lossy_calls;
+    let skips_lossy = occasion >= Occasion::EndOfHold && !node.history.rules.awaits_lossy_calls;
     let core = node.core();
     let (awaited, _) = core.calls.oldest_awaited(core.now_ns, skips_lossy)?;
     core.calls.describe(|call| call == awaited).map(Obstacle::Calls)
@@ -165,23 +167,31 @@ fn compare_copies<E: Environment>(
     saved: Saved,
     work: Vec<Work>,
 ) -> Assessment {
-    let Node { swapper, runner, .. } = node;
+    let Node { swapper, runner, history, .. } = node;
     let callers = summarize(work.iter().filter(|work| work.is_calling).map(|work| &*work.name));
     let core = runner.core();
     let is_late = |it| core.is_unanswered(it) && !is_awaited(core, it) && !core.abandoned.contains(&it);
     let late =
         summarize(work.iter().filter(|work| work.request.is_some_and(is_late)).map(|work| &*work.name));
-    if let Some(names) = late.filter(|_| runner.rules.spares_healthy_work) {
+    if let Some(names) = late.filter(|_| history.rules.spares_healthy_work) {
         swapper.add_caveat(Level::Warn, format!("the host ended {names}, {HALF_DONE}"));
     }
-    let comparison = runner.compare_copies(plugin, &saved, work, swapper.crashed_tasks(), swapper.finding());
+    let comparison = lost_work::compare_copies(
+        runner,
+        history,
+        plugin,
+        &saved,
+        work,
+        swapper.crashed_tasks(),
+        swapper.finding(),
+    );
     swapper.note_comparison(comparison);
     if let Some(finding) = swapper.finding() {
         return Assessment::Obstructed(finding.obstacle());
     }
     if let Some(names) = summarize(runner.core().calls.awaited_destinations()) {
         let text = format!("the host gave up an overdue call to {names}");
-        if runner.rules.warns_of_repeats {
+        if history.rules.warns_of_repeats {
             let callers = callers.map(|names| format!(" in {names}")).unwrap_or_default();
             swapper.add_caveat(Level::Warn, format!("{text}{callers}, {MAY_REPEAT}"));
         } else {

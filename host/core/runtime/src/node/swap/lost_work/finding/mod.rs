@@ -9,11 +9,12 @@ mod tests;
 
 use glomers_protocol::json;
 
-use super::forecast::{Counts, Forecast, count_of};
+use super::forecast::Forecast;
 use crate::node::core::Core;
 use crate::node::outbox::Outbox;
 use crate::node::swap::wait::drain::{Occasion, Peers};
-use crate::node::swap::wait::obstacle::{LostWork, Obstacle, summarize};
+use crate::node::swap::wait::obstacle::{LostWork, Obstacle};
+use crate::node::task_names::{Counts, count_of, summarize};
 
 /// The initial intervals between comparisons. The short one applies after weak evidence that the work has
 /// ended. The long one applies if the task list is expected to show when it ends.

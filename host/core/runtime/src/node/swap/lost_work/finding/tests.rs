@@ -3,7 +3,7 @@
 use super::Occasion::{Deadline, EndOfHold, Event};
 use super::Peers::{Reachable, Unreachable};
 use super::*;
-use crate::node::swap::lost_work::forecast::count;
+use crate::node::task_names::count;
 
 const MS: u64 = 1_000_000;
 

@@ -12,8 +12,8 @@ use super::obstacle::Obstacle;
 use super::readiness;
 use crate::guest::Trap;
 use crate::node::core::Barrier;
-use crate::node::swap::instances::saving;
 use crate::node::swap::lost_work::finding::Prospect;
+use crate::node::swap::saving;
 use crate::node::{Environment, Node};
 
 /// How long a handler may stay open without a job or a call before the node admits the jobs that it may be
@@ -177,7 +177,7 @@ pub(super) fn update<E: Environment>(
         }
         Obstacle::Calls(_) | Obstacle::Jobs(_) | Obstacle::HalfUpdate => Dependent::None,
     };
-    let is_bounded = node.runner.rules.bounds_waiting;
+    let is_bounded = node.history.rules.bounds_waiting;
     let (core, drain) = (node.runner.core(), &node.swapper.wait().drain);
     let facts = Facts {
         now_ns,
@@ -191,9 +191,9 @@ pub(super) fn update<E: Environment>(
     };
     match node.swapper.decide_admission(now_ns, facts) {
         Decision::Open => core.remove_barrier(),
-        Decision::Close(barrier) => core.gate.barrier = Some(barrier),
+        Decision::Close(barrier) => core.gate.set_barrier(barrier),
         Decision::AdmitWaiting(barrier) => {
-            core.gate.barrier = Some(barrier);
+            core.gate.set_barrier(barrier);
             core.calls.admit_jobs(core.now_ns);
         }
     }

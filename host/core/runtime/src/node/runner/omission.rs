@@ -9,12 +9,11 @@ use std::collections::{BTreeSet, HashMap};
 
 use glomers_protocol::is_client;
 
-use super::crashed::CrashedTask;
+use super::Runner;
+use super::recording::Recording;
 use crate::guest::Saved;
 use crate::node::calls::Wakeup;
 use crate::node::recorder::{Kind, Tape};
-use crate::node::swap::instances::recording::Recording;
-use crate::node::swap::runner::Runner;
 use crate::node::{Environment, Event};
 
 type Recorded = (Option<Box<Recording>>, Option<Box<Tape>>);
@@ -99,14 +98,14 @@ impl<E: Environment> Runner<E> {
 
     /// Returns the index of the earliest message, at or after `first`, whose handler [`Runner::omit_handler`]
     /// could omit.
-    pub(in crate::node::swap) fn first_omissible(&mut self, first: usize) -> Option<usize> {
+    pub fn first_omissible(&mut self, first: usize) -> Option<usize> {
         let open = self.core().calls.wakeups();
         self.handlers(first)?.without_effects(&open).pop_first()
     }
 
     /// Omits the handler that waited for `wakeup`, if it has had no effect. Returns its message, which can be
     /// delivered again.
-    pub(in crate::node::swap) fn omit_handler(&mut self, wakeup: Wakeup) -> Option<Event<'static>> {
+    pub fn omit_handler(&mut self, wakeup: Wakeup) -> Option<Event<'static>> {
         let handlers = self.handlers(0)?;
         let crashed = Some(handlers.without_effects(&[wakeup])).filter(|it| !it.is_empty())?;
         let omission = handlers.omission(&crashed);
@@ -116,9 +115,9 @@ impl<E: Environment> Runner<E> {
     /// Plans the omission of every waiting or crashed handler that has not replied, even if it has had
     /// effects. `with_blocked` adds the handlers of client requests that wait for no call or timer, and so
     /// may be blocked on a lock.
-    fn unanswered_handlers(&mut self, crashed: &[CrashedTask], with_blocked: bool) -> Option<Omission> {
+    fn unanswered_handlers(&mut self, crashed: &[Wakeup], with_blocked: bool) -> Option<Omission> {
         let mut open = self.core().calls.wakeups();
-        open.extend(crashed.iter().filter_map(|task| task.event.wakeup()));
+        open.extend(crashed);
         let requests = self.recording.as_ref()?.events.iter().filter_map(Event::request);
         let unanswered: BTreeSet<_> =
             requests.filter(|request| self.guest.host().core.is_unanswered(*request)).collect();
@@ -134,11 +133,9 @@ impl<E: Environment> Runner<E> {
     }
 
     /// Returns the state as if the unanswered requests had never arrived, and the IDs of those requests. Only
-    /// a forced swap may use it, because their handlers may have had effects.
-    pub(in crate::node::swap) fn state_without_handlers(
-        &mut self,
-        crashed: &[CrashedTask],
-    ) -> Option<(Saved, Vec<u64>)> {
+    /// a forced swap may use it, because their handlers may have had effects. `crashed` has the calls and timers
+    /// on which tasks have crashed.
+    pub fn state_without_handlers(&mut self, crashed: &[Wakeup]) -> Option<(Saved, Vec<u64>)> {
         [false, true].into_iter().find_map(|with_blocked| {
             let omission = self.unanswered_handlers(crashed, with_blocked)?;
             let earlier = self.remove_events(&omission)?;

@@ -4,16 +4,16 @@
 //! observer replays the recorded events instead, and only it is inspected. If it then calls other imports
 //! than the running instance did, a new observer replays the recording from the start.
 
+use super::Runner;
 use super::standby::Replica;
 use crate::guest::Plugin;
-use crate::node::swap::runner::Runner;
 use crate::node::{Environment, Node};
 use crate::sandbox::Toolchain;
 
 /// The events that a node replays in new observers. After that, it inspects the running instance.
 const MAX_REPEATED_EVENTS: usize = 500_000;
 
-pub(in crate::node::swap) struct Observer<E> {
+pub(in crate::node) struct Observer<E> {
     /// Its guest has no host.
     replica: Option<Replica<E>>,
     /// The number of that replica. The recording that it has replayed has the same `observer_number`.
@@ -33,7 +33,7 @@ pub fn isolate_inspection<E: Environment>(node: &mut Node<E>) {
 
 impl<E: Environment> Runner<E> {
     /// The result of `inspect.state` in the observer. `None` if there is no observer, or if it has trapped.
-    pub(in crate::node) fn observed_state(&mut self) -> Option<String> {
+    pub fn observed_state(&mut self) -> Option<String> {
         let mut observer = self.observer.take_if(|_| is_changed_by_inspection(&self.plugin))?;
         let state = self.updated_replica(&mut observer).and_then(|replica| {
             let mut guest = replica.guest.borrow_host(&mut self.guest);

@@ -7,7 +7,7 @@ use crate::node::event::Event;
 /// Outcomes in the order of their arrival. Each is paired with the hash of its call's arguments, because call
 /// IDs differ between instances.
 #[derive(Clone, Default)]
-pub(in crate::node::swap) struct RecordedOutcomes(Vec<(u64, Result<String, Failure>)>);
+pub(in crate::node) struct RecordedOutcomes(Vec<(u64, Result<String, Failure>)>);
 
 impl RecordedOutcomes {
     pub fn push(&mut self, digest: u64, outcome: Result<&str, &Failure>) {

@@ -1,11 +1,11 @@
 //! Starts an instance with a state: `init` without effects, `load`, and then the start hook.
 
+use super::Runner;
 use super::recorded_outcomes::RecordedOutcomes;
 use crate::guest::{Failure, Guest, Saved};
 use crate::node::calls::{CallKind, Identity};
-use crate::node::core::{Core, ScratchDisk};
-use crate::node::swap::runner::Runner;
-use crate::node::swap::wait::obstacle::summarize;
+use crate::node::core::{Core, ScratchDisk, Withholding};
+use crate::node::task_names::summarize;
 use crate::node::{Environment, Event, Recorder, with_context};
 use crate::sandbox::Trap;
 
@@ -15,7 +15,7 @@ const MAX_BYTES: usize = 64 << 10;
 
 /// A call into an instance while it starts.
 #[derive(Clone)]
-pub(in crate::node::swap) enum Step {
+pub(in crate::node) enum Step {
     Init,
     Load,
     Prepare { with_init: bool },
@@ -26,7 +26,7 @@ pub(in crate::node::swap) enum Step {
 
 /// The calls that the node made when it started, and those that followed from their outcomes.
 #[derive(Default)]
-pub(in crate::node::swap) struct InitCalls {
+pub(in crate::node) struct InitCalls {
     open: Vec<u64>,
     pub outcomes: RecordedOutcomes,
 }
@@ -53,7 +53,7 @@ impl InitCalls {
 
 /// How an instance is started, and what it has done so far.
 #[derive(Default)]
-pub(in crate::node::swap) struct Startup {
+pub(in crate::node) struct Startup {
     pub with_init: bool,
     pub is_on_probation: bool,
     pub steps: Vec<Step>,
@@ -78,23 +78,23 @@ impl Startup {
 
 impl<E: Environment> Runner<E> {
     /// Notes that the open calls are those of `init`.
-    pub(in crate::node) fn note_init(&mut self) {
+    pub fn note_init(&mut self) {
         let open = self.core().calls.open_calls().into_iter().map(|(call, _)| call).take(MAX_CALLS).collect();
         self.init_calls = InitCalls { open, outcomes: RecordedOutcomes::default() };
     }
 
-    pub(in crate::node::swap) fn has_called_in_init(&self) -> bool {
+    pub fn has_called_in_init(&self) -> bool {
         !self.init_calls.outcomes.is_empty()
     }
 
     /// Loads the state into a new instance. Its calls are withheld until [`Runner::start`].
-    pub(in crate::node::swap) fn restore(
+    pub fn restore(
         &self,
         instance: &mut Guest<Recorder<E>>,
         saved: &Saved,
         startup: &mut Startup,
     ) -> Result<(), String> {
-        instance.host().core.gate.withheld = Some(Vec::new());
+        instance.host().core.gate.withhold_calls(Withholding::AllCalls);
         if !instance.has_handover() {
             return self.take_step(instance, Step::Load, saved, startup);
         }
@@ -145,7 +145,7 @@ impl<E: Environment> Runner<E> {
 
     /// Runs the start hook, and sends the withheld calls. A write that the node already made in `init` would
     /// overwrite newer values, so it gets its recorded reply instead of being sent.
-    pub(in crate::node::swap) fn start(
+    pub fn start(
         &self,
         instance: &mut Guest<Recorder<E>>,
         saved: &Saved,
@@ -190,7 +190,7 @@ impl<E: Environment> Runner<E> {
         self.run_step(instance, &step, Some(saved)).map(|()| startup.steps.push(step))
     }
 
-    pub(in crate::node::swap) fn run_step(
+    pub fn run_step(
         &self,
         instance: &mut Guest<Recorder<E>>,
         step: &Step,
@@ -222,6 +222,6 @@ fn step_result(step: &Step, started: Result<Result<(), String>, Trap>) -> Result
 
 /// Returns the ID and the hash of each withheld call that writes to a service unconditionally.
 fn withheld_writes<E>(core: &Core<E>) -> impl Iterator<Item = (u64, u64)> {
-    let writes = core.gate.withheld.iter().flatten().filter(|unsent| unsent.is_write());
+    let writes = core.gate.withheld().iter().filter(|unsent| unsent.is_write());
     writes.filter_map(|unsent| core.calls.get(unsent.call).map(|(_, digest)| (unsent.call, digest)))
 }

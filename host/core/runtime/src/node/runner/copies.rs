@@ -4,22 +4,19 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::saving::Protection;
+use super::CopyMethod;
+use super::Runner;
+use super::startup::{Startup, Step};
 use crate::guest::{Guest, Plugin, Saved};
-use crate::node::calls::CallKind;
-use crate::node::core::{Gate, ScratchDisk, VirtualWorld};
+use crate::node::Environment;
+use crate::node::core::{ScratchDisk, VirtualWorld};
 use crate::node::recorder::{Recorder, Tape};
-use crate::node::swap::handover::startup::{Startup, Step};
-use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
-use crate::node::swap::recovery::crashed::CrashedTask;
-use crate::node::swap::runner::Runner;
-use crate::node::{Environment, Event};
 
 /// The clock offset of a temporary instance that runs `init`. It makes the values that come from a clock
 /// differ from those of other instances.
-pub(in crate::node::swap) const INIT_AHEAD_NS: u64 = 3_723_456_789_012;
+pub(in crate::node) const INIT_AHEAD_NS: u64 = 3_723_456_789_012;
 
-pub(in crate::node::swap) type Instance<E> = Guest<Recorder<E>>;
+pub(in crate::node) type Instance<E> = Guest<Recorder<E>>;
 
 /// The state of an instance, if it returns one.
 pub fn snapshot<E: Environment>(instance: &mut Instance<E>) -> Option<Saved> {
@@ -30,7 +27,7 @@ impl<E: Environment> Runner<E> {
     /// Runs `body` with an empty outbox, and then restores everything that a guest can change.
     pub fn isolated<T>(&mut self, world: VirtualWorld, body: impl FnOnce(&mut Self) -> T) -> T {
         let Recorder { core, tape } = self.guest.host();
-        let open = Gate { withheld: core.gate.withheld.clone(), ..Gate::default() };
+        let open = core.gate.for_copy();
         let (outbox, gate) = (std::mem::take(&mut core.outbox), std::mem::replace(&mut core.gate, open));
         let before = (outbox, gate, core.calls.clone(), core.requests.clone(), core.now_ns, tape.take());
         tape.insert(Box::<Tape>::default()).is_muted = true;
@@ -93,22 +90,6 @@ impl<E: Environment> Runner<E> {
         })
     }
 
-    /// Starts a temporary instance of `plugin` from `saved`, or else with `init`, and returns the first state
-    /// that it saves.
-    pub fn started_state(&mut self, plugin: &Plugin, saved: Option<&Saved>) -> Option<Saved> {
-        let Some(saved) = saved else { return self.with_fresh(plugin, snapshot) };
-        let world = self.core().present();
-        self.with_reloaded(plugin, saved, world, |instance| {
-            let mut forecast = Forecast::new(plugin);
-            (1..=STEPS).find_map(|step| {
-                snapshot(instance).or_else(|| {
-                    forecast.run_until(instance, step);
-                    None
-                })
-            })
-        })?
-    }
-
     /// Loads `saved` into a temporary instance of `plugin`, and returns its state before the start hook runs.
     pub fn restored_state(&mut self, plugin: &Plugin, saved: &Saved, with_init: bool) -> Option<Saved> {
         let world = self.core().present();
@@ -137,31 +118,6 @@ impl<E: Environment> Runner<E> {
         self.with_replica(replica, world, snapshot)
     }
 
-    /// Times out all calls in a copy of the guest, and returns the copy's state. This is the last resort of a
-    /// forced swap, for a guest that declines to save while a crashed task waits.
-    pub(in crate::node::swap) fn state_without_calls(&mut self, crashed: &[CrashedTask]) -> Option<Saved> {
-        let mut calls: Vec<_> = crashed.iter().flat_map(CrashedTask::undelivered_calls).collect();
-        calls.first()?;
-        let open = self.core().calls.open_calls().into_iter().filter(|(_, kind)| *kind != CallKind::Sync);
-        calls.extend(open.map(|(call, _)| call));
-        let (replica, world) = (self.replica().ok()?, self.core().present());
-        let (saved, _) = self.with_replica(replica, world, |copy| {
-            calls.into_iter().try_for_each(|call| Event::timeout(call).deliver(copy)).ok()?;
-            snapshot(copy)
-        });
-        saved
-    }
-
-    pub(in crate::node::swap) fn forecast_running(
-        &mut self,
-        saved: &Saved,
-        world: VirtualWorld,
-    ) -> Option<Forecast> {
-        let plugin = self.plugin.clone();
-        self.core().state_bytes = saved.bytes.len();
-        self.with_running_copy(world, |copy| Forecast::of_running(&plugin, copy, saved))
-    }
-
     /// Calls `run` with a copy of the running instance. Returns `None` if the node can neither fork nor
     /// replay.
     pub fn with_running_copy<T: Serialize + DeserializeOwned>(
@@ -169,7 +125,7 @@ impl<E: Environment> Runner<E> {
         world: VirtualWorld,
         run: impl Fn(&mut Instance<E>) -> T,
     ) -> Option<T> {
-        let Protection::Subprocess(subprocess) = self.protection else {
+        let CopyMethod::Subprocess(subprocess) = self.copy_method else {
             return self.replica().ok().map(|replica| self.with_replica(replica, world, run).0);
         };
         // Allow one event timeout for the copy's events, and one for `save`.

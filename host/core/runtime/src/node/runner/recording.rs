@@ -3,13 +3,13 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::saving::Protection;
+use super::CopyMethod;
+use super::Runner;
 use super::standby::{Replica, Standby};
+use super::startup::Step;
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::outbox::Mark;
 use crate::node::recorder::{MAX_BYTES, Recorder, Tape};
-use crate::node::swap::handover::startup::Step;
-use crate::node::swap::runner::Runner;
 use crate::node::{Environment, Event};
 
 /// Inspections do not count towards [`MAX_BYTES`], because a run must not depend on them. This limit includes
@@ -18,29 +18,29 @@ const MAX_BYTES_WITH_INSPECTIONS: usize = 4 * MAX_BYTES;
 
 /// How an instance started, and its events since. The recorder's tape has the results of its imports.
 #[derive(Default)]
-pub(in crate::node::swap) struct Recording {
+pub(in crate::node) struct Recording {
     /// The state that the instance loaded, or `None` if it started with `init`.
-    pub(in crate::node::swap) start: Option<Arc<Saved>>,
+    pub start: Option<Arc<Saved>>,
     /// The calls into the instance with which it was started.
-    pub(in crate::node::swap) steps: Vec<Step>,
-    pub(in crate::node::swap) events: Vec<Event<'static>>,
+    pub steps: Vec<Step>,
+    pub events: Vec<Event<'static>>,
     /// The position of each event's imports on the tape.
-    pub(in crate::node::swap) imports: Vec<Range<usize>>,
+    pub imports: Vec<Range<usize>>,
     /// The number of events that can have changed the state.
-    pub(in crate::node::swap) inputs: usize,
+    pub inputs: usize,
     /// The memory of the events and the tape, without inspections.
-    pub(in crate::node::swap) input_bytes: usize,
+    pub input_bytes: usize,
     /// The time that the guest has spent on the events during its probation, which estimates the time of a
     /// replay. It is zero in a simulation.
-    pub(in crate::node::swap) work_ns: u64,
+    pub work_ns: u64,
     /// The size of the tape after the last event.
     tape_bytes: usize,
     /// The number of the observer that replays this recording, or zero.
-    pub(in crate::node::swap) observer_number: u64,
+    pub observer_number: u64,
 }
 
 /// Whether a recording can take more events.
-pub(in crate::node::swap) enum Capacity {
+pub(in crate::node) enum Capacity {
     Available,
     Exhausted,
 }
@@ -83,7 +83,7 @@ impl Recording {
 
 impl<E: Environment> Runner<E> {
     /// Records an event that the guest has handled, if there is a recording.
-    pub(in crate::node::swap) fn append(&mut self, event: Event<'_>) -> Capacity {
+    pub fn append(&mut self, event: Event<'_>) -> Capacity {
         let (Some(recording), Some(tape)) = (&mut self.recording, &mut self.guest.host().tape) else {
             return Capacity::Available;
         };
@@ -102,9 +102,9 @@ impl<E: Environment> Runner<E> {
 
     /// Stops recording, unless the node needs the recording to survive a failed `save`.
     pub fn release_recording(&mut self) {
-        match self.protection {
-            Protection::Replay => self.standby = Standby::default(),
-            Protection::InProcess | Protection::Subprocess(_) => self.stop_recording(),
+        match self.copy_method {
+            CopyMethod::Replay => self.standby = Standby::default(),
+            CopyMethod::InProcess | CopyMethod::Subprocess(_) => self.stop_recording(),
         }
     }
 
@@ -157,17 +157,13 @@ impl<E: Environment> Runner<E> {
 
     /// Replays the events before the index `end`, in the standby or else in a new instance. The guest's host
     /// moves to the returned replica.
-    pub(in crate::node::swap) fn replay_until(&mut self, end: usize) -> Result<Replica<E>, String> {
+    pub fn replay_until(&mut self, end: usize) -> Result<Replica<E>, String> {
         let standby = self.standby.replica.take();
         self.replay_in(standby.map(|replica| *replica), end)
     }
 
     /// Like [`Runner::replay_until`], in the given replica or else in a new instance.
-    pub(in crate::node::swap) fn replay_in(
-        &mut self,
-        replica: Option<Replica<E>>,
-        end: usize,
-    ) -> Result<Replica<E>, String> {
+    pub fn replay_in(&mut self, replica: Option<Replica<E>>, end: usize) -> Result<Replica<E>, String> {
         let (Some(recording), Some(tape)) = (&self.recording, &mut self.guest.host().tape) else {
             return Err("its events were not recorded".to_owned());
         };

@@ -3,26 +3,10 @@
 //! An instance cannot be used after a trap. A real node therefore saves in a copy of its process, and a
 //! simulated one rebuilds the instance from its recorded events.
 
-use std::time::Duration;
-
 use crate::guest::{Guest, Saved, Trap, Work};
+use crate::node::runner::CopyMethod;
 use crate::node::swap::recovery::probation;
 use crate::node::{Environment, Event, Node, Recorder};
-
-/// Runs a task in a copy of the process, for at most the given CPU time. Returns the task's output, or why
-/// there is none. The task gets a function that sets a second limit, or removes it for zero.
-pub type Subprocess = fn(&mut dyn FnMut(fn(Duration)) -> Vec<u8>, Duration) -> Result<Vec<u8>, String>;
-
-/// How a node survives a failure of `save`.
-#[derive(Clone, Copy, Debug)]
-pub enum Protection {
-    /// A trap in `save` ends the node, unless it is on probation.
-    InProcess,
-    /// The node records all events of a plugin that can save, and replays them if `save` traps.
-    Replay,
-    /// `save` runs in a copy of the process.
-    Subprocess(Subprocess),
-}
 
 /// The state that can pass to a successor, or why none can.
 pub(in crate::node::swap) enum Transfer {
@@ -63,7 +47,7 @@ pub fn save_with<E: Environment>(
     event: Event<'_>,
     save: Query<E, SaveResult>,
 ) -> Result<Transfer, Trap> {
-    let Protection::Subprocess(subprocess) = node.runner.protection else {
+    let CopyMethod::Subprocess(subprocess) = node.runner.copy_method else {
         return Ok(query(node, event, save)?.unwrap_or_else(|trap| Err(crashed(&trap))).into());
     };
     let timeout = node.runner.guest.limits().event_timeout;

@@ -7,8 +7,8 @@
 
 use std::collections::VecDeque;
 
+use super::Runner;
 use crate::guest::Guest;
-use crate::node::swap::runner::Runner;
 use crate::node::{Environment, Recorder};
 
 /// The time in the guest after which a standby is worth its memory and its `load`.
@@ -32,16 +32,16 @@ const SEARCH_INTERVAL_NS: u64 = 500;
 const MAX_LAG_NS: u64 = 2_000_000_000;
 
 /// An instance that has repeated the beginning of the recording.
-pub(in crate::node::swap) struct Replica<E> {
+pub(in crate::node) struct Replica<E> {
     pub guest: Guest<Recorder<E>>,
     /// The number of those events, and the position on the tape after them.
     pub events: usize,
     pub position: usize,
 }
 
-pub(in crate::node::swap) struct Standby<E> {
+pub(in crate::node) struct Standby<E> {
     /// Its guest has no host.
-    pub(in crate::node::swap) replica: Option<Box<Replica<E>>>,
+    pub replica: Option<Box<Replica<E>>>,
     backlog: Backlog,
     /// The number of events that it may replay, according to the last search for omissible handlers.
     limit: usize,
@@ -124,8 +124,7 @@ impl<E: Environment> Runner<E> {
         // An omission shortens the recording.
         let end = self.standby.backlog.step(now, self.standby.limit.min(now.events));
         let Some(end) = end.filter(|end| *end > reached) else { return };
-        let is_new = self.standby.replica.is_none();
-        self.begin_pause();
+        let began_ns = self.standby.replica.is_none().then(|| self.core().environment.now_ns());
         match self.replay_until(end) {
             Ok(mut replica) => {
                 replica.guest = replica.guest.lend_host(&mut self.guest);
@@ -133,8 +132,8 @@ impl<E: Environment> Runner<E> {
             }
             Err(_) => self.standby.has_failed = true,
         }
-        if is_new {
-            self.log_pause("to start a standby instance, which keeps a rollback short");
+        if let Some(began_ns) = began_ns {
+            self.log_pause(began_ns, "to start a standby instance, which keeps a rollback short");
         }
     }
 }

@@ -1,0 +1,134 @@
+//! Owns a node's guest, and makes other instances from it. It knows nothing of swaps, and cannot end the node.
+//! An ordinary event needs only this file: the node delivers it to [`Runner::guest`].
+//!
+//! - The **recording** has the guest's events, and the **tape** has the results of its imports.
+//! - A **replica** is an instance that has replayed them. The **standby** is a replica that is kept nearly up
+//!   to date.
+//! - A **copy** is a temporary instance without effects.
+
+pub(super) mod copies;
+pub(super) mod observer;
+mod omission;
+pub(super) mod recorded_outcomes;
+pub(super) mod recording;
+pub(super) mod standby;
+pub(super) mod startup;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use self::observer::Observer;
+use self::recording::Recording;
+use self::standby::Standby;
+use self::startup::{InitCalls, Step};
+use super::{Core, Environment, Recorder};
+use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap};
+
+/// Runs a task in a copy of the process, for at most the given CPU time. Returns the task's output, or why
+/// there is none. The task gets a function that sets a second limit, or removes it for zero.
+pub type Subprocess = fn(&mut dyn FnMut(fn(Duration)) -> Vec<u8>, Duration) -> Result<Vec<u8>, String>;
+
+/// How a node copies its guest, for example to survive a trap in `save`.
+#[derive(Clone, Copy, Debug)]
+pub enum CopyMethod {
+    /// The node has no copy, so a trap in `save` ends it, unless it is on probation.
+    InProcess,
+    /// The node records all events of a plugin that can save, and replays them in another instance.
+    Replay,
+    /// The node forks its process.
+    Subprocess(Subprocess),
+}
+
+/// The running instance, with everything that is needed to copy it, rebuild it or start another one.
+pub(super) struct Runner<E: Environment> {
+    pub guest: Guest<Recorder<E>>,
+    /// The version of which the guest is an instance.
+    pub plugin: Plugin,
+    pub settings: Vec<(String, String)>,
+    /// The `node_ids` of the `init` message, as JSON.
+    pub node_ids: Arc<str>,
+    pub init_calls: InitCalls,
+    pub copy_method: CopyMethod,
+    /// The guest's events, while a replay may need them. Between events, it is set if and only if the guest
+    /// has a tape.
+    pub recording: Option<Box<Recording>>,
+    pub standby: Standby<E>,
+    observer: Option<Box<Observer<E>>>,
+}
+
+impl<E: Environment> Runner<E> {
+    pub fn new(
+        plugin: &Plugin,
+        mut core: Core<E>,
+        limits: Limits,
+        settings: Vec<(String, String)>,
+        copy_method: CopyMethod,
+    ) -> Result<Runner<E>, Trap> {
+        core.memory_limit = limits.memory_bytes;
+        let is_recorded = matches!(copy_method, CopyMethod::Replay) && plugin.can_migrate();
+        let mut guest = Guest::new(plugin, Recorder { core, tape: is_recorded.then(Box::default) }, limits)?;
+        guest.exempts_saves = guest.host().core.exempts_saves;
+        Ok(Runner {
+            guest,
+            plugin: plugin.clone(),
+            settings,
+            node_ids: "[]".into(),
+            init_calls: InitCalls::default(),
+            copy_method,
+            recording: is_recorded.then(|| Box::new(Recording::new(None, vec![Step::Init]))),
+            standby: Standby::default(),
+            observer: None,
+        })
+    }
+
+    #[inline]
+    pub fn core(&mut self) -> &mut Core<E> {
+        &mut self.guest.host().core
+    }
+
+    #[inline]
+    pub fn is_recording(&self) -> bool {
+        self.recording.is_some()
+    }
+
+    /// Calls the guest so that a trap leaves the disk as it was.
+    pub fn call_staged<T>(
+        &mut self,
+        call: impl FnOnce(&mut Guest<Recorder<E>>) -> Result<T, Trap>,
+    ) -> Result<T, Trap> {
+        self.core().stage_writes();
+        let result = call(&mut self.guest);
+        match result {
+            Ok(_) => self.guest.host().commit_writes(),
+            Err(_) => self.core().staged = None,
+        }
+        result
+    }
+
+    pub fn runs(&self, plugin: &Plugin) -> bool {
+        self.plugin.digest == plugin.digest
+    }
+
+    /// The node's position in `node_ids`.
+    pub fn node_index(&mut self) -> u64 {
+        let names: Vec<String> = serde_json::from_str(&self.node_ids).unwrap_or_default();
+        names.iter().position(|name| *name == self.core().id).unwrap_or(0) as u64
+    }
+
+    /// Logs that the node has not served since `since_ns` on the environment's clock, and why.
+    pub fn log_pause(&mut self, since_ns: u64, purpose: &str) {
+        if let Some(pause) = describe_pause(self.core().environment.now_ns().saturating_sub(since_ns)) {
+            self.log(Level::Info, &format!("{pause} {purpose}"));
+        }
+    }
+
+    pub fn log(&mut self, level: Level, text: &str) {
+        self.core().log_line(level, Origin::Host, text);
+    }
+}
+
+/// Describes for how long the node did not serve, unless that is less than a millisecond.
+pub(super) fn describe_pause(pause_ns: u64) -> Option<String> {
+    let pause_ms = pause_ns / 1_000_000;
+    (pause_ms > 0).then(|| format!("the node paused for {pause_ms} ms"))
+}
