@@ -23,7 +23,7 @@ use glomers_runtime::node::disk::DiskLimits;
 use glomers_runtime::node::{Otherwise, Timeouts};
 use glomers_runtime::sandbox::shortage;
 use glomers_stdio as stdio;
-use glomers_stdio::process::{Data, End, Log, LogFormat, Options, Reload, rehearsal};
+use glomers_stdio::process::{Data, End, Log, LogFormat, Options, Reload, trial_swap};
 use glomers_toolchains::program::{Program, Variant, is_program};
 use glomers_toolchains::{OLD_BUILD, Purpose, mark_watched, source_of};
 
@@ -244,7 +244,7 @@ impl Running {
             reload,
         };
         if tries_swap {
-            rehearsal(&plugin, &options)();
+            trial_swap(&plugin, &options)();
         }
         if self.watch {
             project.clone().or_else(|| source_of(&path)).iter().for_each(|source| mark_watched(source));

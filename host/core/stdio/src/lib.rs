@@ -56,13 +56,13 @@ pub struct Mode {
 
 /// Like [`run`], in any mode.
 pub fn run_with(plugin: &Plugin, options: Options, mode: Mode) -> io::Result<End> {
-    let rehearsal = mode.tries_swap.then(|| process::rehearsal(plugin, &options));
+    let trial_swap = mode.tries_swap.then(|| process::trial_swap(plugin, &options));
     let mut stop = Stop::on_signals()?;
     let request_timeout = if mode.ages_requests { options.timeouts.request_timeout } else { Duration::ZERO };
     let Some((mut node, reload)) = process::start(plugin, options) else { return Ok(End::Trapped) };
     let output = Output::new(node.environment(), request_timeout)?;
     let reporter = mode.reports_swaps.then(Reporter::default);
-    match serve(&mut node, &mut stop, &reload, output, reporter, rehearsal) {
+    match serve(&mut node, &mut stop, &reload, output, reporter, trial_swap) {
         Ok(end) => Ok(end),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(End::Finished),
         Err(error) => Err(error),
@@ -88,7 +88,7 @@ fn serve(
     reload: &Reload,
     mut output: Output,
     mut reporter: Option<Reporter>,
-    mut rehearsal: Option<impl FnOnce() + Send + 'static>,
+    mut trial_swap: Option<impl FnOnce() + Send + 'static>,
 ) -> io::Result<End> {
     let mut input = Input::default();
     let (mut woken, mut trial) = (Woken::Alarm, None);
@@ -119,8 +119,8 @@ fn serve(
             report_fatal(node, &id, &fatal);
             return Ok(End::Trapped);
         }
-        if let Some(run) = rehearsal.take_if(|_| !node.id().is_empty() || input.has_ended()) {
-            trial = std::thread::Builder::new().name("rehearsal".into()).stack_size(8 << 20).spawn(run).ok();
+        if let Some(run) = trial_swap.take_if(|_| !node.id().is_empty() || input.has_ended()) {
+            trial = std::thread::Builder::new().name("trial swap".into()).stack_size(8 << 20).spawn(run).ok();
         }
         if input.has_ended() {
             warn_of_abandoned_requests(node);

@@ -34,9 +34,9 @@ pub trait Environment: 'static {
 /// How long a node waits for the cluster to start, and how long clients wait for the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timeouts {
-    /// The longest time after `init` that a node holds its messages to other nodes and services. The first
+    /// The longest time after `init` that a node delays its messages to other nodes and services. The first
     /// message other than `init` ends the wait, because it shows that the cluster is up. Zero disables
-    /// holding.
+    /// the wait.
     pub cluster_wait: Duration,
     /// How long a client waits for a reply. After that, its request expires. Zero means no limit.
     pub request_timeout: Duration,

@@ -5,10 +5,10 @@
 
 mod batch;
 mod calls;
+mod cluster_wait;
 mod core;
 mod environment;
 mod event;
-mod holding;
 mod inbox;
 mod init;
 mod inspection;
@@ -27,10 +27,10 @@ use glomers_protocol::{Body, Envelope, ErrorCode, MsgId, Stamp, json};
 
 use self::batch::Batch;
 use self::calls::Due;
+use self::cluster_wait::{ClusterWait, InitRequest};
 use self::core::Core;
 pub use self::environment::{Environment, Timeouts};
 use self::event::Event;
-use self::holding::{Holding, InitRequest};
 use self::inbox::{Inbox, QueuedMessage};
 use self::init::{Init, intern_node_ids, with_context};
 pub use self::inspection::{SHOWING, declared_problem};
@@ -67,9 +67,9 @@ pub struct Node<E: Environment> {
 enum Phase {
     /// The node has not received `init`. Earlier messages are queued here.
     Waiting(Inbox),
-    /// The node is initialised. Its messages to other nodes and services are held here until the cluster is
+    /// The node is initialised. Its messages to other nodes and services are delayed here until the cluster is
     /// up.
-    Holding(Box<Holding>),
+    AwaitingCluster(Box<ClusterWait>),
     Running,
 }
 
@@ -189,7 +189,7 @@ impl<E: Environment> Node<E> {
         let with_timers = !hooks::defers_timers(self);
         let core = self.runner.core();
         let alarm_ns = match &self.phase {
-            Phase::Holding(holding) => Some(holding.next_alarm_ns()),
+            Phase::AwaitingCluster(wait) => Some(wait.next_alarm_ns()),
             _ => core.calls.next_alarm_ns(with_timers).into_iter().chain(core.next_expiry_ns()).min(),
         };
         hooks::next_alarm_ns(self).into_iter().chain(alarm_ns).min()
@@ -206,11 +206,11 @@ impl<E: Environment> Node<E> {
                 return self.receive_early(message, fields).map(|()| self.check_invariants());
             }
             // A second `init` does not show that the cluster is up, because every node receives an `init`.
-            Phase::Holding(_) if fields.is("init") => {}
-            Phase::Holding(holding) if holding.expects(&message.src) => {
+            Phase::AwaitingCluster(_) if fields.is("init") => {}
+            Phase::AwaitingCluster(wait) if wait.expects(&message.src) => {
                 return self.receive_from_service(now_ns, message);
             }
-            Phase::Holding(_) => self.end_holding(now_ns),
+            Phase::AwaitingCluster(_) => self.end_cluster_wait(now_ns),
         }
         if hooks::intercept(self, message) {
             self.check_invariants();
@@ -230,14 +230,14 @@ impl<E: Environment> Node<E> {
 
     /// Fires the timers, times out the calls and expires the requests that are due at `now_ns`.
     pub fn fire(&mut self, now_ns: u64) -> Result<(), Trap> {
-        if let Phase::Holding(holding) = &self.phase
-            && holding.until_ns <= now_ns
+        if let Phase::AwaitingCluster(wait) = &self.phase
+            && wait.until_ns <= now_ns
         {
             self.log(
                 Level::Debug,
                 "no message arrived within --cluster-wait; assuming that the cluster is up",
             );
-            self.end_holding(now_ns);
+            self.end_cluster_wait(now_ns);
         }
         self.set_now(now_ns);
         self.continue_init(now_ns)?;
@@ -341,8 +341,8 @@ impl<E: Environment> Node<E> {
         }
         let sent = self.core().outbox.split_off(before);
         let wait_ns = core::nanos(self.cluster_wait);
-        let holding = Phase::Holding(Box::new(Holding::new(now_ns, wait_ns)));
-        let Phase::Waiting(early) = std::mem::replace(&mut self.phase, holding) else {
+        let wait = Phase::AwaitingCluster(Box::new(ClusterWait::new(now_ns, wait_ns)));
+        let Phase::Waiting(early) = std::mem::replace(&mut self.phase, wait) else {
             unreachable!("init is handled only while waiting");
         };
         // A single-node cluster has no peers to wait for.
@@ -351,14 +351,15 @@ impl<E: Environment> Node<E> {
             self.phase = Phase::Running;
         }
         let request = InitRequest { client: src.to_owned(), msg_id: fields.msg_id, request };
-        let is_postponed = matches!(self.phase, Phase::Holding(_)) && self.init_awaits_service(&sent)?;
+        let is_postponed =
+            matches!(self.phase, Phase::AwaitingCluster(_)) && self.init_awaits_service(&sent)?;
         match &mut self.phase {
-            Phase::Holding(holding) if is_postponed => {
-                holding.postpone(request, init.node_ids.0.first().is_some_and(|name| name.0 == init.node_id));
+            Phase::AwaitingCluster(wait) if is_postponed => {
+                wait.postpone(request, init.node_ids.0.first().is_some_and(|name| name.0 == init.node_id));
             }
             _ => self.finish_init(request),
         }
-        self.send_or_hold(&sent);
+        self.send_or_delay(&sent);
         self.continue_init(now_ns)?;
         self.deliver_queued(&early)
     }
@@ -418,27 +419,27 @@ impl<E: Environment> Node<E> {
         hooks::deliver_outcome(self, call, identity, kind.outcome(body, fields))
     }
 
-    /// Sets the time of the next event. The time does not advance in [`Phase::Holding`].
+    /// Sets the time of the next event. The time does not advance in [`Phase::AwaitingCluster`].
     fn set_now(&mut self, now_ns: u64) {
         self.runner.core().now_ns = match &self.phase {
-            Phase::Holding(holding) => holding.since_ns,
+            Phase::AwaitingCluster(wait) => wait.since_ns,
             _ => now_ns,
         };
     }
 
-    /// In [`Phase::Holding`], holds back the messages sent since `mark`, except those to clients.
-    fn hold_since(&mut self, mark: Mark) {
-        if matches!(self.phase, Phase::Holding(_)) {
+    /// In [`Phase::AwaitingCluster`], delays the messages sent since `mark`, except those to clients.
+    fn delay_since(&mut self, mark: Mark) {
+        if matches!(self.phase, Phase::AwaitingCluster(_)) {
             let sent = self.core().outbox.split_off(mark);
-            self.send_or_hold(&sent);
+            self.send_or_delay(&sent);
         }
     }
 
-    /// Sends the guest's messages. In [`Phase::Holding`], sends only those to clients and holds the others.
-    fn send_or_hold(&mut self, sent: &Outbox) {
+    /// Sends the guest's messages. In [`Phase::AwaitingCluster`], sends only those to clients and delays the others.
+    fn send_or_delay(&mut self, sent: &Outbox) {
         let outbox = &mut self.runner.core().outbox;
-        let Phase::Holding(holding) = &mut self.phase else { return outbox.append(sent, |_| true) };
-        if !holding.send_or_keep(sent, outbox) {
+        let Phase::AwaitingCluster(wait) = &mut self.phase else { return outbox.append(sent, |_| true) };
+        if !wait.send_or_keep(sent, outbox) {
             self.log(
                 Level::Warn,
                 "dropping messages to other nodes: too many are queued until the cluster is up \
@@ -447,22 +448,22 @@ impl<E: Environment> Node<E> {
         }
     }
 
-    /// Starts the timers and sends the held messages, as the first message after `init` would.
+    /// Starts the timers and sends the delayed messages, as the first message after `init` would.
     pub fn start_timers(&mut self, now_ns: u64) {
-        if matches!(self.phase, Phase::Holding(_)) {
-            self.end_holding(now_ns);
+        if matches!(self.phase, Phase::AwaitingCluster(_)) {
+            self.end_cluster_wait(now_ns);
         }
     }
 
-    /// Sends the held messages and resumes the guest's timers, because the cluster is up or the wait has
+    /// Sends the delayed messages and resumes the guest's timers, because the cluster is up or the wait has
     /// timed out.
-    fn end_holding(&mut self, now_ns: u64) {
+    fn end_cluster_wait(&mut self, now_ns: u64) {
         self.finish_postponed_init();
-        let Phase::Holding(holding) = std::mem::replace(&mut self.phase, Phase::Running) else { return };
+        let Phase::AwaitingCluster(wait) = std::mem::replace(&mut self.phase, Phase::Running) else { return };
         let core = self.core();
         core.now_ns = now_ns;
-        core.calls.postpone(now_ns.saturating_sub(holding.since_ns));
-        holding.release(&mut core.outbox);
+        core.calls.postpone(now_ns.saturating_sub(wait.since_ns));
+        wait.release(&mut core.outbox);
     }
 
     /// Runs a call into the guest that is never rolled back.

@@ -51,6 +51,6 @@ pub use running::{Running, function};
 pub use state::State;
 pub use surroundings::Surroundings;
 pub(crate) use tiers::{Tiers, depends_on_tier};
-pub(crate) use trap::Toolchain;
+pub(crate) use trap::{Crash, Toolchain};
 
 pub use glomers_protocol::interface::{LastWords, Level, Origin, Trap, TrapCause};

@@ -12,7 +12,7 @@ use super::engine;
 use super::limits::Limits;
 use super::state::State;
 use super::surroundings::Surroundings;
-use super::{Trap, heap, shortage, trap};
+use super::{Crash, Trap, heap, shortage, trap};
 
 /// A component instance. After a [`Trap`] it must not be called again.
 pub struct Running<H: Surroundings + ?Sized> {
@@ -123,8 +123,9 @@ fn trap<H: Surroundings + ?Sized>(
     let words = std::mem::take(store.data_mut().words());
     let cause = store.data_mut().meter.note_failure(error);
     let toolchain = store.data().toolchain;
-    let mut trap = trap::of_error(error, &words, limits.event_timeout, toolchain, &mut *store);
-    let state = store.data();
+    let (mut trap, crash) = trap::of_error(error, &words, limits.event_timeout, toolchain, &mut *store);
+    let state = store.data_mut();
+    state.crash = Some(if cause.is_some() { Crash::Abrupt } else { crash });
     if let Some(cause) = cause {
         trap.reason = shortage::explain(&cause).unwrap_or_else(|| cause.to_string());
     } else if state.deadline.has_expired && state.meter.is_heap_at_limit() {

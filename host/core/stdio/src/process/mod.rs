@@ -4,10 +4,10 @@
 mod disk;
 mod environment;
 pub mod fallback;
-mod rehearsal;
 mod reload;
 mod stop;
 mod subprocess;
+mod trial_swap;
 mod turn;
 mod wake;
 mod watch;
@@ -17,10 +17,10 @@ use glomers_runtime::node::{CopyMethod, Node, SwapModel, Timeouts, new_node, req
 
 pub use self::disk::{FileDisk, has_disk};
 pub use self::environment::{Data, Log, LogFormat, Process, file_disk};
-pub use self::rehearsal::rehearsal;
 pub use self::reload::{Load, Reload, request_reload, version_ready};
 pub(crate) use self::stop::READER_CLOSED;
 pub use self::stop::Stop;
+pub use self::trial_swap::trial_swap;
 pub use self::turn::{Fatal, finish_syncs, fire, report_fatal, swap};
 pub use self::watch::anchored;
 

@@ -37,8 +37,8 @@ pub(super) struct Core<E> {
     pub(super) environment: E,
     /// The node's ID. It is empty before `init`.
     pub(super) id: SmolStr,
-    /// The time of the current event, on the driver's clock. While the node holds its messages, the time at
-    /// which holding began.
+    /// The time of the current event, on the driver's clock. While the node waits for the cluster, the time at
+    /// which that wait began.
     pub(super) now_ns: u64,
     pub(super) outbox: Outbox,
     pub(super) calls: Calls,

@@ -3,7 +3,7 @@
 use super::dispatch;
 use super::handover::OnLoss;
 use super::outcome::{Otherwise, SwapEvent, SwapOptions, Swapped};
-use super::state::Request;
+use super::state::SwapRequest;
 use super::wait::own_timers;
 use crate::guest::{Level, Plugin, Trap, TrapCause};
 use crate::node::{Environment, Node};
@@ -36,7 +36,7 @@ impl<E: Environment> Node<E> {
         let on_loss = if accepts_loss { OnLoss::Warn } else { OnLoss::Refuse };
         let plugin = plugin.clone();
         let request =
-            Request { plugin, otherwise, options, on_loss, was_replayed: false, awaits_jobs: false };
+            SwapRequest { plugin, otherwise, options, on_loss, was_replayed: false, awaits_jobs: false };
         own_timers::warn_of_stopped_clock(self);
         dispatch::begin_swap(self, now_ns, request);
         self.end_input(now_ns)

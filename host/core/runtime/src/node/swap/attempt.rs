@@ -1,8 +1,8 @@
-//! The main loop of a pending swap, rollback or reload. It makes each attempt that is due, and passes any
+//! The main loop of a pending swap, rollback or refresh. It makes each attempt that is due, and passes any
 //! obstacle to `hold`.
 
 use super::recovery::{degraded, rollback};
-use super::state::{Goal, Request, RequestState};
+use super::state::{Goal, RequestState, SwapRequest};
 use super::wait::hold;
 use super::wait::obstacle::Obstacle;
 use super::{recovery, request};
@@ -11,7 +11,7 @@ use crate::node::{Environment, Node};
 
 /// The result of an attempt.
 pub(super) enum Attempt {
-    /// The swap, rollback or reload has succeeded or was given up.
+    /// The swap, rollback or refresh has succeeded or was given up.
     Ended,
     Obstructed(Obstacle),
 }
@@ -36,16 +36,16 @@ pub(super) fn next_alarm_ns<E: Environment>(node: &Node<E>) -> Option<u64> {
     attempt_ns.into_iter().chain(abandon_ns).min()
 }
 
-/// Returns the current goal, or `None` if that is a reload that the node does not need yet.
+/// Returns the current goal, or `None` if that is a refresh that the node does not need yet.
 fn active_goal<E: Environment>(node: &Node<E>) -> Option<Goal> {
-    node.swapper.goal().filter(|goal| *goal != Goal::Reload || degraded::needs_reload(node))
+    node.swapper.goal().filter(|goal| *goal != Goal::Refresh || degraded::needs_refresh(node))
 }
 
 fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Next, Trap> {
     recovery::abandon_blocked_handlers(node, now_ns)?;
-    let is_other = |request: &Request| !node.runner.runs(&request.plugin);
-    let is_cure = node.swapper.degradation().is_some() && node.swapper.request().is_some_and(is_other);
-    let crashed = node.swapper.crashed_tasks().iter().filter(|_| is_cure);
+    let is_other = |request: &SwapRequest| !node.runner.runs(&request.plugin);
+    let is_correction = node.swapper.degradation().is_some() && node.swapper.request().is_some_and(is_other);
+    let crashed = node.swapper.crashed_tasks().iter().filter(|_| is_correction);
     node.runner.core().calls.jobs.abandoned = crashed.filter_map(|task| task.job).collect();
     let awaits_jobs = node.swapper.request().is_some_and(|request| request.awaits_jobs);
     if awaits_jobs && node.core().calls.jobs.oldest().is_none() {
@@ -71,7 +71,7 @@ fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Nex
     let attempt = match goal {
         Goal::Swap => request::attempt(node, now_ns, occasion)?,
         Goal::Rollback => rollback::attempt(node, now_ns, occasion)?,
-        Goal::Reload => degraded::attempt_reload(node, now_ns, occasion)?,
+        Goal::Refresh => degraded::attempt_refresh(node, now_ns, occasion)?,
     };
     match attempt {
         Attempt::Ended => Ok(Next::Now),

@@ -5,14 +5,14 @@ use super::handover;
 use super::handover::{Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
 use super::model::Procedure;
 use super::recovery::attribution::Attribution;
-use super::saving::{self, Transfer};
-use super::state::Request;
+use super::saving::{self, SaveOutcome};
+use super::state::SwapRequest;
 use super::{compat, recovery};
 use crate::guest::{Guest, Plugin, Trap};
 use crate::node::{Environment, Event, Node};
 
 /// Registers a swap request, and starts to wait for the guest to become idle.
-pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, request: Request) {
+pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, request: SwapRequest) {
     match node.history.rules.procedure {
         Procedure::Current => node.swapper.begin_request(now_ns, node.runner.node_index(), request),
         _ => compat::begin_swap(node, now_ns, request),
@@ -33,7 +33,7 @@ pub(super) fn contain_crash<E: Environment>(
 }
 
 /// Asks the running guest for its state.
-pub(super) fn save<E: Environment>(node: &mut Node<E>) -> Result<Transfer, Trap> {
+pub(super) fn save<E: Environment>(node: &mut Node<E>) -> Result<SaveOutcome, Trap> {
     match node.history.rules.procedure {
         Procedure::Current => saving::save_with(node, Event::Snapshot, Guest::snapshot),
         _ => compat::save(node),
@@ -52,6 +52,6 @@ pub(super) fn hand_over<E: Environment>(
         return compat::hand_over(node, plugin, initial, direction);
     }
     let (fallbacks, due_changes) = (node.swapper.fallbacks(), &node.swapper.wait().comparison.changes);
-    let criteria = Criteria { direction, on_loss, change: node.swapper.change(), fallbacks, due_changes };
+    let criteria = Criteria { direction, on_loss, kind: node.swapper.kind(), fallbacks, due_changes };
     handover::replace_guest(&mut node.runner, &mut node.history, plugin, initial, criteria)
 }

@@ -1,7 +1,7 @@
 //! What the swap has learned about a node's instances, beyond the states of its [`Swapper`](super::Swapper).
 
 use super::handover::Baseline;
-use super::handover::restart::Trials;
+use super::handover::restart::DiskChecks;
 use super::model::{Rules, SwapModel};
 use crate::node::Environment;
 use crate::node::calls::Replies;
@@ -13,7 +13,7 @@ pub(in crate::node) struct History {
     pub(super) baseline: Option<Baseline>,
     /// The recent replies, which are kept only for a plugin with protected jobs.
     pub(super) replies: Option<Box<Replies>>,
-    pub(super) trials: Trials,
+    pub(super) disk_checks: DiskChecks,
     /// When the node last stopped serving for an attempt or a crash, on the environment's clock.
     pub(super) paused_ns: u64,
 }
@@ -24,13 +24,13 @@ impl History {
             rules: model.rules(),
             baseline: None,
             replies: None,
-            trials: Trials::default(),
+            disk_checks: DiskChecks::default(),
             paused_ns: u64::MAX,
         }
     }
 
     pub(super) fn begin_pause<E: Environment>(&mut self, runner: &mut Runner<E>) {
-        self.trials.refused_rollback = None;
+        self.disk_checks.refused_rollback = None;
         self.paused_ns = runner.core().environment.now_ns();
     }
 

@@ -94,7 +94,7 @@ pub fn recover<E: Environment>(
     recovery::recover(node, mark, trap, event)
 }
 
-/// Makes any attempts at a swap, a rollback or a reload that are due.
+/// Makes any attempts at a swap, a rollback or a refresh that are due.
 #[inline]
 pub fn advance<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     if !node.swapper.has_wait() {

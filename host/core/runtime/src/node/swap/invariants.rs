@@ -37,7 +37,7 @@ fn check_wait(swapper: &Swapper) -> Checked {
 }
 
 fn check_deadline(swapper: &Swapper) -> Checked {
-    let has_deadline = swapper.wait().drain.has_deadline();
+    let has_deadline = swapper.wait().schedule.has_deadline();
     if let Health::RollingBack(_) = swapper.health() {
         require(has_deadline, "a node rolls back or is degraded by the deadline")?;
     }
@@ -72,7 +72,7 @@ fn check_health<E: Environment>(Node { swapper, runner, phase, .. }: &Node<E>) -
     }
     if let Health::Degraded(recovery, degradation) = swapper.health() {
         require(recovery.deferred.is_empty(), "a degraded node fails a request that crashes at once")?;
-        require(degradation.tasks_at_reload <= recovery.tasks.len(), "only a reload drops tasks")?;
+        require(degradation.tasks_at_refresh <= recovery.tasks.len(), "only a refresh drops tasks")?;
     }
     Ok(())
 }

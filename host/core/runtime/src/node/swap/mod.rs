@@ -31,56 +31,41 @@
 //!
 //! # Terms
 //!
-//! Waiting:
-//!
-//! - A **wait** lasts for as long as there is a request or an unresolved crash. Its **goal** is a swap, a
-//!   rollback, or a **reload**, in which a degraded node swaps its version for itself.
-//! - An **attempt** tries to reach the goal. It succeeds, fails for good, or meets an **obstacle**.
+//! - A **wait** lasts for as long as there is a request or an unresolved crash.
+//! - An **attempt** tries to replace the guest. It succeeds, fails for good, or meets an **obstacle**.
 //! - At the **deadline**, an obstacle is reported or overruled. The attempts may continue after it.
-//! - During a **hold**, new requests are queued, so that the guest's work can end. During the **pause**
-//!   between two holds, the node serves as usual. The **drain** is the schedule of both.
-//! - A **window** is a part of a hold. At its end, the queued requests of peers are delivered.
-//! - A **turn** is a hold of one window, timed so that neighbours do not hold together.
+//! - During a **hold**, new requests are queued, so that the guest's work can end.
 //! - To **withhold** a poll is to keep its call in the node, so that a swap can drop it unsent. Timers are
 //!   deferred meanwhile. This stops loops that would otherwise have a call open at all times.
-//! - A **job** is work inside `uninterrupted`. The **barrier** makes new jobs wait until they are
-//!   **admitted**.
-//!
-//! Finding lost work:
-//!
-//! - A **copy** is a temporary instance without effects. The **running copy** has the guest's memory. A
-//!   **reloaded copy** has only loaded the saved state, as a successor would.
-//! - A **forecast** is what a copy sends, writes and changes when it runs ahead in virtual time.
-//! - A **comparison** of the two forecasts may yield a **finding**: work that only the running copy does.
-//! - A **suspect** is a task that may hold that work, because the reloaded copy has fewer tasks of its name.
-//! - A **control** is a further copy that shows which differences arise anyway. In a comparison, it has other
-//!   clocks and random numbers. In the verification of a state, it is the old version loading its own state.
-//!
-//! Recovering:
-//!
+//! - A **job** is work inside `uninterrupted`.
+//! - A **copy** is a temporary instance without effects. Its **forecast** is what it sends, writes and changes
+//!   when it runs ahead in virtual time.
 //! - A **fallback** is an earlier version to which a node on probation can return.
-//! - The **recording** has the guest's events, and the **tape** has the results of its imports. A **replica**
-//!   is an instance that has replayed them. The **standby** is a replica that is kept nearly up to date.
 //! - A **crashed task** waits in the rebuilt instance for the event on which it crashed, and never gets it.
-//! - A **cure** is a swap of a degraded node to another file. It may abandon some work, but no healthy job.
+//!
+//! # Open calls
+//!
+//! Calls belong to the node, not to the guest. `wait/readiness` waits for their outcomes, unless they are
+//! overdue or polls. An overdue call stays open under its ID, and the new version gets its outcome, which an
+//! SDK ignores. A withheld poll is dropped unsent. A refusal leaves every call with the old version, and a swap
+//! without the state closes them all (`handover::begin_instance`).
 //!
 //! # Code
 //!
-//! There are three parts. The [`Swapper`] holds the states, and never calls a guest. The [`Runner`] holds the
-//! instances, and never sees the states. The steps are functions on the node that connect the two: they
-//! collect facts, leave the choice to a pure function, and apply its result. Read `state` and `attempt`
-//! first.
+//! The [`Swapper`] holds the states, and never calls a guest. The node's [`Runner`](super::Runner) holds the
+//! instances, and knows nothing of this module. The steps are functions that connect the two: they collect
+//! facts, leave the choice to a pure function, and apply its result. Read `state` and `attempt` first.
 //!
 //! | job | modules |
 //! |---|---|
-//! | the entry for a driver; for the rest of the node | `api`, `outcome`, `reports`; `dispatch` |
-//! | states and transitions; the rules of each model | `state`, `invariants`; `model`, `compat` |
-//! | wait for the guest | `attempt`, `wait` |
+//! | the entry for the rest of the node; for a driver | `hooks`; `api`, `outcome`, `reports` |
+//! | states and transitions | `state`, `history`, `invariants` |
+//! | the rules of each model | `model`, `dispatch`, `compat` |
+//! | wait for the guest, and save its state | `attempt`, `wait`, `saving` |
 //! | find work that the state lacks | `lost_work` |
 //! | swap or refuse | `request` |
 //! | start and verify a successor | `handover` |
 //! | handle a crash | `recovery` |
-//! | read, copy and rebuild an instance | `runner`, `instances` |
 //!
 //! A step that returns a `Trap` has ended the node. Steps are re-entrant: an event that one of them delivers
 //! can crash, and a whole rollback can run before the delivery returns. Read the states again after it.

@@ -23,7 +23,7 @@ pub enum SwapModel {
     Quiescing,
     /// Model 6: only a version that runs changes the disk, and clocks never stop.
     Staging,
-    /// Model 7: a waiting swap does bounded harm, and a cure ends only the job that crashed.
+    /// Model 7: a waiting swap does bounded harm, and a correction ends only the job that crashed.
     Bounded,
 }
 
@@ -62,7 +62,7 @@ pub(super) struct Rules {
     /// Whether the barrier gives way to jobs that depend on each other, and a copy's events get a short
     /// timeout.
     pub bounds_waiting: bool,
-    /// Whether a cure waits for the jobs that have not crashed, and a swap warns of each handler that it
+    /// Whether a correction waits for the jobs that have not crashed, and a swap warns of each handler that it
     /// ends.
     pub spares_healthy_work: bool,
 }

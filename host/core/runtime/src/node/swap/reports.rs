@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use super::handover::{Harm, Installation, OnLoss, Refusal};
 use super::outcome::{SwapEvent, SwapOptions, Swapped};
-use super::state::Request;
+use super::state::SwapRequest;
 use crate::guest::{Level, Trap, TrapCause, Work};
 use crate::node::runner::{CopyMethod, describe_pause};
 use crate::node::task_names::summarize;
@@ -69,7 +69,7 @@ fn take_caveats<E: Environment>(node: &mut Node<E>) -> (String, bool) {
 
 /// Reports a refused swap or check. If the refusal names a loss of state, records that, so that a forced swap
 /// may then accept the loss.
-pub(super) fn refusal<E: Environment>(node: &mut Node<E>, request: &Request, refusal: Refusal) {
+pub(super) fn refusal<E: Environment>(node: &mut Node<E>, request: &SwapRequest, refusal: Refusal) {
     let Refusal { mut reason, harm, .. } = refusal;
     if let Some(harm) = harm {
         let is_named = request.on_loss == OnLoss::Warn || harm == Harm::LostState;

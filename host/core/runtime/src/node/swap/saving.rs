@@ -9,7 +9,7 @@ use crate::node::swap::recovery::probation;
 use crate::node::{Environment, Event, Node, Recorder};
 
 /// The state that can pass to a successor, or why none can.
-pub(in crate::node::swap) enum Transfer {
+pub(in crate::node::swap) enum SaveOutcome {
     /// The guest declines to save its state for now.
     Busy,
     /// The guest has saved this state, and can be replaced now.
@@ -28,13 +28,13 @@ pub(in crate::node::swap) type SaveResult = Result<Option<Saved>, String>;
 /// A call of a guest export that does not change the guest's state.
 pub(in crate::node::swap) type Query<E, T> = fn(&mut Guest<Recorder<E>>) -> Result<T, Trap>;
 
-impl From<SaveResult> for Transfer {
-    fn from(result: SaveResult) -> Transfer {
+impl From<SaveResult> for SaveOutcome {
+    fn from(result: SaveResult) -> SaveOutcome {
         match result {
-            Ok(None) => Transfer::Busy,
-            Ok(Some(saved)) => Transfer::Saved(saved),
+            Ok(None) => SaveOutcome::Busy,
+            Ok(Some(saved)) => SaveOutcome::Saved(saved),
             Err(reason) => {
-                Transfer::CannotMigrate(format!("the running plugin cannot save its state: {reason}"))
+                SaveOutcome::CannotMigrate(format!("the running plugin cannot save its state: {reason}"))
             }
         }
     }
@@ -46,7 +46,7 @@ pub fn save_with<E: Environment>(
     node: &mut Node<E>,
     event: Event<'_>,
     save: Query<E, SaveResult>,
-) -> Result<Transfer, Trap> {
+) -> Result<SaveOutcome, Trap> {
     let CopyMethod::Subprocess(subprocess) = node.runner.copy_method else {
         return Ok(query(node, event, save)?.unwrap_or_else(|trap| Err(crashed(&trap))).into());
     };

@@ -4,12 +4,12 @@
 
 mod calls;
 mod cluster;
+mod cluster_wait;
 mod disk;
 #[path = "../../../../../tests/support/src/driver/mod.rs"]
 #[allow(dead_code, reason = "the integration tests use the rest")]
 mod driver;
 mod expiry;
-mod holding;
 mod inspect;
 mod models;
 mod recovery;

@@ -1,6 +1,6 @@
 //! Attempts the swap or the rollback that waits, and decides what happens if the guest is not ready.
 
-use super::drain::{Drain, Occasion};
+use super::schedule::{HoldSchedule, Occasion};
 use super::unfinished::Obstacle;
 use super::{recovery, unfinished};
 use crate::guest::Trap;
@@ -9,15 +9,17 @@ use crate::node::swap::handover::{Harm, Refusal};
 use crate::node::swap::hooks;
 use crate::node::swap::reports;
 use crate::node::swap::request::upgrade;
-use crate::node::swap::saving::Transfer;
-use crate::node::swap::state::{Goal, Request, Retry};
+use crate::node::swap::saving::SaveOutcome;
+use crate::node::swap::state::{Goal, Retry, SwapRequest};
 use crate::node::swap::wait::{hold, readiness};
 use crate::node::{Environment, Node, Phase};
 
 /// Makes one attempt, if one is due.
 pub(super) fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Next, Trap> {
     let Some(goal) = node.swapper.goal() else { return Ok(Next::Later) };
-    let Some(occasion) = node.swapper.old_mut().drain.take_occasion(now_ns) else { return Ok(Next::Later) };
+    let Some(occasion) = node.swapper.old_mut().schedule.take_occasion(now_ns) else {
+        return Ok(Next::Later);
+    };
     let request = node.swapper.request().filter(|_| goal == Goal::Swap).cloned();
     let obstacle = match &request {
         Some(request) => attempt_swap(node, now_ns, request, occasion)?,
@@ -38,7 +40,7 @@ pub(super) fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) ->
             let reason = unfinished::describe(node, &obstacle)?;
             node.refuse_swap(format!("the running plugin {reason}. The node swaps when that has ended"));
             node.swapper.block_request();
-            end_hold(node, Drain::retrying(now_ns))?;
+            end_hold(node, HoldSchedule::retrying(now_ns))?;
         }
     }
     Ok(Next::Now)
@@ -48,7 +50,7 @@ pub(super) fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) ->
 fn attempt_swap<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
-    request: &Request,
+    request: &SwapRequest,
     occasion: Occasion,
 ) -> Result<Option<Obstacle>, Trap> {
     let plugin = &request.plugin;
@@ -58,17 +60,17 @@ fn attempt_swap<E: Environment>(
     if must_drain && let Some(obstacle) = unfinished::obstacle_before_save(node, occasion)? {
         return Ok(Some(obstacle));
     }
-    let transfer = readiness::ignoring_work(node, plugin)?;
-    match &transfer {
-        Transfer::Busy => return Ok(Some(unfinished::calls_obstacle(node).unwrap_or(Obstacle::Busy))),
-        Transfer::Saved(saved) if must_drain => {
+    let save = readiness::ignoring_work(node, plugin)?;
+    match &save {
+        SaveOutcome::Busy => return Ok(Some(unfinished::calls_obstacle(node).unwrap_or(Obstacle::Busy))),
+        SaveOutcome::Saved(saved) if must_drain => {
             if let Some(obstacle) = unfinished::obstacle_after_save(node, plugin, saved)? {
                 return Ok(Some(obstacle));
             }
         }
         _ => {}
     }
-    match upgrade::install(node, request, transfer) {
+    match upgrade::install(node, request, save) {
         Ok(installation) => reports::swap(node, now_ns, installation),
         Err(Refusal { harm: Some(Harm::AbandonedWork), .. }) => {
             node.swapper.old_mut().findings.drops_timers = true;
@@ -78,7 +80,7 @@ fn attempt_swap<E: Environment>(
         Err(refusal) => node.refuse_swap(refusal.reason),
     }
     node.swapper.end_request();
-    end_hold(node, Drain::retrying(now_ns)).map(|()| None)
+    end_hold(node, HoldSchedule::retrying(now_ns)).map(|()| None)
 }
 
 /// Fires the timers that are due, and delivers the requests of peers.
@@ -90,8 +92,8 @@ fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tra
 }
 
 /// Delivers the requests that have waited. If a swap or a rollback remains, it continues with `next`.
-pub(super) fn end_hold<E: Environment>(node: &mut Node<E>, next: Drain) -> Result<(), Trap> {
-    node.swapper.old_mut().drain = next;
+pub(super) fn end_hold<E: Environment>(node: &mut Node<E>, next: HoldSchedule) -> Result<(), Trap> {
+    node.swapper.old_mut().schedule = next;
     let held = node.swapper.release_held();
     node.deliver_queued(&held)?;
     note_event(node);
@@ -101,5 +103,5 @@ pub(super) fn end_hold<E: Environment>(node: &mut Node<E>, next: Drain) -> Resul
 pub(super) fn note_event<E: Environment>(node: &mut Node<E>) {
     let Some(goal) = node.swapper.goal() else { return };
     let is_idle = !node.core().calls.has_calls();
-    node.swapper.old_mut().drain.note_event(goal != Goal::Reload && is_idle);
+    node.swapper.old_mut().schedule.note_event(goal != Goal::Refresh && is_idle);
 }

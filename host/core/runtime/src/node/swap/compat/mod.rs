@@ -7,25 +7,25 @@
 mod attempt;
 mod backoffs;
 mod disk_undo;
-mod drain;
 mod handover;
 mod probes;
 mod recovery;
+mod schedule;
 mod undrained;
 mod unfinished;
 
 use glomers_protocol::ErrorCode;
 
 use self::backoffs::Backoffs;
-use self::drain::Drain;
+use self::schedule::HoldSchedule;
 use self::unfinished::Findings;
 use super::attempt::Next;
 use super::handover::{Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
 use super::lost_work::forecast::Changes;
 use super::model::Procedure;
 use super::outcome::Handover;
-use super::saving::{self, Transfer};
-use super::state::{Request, Swapper};
+use super::saving::{self, SaveOutcome};
+use super::state::{SwapRequest, Swapper};
 use crate::guest::{Failure, Guest, Plugin, Trap};
 use crate::node::calls::Identity;
 use crate::node::swap::hooks;
@@ -33,7 +33,7 @@ use crate::node::{Core, Environment, Event, Node};
 
 pub(super) struct OldState {
     /// The schedule of the current wait. It is reset for each wait, together with `findings`.
-    drain: Drain,
+    schedule: HoldSchedule,
     findings: Findings,
     backoffs: Backoffs,
     /// Whether the guest is still the instance that has trapped. Only model 2 postpones the replay.
@@ -43,7 +43,7 @@ pub(super) struct OldState {
 impl OldState {
     pub fn new() -> OldState {
         OldState {
-            drain: Drain::holding(0),
+            schedule: HoldSchedule::holding(0),
             findings: Findings::default(),
             backoffs: Backoffs::default(),
             needs_replay: false,
@@ -51,11 +51,11 @@ impl OldState {
     }
 
     pub fn restart(&mut self, now_ns: u64) {
-        (self.drain, self.findings) = (Drain::holding(now_ns), Findings::default());
+        (self.schedule, self.findings) = (HoldSchedule::holding(now_ns), Findings::default());
     }
 
     pub fn is_holding(&self) -> bool {
-        self.drain.is_holding()
+        self.schedule.is_holding()
     }
 }
 
@@ -70,7 +70,7 @@ fn is_draining<E: Environment>(node: &Node<E>) -> bool {
     node.history.rules.procedure == Procedure::Draining
 }
 
-pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, request: Request) {
+pub(super) fn begin_swap<E: Environment>(node: &mut Node<E>, now_ns: u64, request: SwapRequest) {
     node.swapper.set_request(now_ns, node.runner.node_index(), request);
     if !node.swapper.is_holding() {
         node.swapper.reset_waiting_time(now_ns);
@@ -95,7 +95,7 @@ pub(super) fn advance<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result
 
 pub(super) fn next_alarm_ns<E: Environment>(node: &Node<E>) -> Option<u64> {
     if is_draining(node) {
-        node.swapper.old.as_ref()?.drain.next_alarm_ns()
+        node.swapper.old.as_ref()?.schedule.next_alarm_ns()
     } else {
         Some(node.swapper.wait().began_ns.saturating_add(undrained::MAX_WAIT_NS))
     }
@@ -139,7 +139,7 @@ pub(super) fn contain_crash<E: Environment>(
     }
 }
 
-pub(super) fn save<E: Environment>(node: &mut Node<E>) -> Result<Transfer, Trap> {
+pub(super) fn save<E: Environment>(node: &mut Node<E>) -> Result<SaveOutcome, Trap> {
     if node.history.rules.is_verified {
         return saving::save_with(node, Event::Save, Guest::save_with_headroom);
     }
@@ -155,8 +155,8 @@ pub(super) fn hand_over<E: Environment>(
     direction: Direction,
 ) -> Result<Installation, Refusal> {
     let fallbacks = node.swapper.fallbacks();
-    let (change, due_changes) = (node.swapper.change(), &Changes::new());
-    let criteria = Criteria { direction, on_loss: OnLoss::Refuse, change, fallbacks, due_changes };
+    let (kind, due_changes) = (node.swapper.kind(), &Changes::new());
+    let criteria = Criteria { direction, on_loss: OnLoss::Refuse, kind, fallbacks, due_changes };
     let installation =
         handover::old_hand_over(&mut node.runner, &mut node.history, plugin, initial, criteria)?;
     // A version that starts without the state repeats none of the earlier calls.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use glomers_protocol::ErrorCode;
 
-use super::drain::{Drain, Occasion};
+use super::schedule::{HoldSchedule, Occasion};
 use super::unfinished::Obstacle;
 use super::{attempt, unfinished};
 use crate::guest::Trap;
@@ -19,7 +19,7 @@ use crate::node::swap::handover::{Direction, InitialState, OnLoss};
 use crate::node::swap::hooks;
 use crate::node::swap::recovery::rollback::CurrentState;
 use crate::node::swap::recovery::{degraded, rollback};
-use crate::node::swap::saving::Transfer;
+use crate::node::swap::saving::SaveOutcome;
 use crate::node::swap::state::Retry;
 use crate::node::{Environment, Event, Node};
 
@@ -33,11 +33,11 @@ pub(super) fn restart_recording<E: Environment>(node: &mut Node<E>) -> Result<()
     let (Some(size), Some(degradation)) = (node.runner.recording_size(), node.swapper.degradation()) else {
         return Ok(());
     };
-    if size <= degradation.size_at_reload || node.core().calls.has_calls() || node.swapper.is_holding() {
+    if size <= degradation.size_at_refresh || node.core().calls.has_calls() || node.swapper.is_holding() {
         return Ok(());
     }
-    node.swapper.degradation_mut().size_at_reload = size;
-    let Transfer::Saved(saved) = dispatch::save(node)? else { return Ok(()) };
+    node.swapper.degradation_mut().size_at_refresh = size;
+    let SaveOutcome::Saved(saved) = dispatch::save(node)? else { return Ok(()) };
     let running = node.runner.plugin.clone();
     if unfinished::obstacle_after_save(node, &running, &saved)?.is_none()
         && dispatch::hand_over(
@@ -52,7 +52,7 @@ pub(super) fn restart_recording<E: Environment>(node: &mut Node<E>) -> Result<()
         // The new recording starts from a state that this version saved, so a rollback cannot treat it as the
         // previous version's own.
         node.history.baseline = None;
-        node.swapper.degradation_mut().size_at_reload = 0;
+        node.swapper.degradation_mut().size_at_refresh = 0;
     }
     Ok(())
 }
@@ -85,7 +85,7 @@ pub(super) fn contain<E: Environment>(
     // Skip the wait. A degraded node has already waited once, and a guest that needs the crashing event again
     // cannot become idle.
     if is_degraded || is_stuck {
-        node.swapper.old_mut().drain.wait_only_until(now_ns, now_ns);
+        node.swapper.old_mut().schedule.wait_only_until(now_ns, now_ns);
     }
     hooks::advance(node, now_ns)
 }
@@ -112,7 +112,7 @@ fn redeliver_later<E: Environment>(node: &mut Node<E>, now_ns: u64, event: Event
 
 /// Recovers the state for the previous version. An error ends the node.
 pub(super) fn current_state<E: Environment>(node: &mut Node<E>) -> Result<CurrentState, Trap> {
-    let known = rollback::state_for_previous(node, Transfer::Busy);
+    let known = rollback::state_for_previous(node, SaveOutcome::Busy);
     if !matches!(known, CurrentState::Unsaved) {
         return Ok(known);
     }
@@ -121,7 +121,7 @@ pub(super) fn current_state<E: Environment>(node: &mut Node<E>) -> Result<Curren
     {
         return Ok(CurrentState::Lost(reason));
     }
-    dispatch::save(node).map(|transfer| rollback::state_for_previous(node, transfer))
+    dispatch::save(node).map(|save| rollback::state_for_previous(node, save))
 }
 
 fn after_backoff_ns<E: Environment>(node: &mut Node<E>, now_ns: u64) -> u64 {
@@ -185,7 +185,10 @@ pub(super) fn give_up_rollback<E: Environment>(
     settle_deferred(node, now_ns);
     degraded::declare(node, reason, retry);
     let has_request = node.swapper.request().is_some();
-    attempt::end_hold(node, if has_request { Drain::holding(now_ns) } else { Drain::retrying(now_ns) })
+    attempt::end_hold(
+        node,
+        if has_request { HoldSchedule::holding(now_ns) } else { HoldSchedule::retrying(now_ns) },
+    )
 }
 
 /// Fails the requests on which the guest crashed, and reschedules the timers on which it crashed.

@@ -12,7 +12,7 @@ use crate::node::swap::hooks;
 use crate::node::swap::recovery::rollback::{self, CurrentState};
 use crate::node::swap::reports;
 use crate::node::swap::request::upgrade;
-use crate::node::swap::saving::Transfer;
+use crate::node::swap::saving::SaveOutcome;
 use crate::node::swap::wait::readiness;
 use crate::node::{Environment, Event, Node, calls};
 
@@ -37,9 +37,9 @@ pub(super) fn advance_swap<E: Environment>(node: &mut Node<E>, now_ns: u64) -> R
     }
     if let Some(request) = node.swapper.request().cloned() {
         let installed = match readiness::ignoring_work(node, &request.plugin)? {
-            Transfer::Busy if waited_ns < MAX_WAIT_NS => return Ok(Next::Later),
-            Transfer::Busy => Err(still_busy("the running plugin")),
-            transfer => upgrade::install(node, &request, transfer).map_err(|refusal| refusal.reason),
+            SaveOutcome::Busy if waited_ns < MAX_WAIT_NS => return Ok(Next::Later),
+            SaveOutcome::Busy => Err(still_busy("the running plugin")),
+            save => upgrade::install(node, &request, save).map_err(|refusal| refusal.reason),
         };
         node.swapper.end_request();
         match installed {

@@ -7,10 +7,10 @@ use std::fmt;
 
 use glomers_protocol::quote;
 
-use super::drain::{MAX_WAIT_NS, Occasion};
 use super::handover;
 use super::probes;
 use super::recovery;
+use super::schedule::{MAX_WAIT_NS, Occasion};
 use crate::guest::{Guest, Plugin, Saved, Task, Trap};
 use crate::node::calls::Identity;
 use crate::node::swap::saving;
@@ -147,7 +147,7 @@ fn lost_tasks<E: Environment>(
 pub(super) fn wait_only_for_timers<E: Environment>(node: &mut Node<E>) {
     let now_ns = node.core().now_ns;
     let last_timer_ns = node.core().calls.last_timer_ns().unwrap_or(now_ns);
-    node.swapper.old_mut().drain.wait_only_until(now_ns, last_timer_ns);
+    node.swapper.old_mut().schedule.wait_only_until(now_ns, last_timer_ns);
 }
 
 /// Describes an obstacle, with the tasks that keep `save` busy.

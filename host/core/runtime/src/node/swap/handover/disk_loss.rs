@@ -1,12 +1,11 @@
 //! Finds the stored data that a restart recovers with one version, and would not recover with the next.
 
 use glomers_protocol::quote;
-use rustc_hash::FxHashMap;
 
 use super::start_checks::lost;
 use super::trial;
 use super::trial::{Purpose, Trial};
-use super::verification::{Difference, difference, enclosing, list};
+use super::verification::{Departures, Difference, difference, list};
 use crate::guest::{Host, Plugin, Saved};
 use crate::node::environment::Environment;
 use crate::node::runner::Runner;
@@ -56,16 +55,13 @@ fn missing<E: Environment>(
         let is_shorter = after.bytes.len() < expected.bytes.len() && has_unread;
         return is_shorter.then(|| "the state is shorter".to_owned());
     };
-    // The values that a start on an empty disk lacks, and whether each belongs to a collection.
+    // The values that a start on an empty disk lacks.
     let world = runner.core().present();
     let empty = trial::trial(runner, incoming, world, Purpose::RepeatEmpty(0)).state;
     let stored = empty.map(|it| lost(expected, &it)).unwrap_or_default();
-    let stored = stored.iter().filter(|it| it.is_erasure);
-    let stored: FxHashMap<_, _> = stored.map(|it| (&*it.path, it.is_dropped || it.was_list)).collect();
+    let stored: Departures = stored.into_iter().filter(|it| it.is_erasure).collect();
     // A single value may differ because it counts the starts, so that needs the second sign.
-    let is_stale = |path: &str| {
-        enclosing(path).filter_map(|it| stored.get(it)).any(|is_member| *is_member || has_unread)
-    };
+    let is_stale = |path: &str| stored.around(path).any(|it| it.is_dropped || it.was_list || has_unread);
     losses.retain(|loss| loss.is_erasure && !loss.was_blank || is_stale(&loss.path));
     (!losses.is_empty()).then(|| list(&losses))
 }

@@ -14,7 +14,7 @@ pub(super) mod verification;
 
 use std::sync::Arc;
 
-use self::restart::Change;
+use self::restart::SwapKind;
 use super::lost_work::forecast::Changes;
 use super::outcome::Handover;
 use super::saving::{Query, SaveResult};
@@ -68,7 +68,7 @@ pub(super) enum OnLoss {
 pub(super) struct Criteria<'a> {
     pub direction: Direction,
     pub on_loss: OnLoss,
-    pub change: Change,
+    pub kind: SwapKind,
     /// The versions that the node can roll back to. A swap to one of them may drop newer fields that still
     /// have their default values.
     pub fallbacks: &'a [Plugin],
@@ -176,7 +176,7 @@ pub(super) fn replace_guest<E: Environment>(
         let checked = resaved.map_err(Refusal::failure).and_then(|resaved| {
             // A version that resumes gets the disk as it left it.
             let disk = (criteria.direction != Direction::Resume)
-                .then(|| restart::check_restart(runner, history, plugin, criteria.change));
+                .then(|| restart::check_restart(runner, history, plugin, criteria.kind));
             let state = start_checks::check_start(
                 runner,
                 history.rules,

@@ -14,7 +14,7 @@ use crate::node::{Environment, Node};
 
 /// Makes a node refuse any version that could not restart. Use it if the disk outlasts the process.
 pub fn require_restartable<E: Environment>(node: &mut Node<E>) {
-    node.history.trials.are_required = true;
+    node.history.disk_checks.are_required = true;
 }
 
 /// Checks that the running version could restart from the disk, which by now holds its own writes.
@@ -24,9 +24,9 @@ pub fn try_restart<E: Environment>(node: &mut Node<E>) -> Result<(), String> {
     let failure = restart(runner, history, &plugin, world, Purpose::Start).failure;
     runner.log_pause(world.now_ns, "to try a restart");
     let failure =
-        failure.filter(|failure| failure.is_certain || history.trials.excused != Some(plugin.digest));
+        failure.filter(|failure| failure.is_certain || history.disk_checks.excused != Some(plugin.digest));
     let Some(FailedStart { reason, .. }) = failure else { return Ok(()) };
-    history.trials.unstartable = Some(plugin.digest);
+    history.disk_checks.unstartable = Some(plugin.digest);
     Err(format!(
         "its plugin cannot start from the disk that it has written, so the next restart would fail: {reason}. Keep \
          the node running, and upgrade it to a version that reads this data"
@@ -35,7 +35,7 @@ pub fn try_restart<E: Environment>(node: &mut Node<E>) -> Result<(), String> {
 
 /// Whether a node makes trial starts, and what the earlier ones have shown.
 #[derive(Default)]
-pub(in crate::node::swap) struct Trials {
+pub(in crate::node::swap) struct DiskChecks {
     are_required: bool,
     /// The last version whose failure was attributed to the copy's isolation.
     excused: Option<blake3::Hash>,
@@ -50,7 +50,7 @@ pub(in crate::node::swap) struct Trials {
 
 /// A kind of change of version. It decides what happens if a restart would be likely to lose data.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::node::swap) enum Change {
+pub(in crate::node::swap) enum SwapKind {
     /// The node only warns.
     Swap,
     /// The node refuses, unless the state's version has increased.
@@ -69,16 +69,16 @@ pub fn check_restart<E: Environment>(
     runner: &mut Runner<E>,
     history: &mut History,
     plugin: &Plugin,
-    change: Change,
+    kind: SwapKind,
 ) -> Verdict {
-    let earlier = history.trials.refused_rollback.take().filter(|_| change == Change::Rollback);
+    let earlier = history.disk_checks.refused_rollback.take().filter(|_| kind == SwapKind::Rollback);
     let checked = match earlier {
-        _ if !history.trials.are_required => Ok(None),
+        _ if !history.disk_checks.are_required => Ok(None),
         Some(reason) => Err(Refusal::failure(reason)),
-        None => compare_restarts(runner, history, plugin, change),
+        None => compare_restarts(runner, history, plugin, kind),
     };
     checked.map_err(|refusal| {
-        history.trials.refused_rollback = (change == Change::Rollback).then(|| refusal.reason.clone());
+        history.disk_checks.refused_rollback = (kind == SwapKind::Rollback).then(|| refusal.reason.clone());
         Refusal { is_final: true, ..refusal }
     })
 }
@@ -87,10 +87,10 @@ fn compare_restarts<E: Environment>(
     runner: &mut Runner<E>,
     history: &mut History,
     plugin: &Plugin,
-    change: Change,
+    kind: SwapKind,
 ) -> Verdict {
-    let (name, advice) = match change {
-        Change::Rollback => ("the previous version", ""),
+    let (name, advice) = match kind {
+        SwapKind::Rollback => ("the previous version", ""),
         _ => ("the new plugin", ". Read the old format too, or convert the disk in the start hook"),
     };
     // Both trials get the same clocks and random numbers.
@@ -112,20 +112,20 @@ fn compare_restarts<E: Environment>(
     if let Some(failure) = &new.failure {
         // If the running version fails too, the cause may be the copy's isolation and not the data.
         let is_excused = !failure.is_certain
-            && history.trials.unstartable != Some(running.digest)
+            && history.disk_checks.unstartable != Some(running.digest)
             && trial::trial(runner, &running, world, Purpose::Repeat(failure.events)).failure.is_some();
         if !is_excused {
             let text = "cannot start from this node's disk, so the next restart would fail";
             return Err(Refusal::failure(format!("{name} {text}: {}{advice}", failure.reason)));
         }
-        history.trials.excused = Some(plugin.digest);
+        history.disk_checks.excused = Some(plugin.digest);
     }
     let Some(DiskLoss { text, is_likely }) = disk_loss::disk_loss(runner, plugin, &old, &new) else {
         return Ok(None);
     };
     let text = format!("after a restart, {name} {text}");
     let is_converted = old.state.zip(new.state).is_some_and(|(old, new)| old.version < new.version);
-    let is_strict = change == Change::Rollback || change == Change::Upgrade && !is_converted;
+    let is_strict = kind == SwapKind::Rollback || kind == SwapKind::Upgrade && !is_converted;
     if is_strict && (is_likely || moved.iter().any(|key| !new.keys.contains_key(key))) {
         return Err(Refusal::to_prevent(Harm::UnreadDisk, text + advice));
     }
@@ -143,9 +143,9 @@ fn add_skipped<E: Environment>(
     let stored = runner.core().stored_keys();
     let skipped = Vec::from_iter(stored.iter().filter(|key| !old.keys.contains_key(*key)).cloned());
     if skipped.is_empty() && !stored.is_empty() {
-        history.trials.loader = Some((runner.plugin.digest, stored.clone()));
+        history.disk_checks.loader = Some((runner.plugin.digest, stored.clone()));
     }
-    let (_, earlier) = history.trials.loader.as_ref().filter(|it| it.0 == incoming.digest)?;
+    let (_, earlier) = history.disk_checks.loader.as_ref().filter(|it| it.0 == incoming.digest)?;
     old.keys.extend(skipped.iter().map(|key| (key.clone(), 1)));
     earlier.iter().any(|key| stored.binary_search(key).is_err()).then_some(skipped)
 }
@@ -159,7 +159,7 @@ fn restart<E: Environment>(
     world: VirtualWorld,
     purpose: Purpose,
 ) -> Trial {
-    let mut trial = if history.trials.are_required {
+    let mut trial = if history.disk_checks.are_required {
         trial::trial(runner, plugin, world, purpose)
     } else {
         Trial::default()

@@ -12,7 +12,7 @@ use crate::guest::{Plugin, Trap};
 use crate::node::runner::Runner;
 use crate::node::runner::copies::Instance;
 use crate::node::runner::startup::{Startup, Step};
-use crate::node::swap::saving::{self, Transfer};
+use crate::node::swap::saving::{self, SaveOutcome};
 use crate::node::{Environment, Event, Node};
 use crate::sandbox::Toolchain;
 
@@ -60,9 +60,9 @@ pub(super) fn reset_variables<E: Environment>(runner: &mut Runner<E>, successor:
 pub fn foresee<E: Environment>(
     node: &mut Node<E>,
     plugin: &Plugin,
-    transfer: &Transfer,
+    save: &SaveOutcome,
 ) -> Result<Option<String>, Trap> {
-    let (Transfer::Saved(saved), true) = (transfer, node.runner.plugin.lists_variables()) else {
+    let (SaveOutcome::Saved(saved), true) = (save, node.runner.plugin.lists_variables()) else {
         return Ok(None);
     };
     let old =

@@ -7,7 +7,7 @@
 //! field that the outgoing version can restore, if the field is blank or the node returns to an earlier
 //! version.
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::comparison::{CHANGES, Loss, losses};
 use super::{Criteria, Direction};
@@ -182,10 +182,8 @@ impl Control {
         }
         let from_initial =
             self.initial.as_ref().and_then(|initial| losses(&after.bytes, &initial.bytes, true));
-        let changed: Option<FxHashSet<&str>> =
-            from_initial.as_ref().map(|it| it.iter().map(|loss| &*loss.path).collect());
-        let is_initial =
-            |path: &str| changed.as_ref().is_some_and(|all| !enclosing(path).any(|it| all.contains(it)));
+        let changed = from_initial.map(Departures::from_iter);
+        let is_initial = |path: &str| changed.as_ref().is_some_and(|it| it.around(path).next().is_none());
         // A loop that sends during the start may also raise a counter from zero, and clear the flag or the
         // deadline that triggered it. Neither is a loss.
         let is_first_tick =
@@ -202,9 +200,21 @@ impl Control {
     }
 }
 
-/// The paths that contain `path`, including itself.
-pub fn enclosing(path: &str) -> impl Iterator<Item = &str> {
-    path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([path])
+/// The values in which a state differs from an initial one, by path.
+pub struct Departures(FxHashMap<String, Loss>);
+
+impl Departures {
+    /// The differences at `path`, and at the paths that contain it.
+    pub fn around<'a>(&'a self, path: &'a str) -> impl Iterator<Item = &'a Loss> {
+        let enclosing = path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([path]);
+        enclosing.filter_map(|path| self.0.get(path))
+    }
+}
+
+impl FromIterator<Loss> for Departures {
+    fn from_iter<I: IntoIterator<Item = Loss>>(losses: I) -> Departures {
+        Departures(losses.into_iter().map(|loss| (loss.path.clone(), loss)).collect())
+    }
 }
 
 pub fn change_message(saved: &Saved, resaved: &Saved) -> String {

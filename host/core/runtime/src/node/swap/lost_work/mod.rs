@@ -1,5 +1,12 @@
 //! Finds the work that the state and the start hook would not bring back, by comparing the forecasts of the
 //! running copy and a reloaded copy.
+//!
+//! - The **running copy** has the guest's memory. A **reloaded copy** has only loaded the saved state, as a
+//!   successor would.
+//! - A **comparison** of their forecasts may yield a **finding**: work that only the running copy does.
+//! - A **suspect** is a task that may hold that work, because the reloaded copy has fewer tasks of its name.
+//! - A **control** is a further reloaded copy with other clocks and random numbers. It shows which differences
+//!   arise anyway.
 
 pub(super) mod finding;
 pub(super) mod forecast;
@@ -8,8 +15,8 @@ pub(super) mod traffic;
 use self::finding::Finding;
 use self::forecast::{Changes, Forecast, STEPS, changes};
 use super::recovery::crashed::CrashedTask;
-use super::wait::drain::Peers;
 use super::wait::obstacle::LostWork;
+use super::wait::schedule::Peers;
 use crate::guest::{Plugin, Saved, Work};
 use crate::node::core::{Core, VirtualWorld};
 use crate::node::environment::Environment;
@@ -34,7 +41,7 @@ pub(super) struct Comparison {
 }
 
 /// How a reloaded copy of one version compares with the running copy.
-enum Reload {
+enum Reloaded {
     /// The version cannot load the state.
     Fails,
     KeepsAllWork,
@@ -106,11 +113,12 @@ fn compare_forecasts<E: Environment>(
         || work.iter().any(|work| !work.is_from_start)
         || is_opaque && (forecast.keeps_timers || runner.has_called_in_init());
     let running = Running { saved, work, crashed, forecast, world };
-    let reload = if needs_reload { compare_with(runner, &outgoing, &running) } else { Reload::KeepsAllWork };
+    let reload =
+        if needs_reload { compare_with(runner, &outgoing, &running) } else { Reloaded::KeepsAllWork };
     let finding = match reload {
-        Reload::Loses(finding) => Some(finding).filter(|_| !is_restarted_by(runner, incoming, &running)),
-        Reload::KeepsAllWork => None,
-        Reload::Fails => {
+        Reloaded::Loses(finding) => Some(finding).filter(|_| !is_restarted_by(runner, incoming, &running)),
+        Reloaded::KeepsAllWork => None,
+        Reloaded::Fails => {
             unchecked =
                 Some("the plugin's tasks, because the old version does not load its own state".to_owned());
             None
@@ -128,13 +136,13 @@ fn compare_forecasts<E: Environment>(
 
 /// Whether `incoming` restarts the work that the running version would not.
 fn is_restarted_by<E: Environment>(runner: &mut Runner<E>, incoming: &Plugin, running: &Running<'_>) -> bool {
-    !runner.runs(incoming) && matches!(compare_with(runner, incoming, running), Reload::KeepsAllWork)
+    !runner.runs(incoming) && matches!(compare_with(runner, incoming, running), Reloaded::KeepsAllWork)
 }
 
-fn compare_with<E: Environment>(runner: &mut Runner<E>, plugin: &Plugin, running: &Running<'_>) -> Reload {
+fn compare_with<E: Environment>(runner: &mut Runner<E>, plugin: &Plugin, running: &Running<'_>) -> Reloaded {
     let copy =
         runner.with_reloaded(plugin, running.saved, running.world, |it| running.run_reloaded(plugin, it));
-    let Some((reloaded, mut erased)) = copy else { return Reload::Fails };
+    let Some((reloaded, mut erased)) = copy else { return Reloaded::Fails };
     if !erased.is_empty()
         && let Some(started) = forecast::started_state(runner, plugin, Some(running.saved))
     {
@@ -149,7 +157,9 @@ fn compare_with<E: Environment>(runner: &mut Runner<E>, plugin: &Plugin, running
         .or_else(|| unexplained.cloned().map(LostWork::Change))
         .or_else(|| lost_tasks(runner, running, &reloaded))
         .or_else(|| erased.into_keys().next().map(LostWork::Erasure));
-    work.map_or(Reload::KeepsAllWork, |work| Reload::Loses(running.finding(work, &reloaded, runner.core())))
+    work.map_or(Reloaded::KeepsAllWork, |work| {
+        Reloaded::Loses(running.finding(work, &reloaded, runner.core()))
+    })
 }
 
 fn missing_message<E: Environment>(

@@ -11,7 +11,7 @@ use crate::node::runner::copies::Instance;
 use crate::node::runner::recorded_outcomes::RecordedOutcomes;
 use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
 use crate::node::swap::model::Rules;
-use crate::node::swap::saving::Transfer;
+use crate::node::swap::saving::SaveOutcome;
 use crate::node::swap::state::Health;
 use crate::node::swap::{dispatch, reports};
 use crate::node::{Environment, Event, Node};
@@ -103,7 +103,7 @@ fn reproduction<'a, E: Environment>(
             &event.clone().into_owned(),
         ));
     }
-    let Transfer::Saved(state) = dispatch::save(node)? else { return Ok(None) };
+    let SaveOutcome::Saved(state) = dispatch::save(node)? else { return Ok(None) };
     let message = Some(event.clone().into_owned());
     Ok(Some(Reproduction { state, message, outcomes: RecordedOutcomes::default(), later_trap: None }))
 }

@@ -1,4 +1,5 @@
 //! Serves with a version that has crashed and cannot be rolled back, until the node gets a corrected file.
+//! The swap to that file is a **correction**. It may abandon some work, but no healthy job.
 
 use std::sync::Arc;
 
@@ -7,13 +8,13 @@ use super::probation;
 use crate::guest::{Level, Plugin, Saved, Trap};
 use crate::node::swap::attempt::Attempt;
 use crate::node::swap::handover::restart;
-use crate::node::swap::handover::restart::Change;
+use crate::node::swap::handover::restart::SwapKind;
 use crate::node::swap::handover::{Direction, InitialState, OnLoss};
-use crate::node::swap::saving::{self, Transfer};
+use crate::node::swap::saving::{self, SaveOutcome};
 use crate::node::swap::state::{Contact, Health, Retry};
-use crate::node::swap::wait::drain::Occasion;
 use crate::node::swap::wait::obstacle::Obstacle;
 use crate::node::swap::wait::readiness::Assessment;
+use crate::node::swap::wait::schedule::Occasion;
 use crate::node::swap::wait::{hold, readiness};
 use crate::node::swap::{dispatch, recovery, reports};
 use crate::node::{Environment, Node};
@@ -25,7 +26,7 @@ const KEEP_THE_FILE: &str =
 #[derive(Clone, Copy, Debug)]
 enum Loops {
     Running,
-    /// A loop has stopped, and a reload will restart it.
+    /// A loop has stopped, and a refresh will restart it.
     Restartable,
     Lost,
 }
@@ -49,7 +50,7 @@ pub fn begin<E: Environment>(
 ) -> Result<(), Trap> {
     let previous = node.swapper.previous_version();
     let is_stranded = previous.is_some_and(|it| {
-        restart::check_restart(&mut node.runner, &mut node.history, &it, Change::Rollback).is_err()
+        restart::check_restart(&mut node.runner, &mut node.history, &it, SwapKind::Rollback).is_err()
     });
     declare(node, &format!("{reason}{}", if is_stranded { KEEP_THE_FILE } else { "" }), retry);
     limit_damage(node)?;
@@ -102,15 +103,15 @@ fn loops<E: Environment>(node: &mut Node<E>) -> Result<Loops, Trap> {
     if has_other_work && in_background.all(|task| task.is_of_client) {
         return Ok(Loops::Running);
     }
-    Ok(if needs_reload(node) { Loops::Restartable } else { Loops::Lost })
+    Ok(if needs_refresh(node) { Loops::Restartable } else { Loops::Lost })
 }
 
 /// Whether a degraded node should replace its guest with a new instance of the same version.
 ///
-/// A reload drops harmless crashed tasks, which releases their locks. It also restarts the recording.
+/// A refresh drops harmless crashed tasks, which releases their locks. It also restarts the recording.
 /// Otherwise each further crash would replay more events, and a crash after the recording is full would end
 /// the node.
-pub fn needs_reload<E: Environment>(node: &Node<E>) -> bool {
+pub fn needs_refresh<E: Environment>(node: &Node<E>) -> bool {
     let (Some(degradation), Some(size)) = (node.swapper.degradation(), node.runner.recording_size()) else {
         return false;
     };
@@ -122,32 +123,32 @@ pub fn needs_reload<E: Environment>(node: &Node<E>) -> bool {
     if !tasks.is_empty() && !node.runner.guest.lists_tasks() {
         return false;
     }
-    let has_new_task = tasks.len() > degradation.tasks_at_reload && degradation.contact == Contact::Talking;
-    has_new_task || size > degradation.size_at_reload
+    let has_new_task = tasks.len() > degradation.tasks_at_refresh && degradation.contact == Contact::Talking;
+    has_new_task || size > degradation.size_at_refresh
 }
 
-/// Attempts a reload. If an obstacle outlasts one hold, gives up until [`needs_reload`] is true again.
-pub fn attempt_reload<E: Environment>(
+/// Attempts a refresh. If an obstacle outlasts one hold, gives up until [`needs_refresh`] is true again.
+pub fn attempt_refresh<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
     occasion: Occasion,
 ) -> Result<Attempt, Trap> {
     let running = node.runner.plugin.clone();
     match readiness::assess(node, &running, occasion)? {
-        Assessment::Clear(Transfer::Saved(saved)) => reload(node, &running, saved)?,
+        Assessment::Clear(SaveOutcome::Saved(saved)) => refresh(node, &running, saved)?,
         Assessment::Clear(_) | Assessment::Obstructed(Obstacle::Lost(..)) => {}
         Assessment::Obstructed(_) if occasion >= Occasion::EndOfHold => {}
         Assessment::Obstructed(obstacle) => return Ok(Attempt::Obstructed(obstacle)),
     }
-    node.swapper.degradation_mut().size_at_reload = node.runner.recording_size().unwrap_or(0);
-    node.swapper.degradation_mut().tasks_at_reload = node.swapper.crashed_tasks().len();
+    node.swapper.degradation_mut().size_at_refresh = node.runner.recording_size().unwrap_or(0);
+    node.swapper.degradation_mut().tasks_at_refresh = node.swapper.crashed_tasks().len();
     limit_damage(node)?;
     hold::end(node, now_ns)?;
     Ok(Attempt::Ended)
 }
 
 /// Replaces the guest with a new instance of the same version, if that is safe. Silenced peers stay silenced.
-fn reload<E: Environment>(node: &mut Node<E>, running: &Plugin, saved: Saved) -> Result<(), Trap> {
+fn refresh<E: Environment>(node: &mut Node<E>, running: &Plugin, saved: Saved) -> Result<(), Trap> {
     let (silenced, before) = (node.core().gate.silenced().clone(), node.core().outbox.mark());
     if recovery::has_half_update(node)? {
         return Ok(());

@@ -18,7 +18,7 @@ use self::attribution::{Attribution, attribute};
 use self::crashed::{CrashedTask, Risk};
 use super::handover::comparison::losses;
 use super::lost_work::forecast;
-use super::saving::{self, Transfer};
+use super::saving::{self, SaveOutcome};
 use super::state::{Health, Recovery, Retry};
 use super::{attempt, dispatch, reports};
 use crate::guest::{Plugin, Saved, Trap};
@@ -177,7 +177,7 @@ pub(super) fn replay_in<E: Environment>(
     let Ok(replica) = node.runner.replica_in(plugin) else { return Ok(None) };
     let (state, replica) = node.runner.state_of(replica);
     let states = match (dispatch::save(node)?, state) {
-        (Transfer::Saved(before), Some(after)) => Some((Arc::new(before), after)),
+        (SaveOutcome::Saved(before), Some(after)) => Some((Arc::new(before), after)),
         // A guest without `handover` does not save while a task waits, so verify the recording's initial
         // state instead.
         _ => {

@@ -14,11 +14,11 @@ use crate::node::swap::handover::{Direction, InitialState, OnLoss, hash};
 use crate::node::swap::hooks;
 use crate::node::swap::outcome::Otherwise;
 use crate::node::swap::request::upgrade;
-use crate::node::swap::saving::{self, Transfer};
+use crate::node::swap::saving::{self, SaveOutcome};
 use crate::node::swap::state::Retry;
-use crate::node::swap::wait::drain::Occasion;
 use crate::node::swap::wait::obstacle::Obstacle;
 use crate::node::swap::wait::readiness::{self, Assessment};
+use crate::node::swap::wait::schedule::Occasion;
 use crate::node::swap::{dispatch, recovery, reports};
 use crate::node::{Environment, Event, Node};
 
@@ -78,7 +78,7 @@ pub fn attempt<E: Environment>(node: &mut Node<E>, now_ns: u64, occasion: Occasi
         Err(reason) => return give_up(node, now_ns, &reason, Retry::Never),
     };
     let obstacle = match readiness::assess(node, &previous, occasion)? {
-        Assessment::Clear(transfer) => return complete(node, now_ns, transfer),
+        Assessment::Clear(save) => return complete(node, now_ns, save),
         Assessment::Obstructed(obstacle) => obstacle,
     };
     let reason = match choose_response(&obstacle, occasion, node.swapper.crashed_tasks().len()) {
@@ -90,11 +90,11 @@ pub fn attempt<E: Environment>(node: &mut Node<E>, now_ns: u64, occasion: Occasi
 }
 
 /// Installs the previous version when no work is left to wait for, or degrades the node.
-fn complete<E: Environment>(node: &mut Node<E>, now_ns: u64, transfer: Transfer) -> Result<Attempt, Trap> {
+fn complete<E: Environment>(node: &mut Node<E>, now_ns: u64, save: SaveOutcome) -> Result<Attempt, Trap> {
     if !node.swapper.crashed_tasks().is_empty() && recovery::has_half_update(node)? {
         return give_up(node, now_ns, &format!("it {}", Obstacle::HalfUpdate), Retry::Never);
     }
-    let state = state_for_previous(node, transfer);
+    let state = state_for_previous(node, save);
     match install_previous(node, state) {
         Ok(restored) => finish(node, now_ns, restored).map(|()| Attempt::Ended),
         Err(reason) => give_up(node, now_ns, &reason, Retry::Never),
@@ -118,7 +118,7 @@ fn give_up<E: Environment>(
 /// After a replay has failed for this reason, rolls back if the state at the swap is still current.
 /// Otherwise the node ends.
 pub fn without_replay<E: Environment>(node: &mut Node<E>, now_ns: u64, reason: String) -> Result<(), Trap> {
-    let state = match state_for_previous(node, Transfer::Busy) {
+    let state = match state_for_previous(node, SaveOutcome::Busy) {
         CurrentState::Unsaved => CurrentState::Lost(reason),
         state => state,
     };
@@ -128,7 +128,7 @@ pub fn without_replay<E: Environment>(node: &mut Node<E>, now_ns: u64, reason: S
 
 /// The state for the previous version, given what the version that crashed has saved. If nothing has changed
 /// since the swap, it is the state that the previous version saved itself.
-pub fn state_for_previous<E: Environment>(node: &mut Node<E>, transfer: Transfer) -> CurrentState {
+pub fn state_for_previous<E: Environment>(node: &mut Node<E>, save: SaveOutcome) -> CurrentState {
     let runner = &mut node.runner;
     let (Some(recording), Some(probation)) = (&runner.recording, node.swapper.probation()) else {
         return CurrentState::Lost("its events were not recorded".to_owned());
@@ -136,14 +136,14 @@ pub fn state_for_previous<E: Environment>(node: &mut Node<E>, transfer: Transfer
     let has_written = runner.guest.host().tape.as_ref().is_none_or(|tape| tape.has_written);
     let baseline = node.history.baseline.as_ref().filter(|_| probation.is_direct && !has_written);
     let original = baseline.and_then(|baseline| Some((recording.start.clone()?, baseline.hash)));
-    match (transfer, original) {
+    match (save, original) {
         (_, Some((original, _))) if recording.inputs == 0 => CurrentState::Known(original, Direction::Resume),
         _ if !runner.guest.can_migrate() => CurrentState::Lost("it does not export `migrate`".to_owned()),
-        (Transfer::Saved(saved), Some((original, loaded))) if loaded == Some(hash(&saved)) => {
+        (SaveOutcome::Saved(saved), Some((original, loaded))) if loaded == Some(hash(&saved)) => {
             CurrentState::Known(original, Direction::Resume)
         }
-        (Transfer::Saved(saved), _) => CurrentState::Known(Arc::new(saved), Direction::Back),
-        (Transfer::CannotMigrate(reason), _) => CurrentState::Lost(reason),
+        (SaveOutcome::Saved(saved), _) => CurrentState::Known(Arc::new(saved), Direction::Back),
+        (SaveOutcome::CannotMigrate(reason), _) => CurrentState::Lost(reason),
         _ => CurrentState::Unsaved,
     }
 }
@@ -167,7 +167,7 @@ pub fn install_previous<E: Environment>(node: &mut Node<E>, state: CurrentState)
         }
         (installed, _) => installed?,
     };
-    node.hold_since(before);
+    node.delay_since(before);
     Ok(Restored { failed, warning: installation.warning.or(installation.remark) })
 }
 
@@ -177,7 +177,7 @@ pub fn install_by_replay<E: Environment>(node: &mut Node<E>) -> Result<Option<Re
     let Some(previous) = node.swapper.previous_version() else { return Ok(None) };
     let Some(replayed) = recovery::replay_in(node, &previous)? else { return Ok(None) };
     let Ok(warning) =
-        restart::check_restart(&mut node.runner, &mut node.history, &previous, node.swapper.change())
+        restart::check_restart(&mut node.runner, &mut node.history, &previous, node.swapper.kind())
     else {
         return Ok(None);
     };

@@ -9,11 +9,11 @@ use super::handover::{Installation, Refusal, join, variables};
 use super::outcome::Otherwise;
 use super::recovery::crashed;
 use super::recovery::crashed::Risk;
-use super::saving::{self, Transfer};
-use super::state::Request;
-use super::wait::drain::Occasion;
+use super::saving::{self, SaveOutcome};
+use super::state::SwapRequest;
 use super::wait::obstacle::Obstacle;
 use super::wait::readiness::Assessment;
+use super::wait::schedule::Occasion;
 use super::wait::{hold, readiness};
 use super::{dispatch, recovery, reports};
 use crate::guest::{Level, Trap};
@@ -57,19 +57,17 @@ pub(super) fn attempt<E: Environment>(
         return end(node, now_ns, request, Ok(installation));
     }
     let obstacle = match assess(node, request, occasion)? {
-        Assessment::Clear(transfer) => return complete(node, now_ns, request, transfer, None),
+        Assessment::Clear(save) => return complete(node, now_ns, request, save, None),
         Assessment::Obstructed(obstacle) => obstacle,
     };
     match choose_response(&obstacle, occasion, request.otherwise) {
         Response::Wait => Ok(Attempt::Obstructed(obstacle)),
         Response::WaitIfSavable => match dispatch::save(node)? {
-            never @ Transfer::CannotMigrate(_) => complete(node, now_ns, request, never, None),
+            never @ SaveOutcome::CannotMigrate(_) => complete(node, now_ns, request, never, None),
             _ => Ok(Attempt::Obstructed(obstacle)),
         },
         Response::Resolve => match overdue::resolve(node, request, &obstacle)? {
-            Resolution::Install(transfer, abandoned) => {
-                complete(node, now_ns, request, transfer, Some(abandoned))
-            }
+            Resolution::Install(save, abandoned) => complete(node, now_ns, request, save, Some(abandoned)),
             Resolution::Refuse(refusal) => end(node, now_ns, request, Err(refusal)),
             Resolution::Block(refusal) => {
                 reports::refusal(node, request, refusal);
@@ -84,7 +82,7 @@ pub(super) fn attempt<E: Environment>(
 /// crash can leave.
 fn assess<E: Environment>(
     node: &mut Node<E>,
-    request: &Request,
+    request: &SwapRequest,
     occasion: Occasion,
 ) -> Result<Assessment, Trap> {
     let is_half_updated = Risk::of(node.swapper.crashed_tasks()) == Risk::HalfUpdate;
@@ -109,8 +107,8 @@ fn assess<E: Environment>(
 fn complete<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
-    request: &Request,
-    transfer: Transfer,
+    request: &SwapRequest,
+    save: SaveOutcome,
     abandoned: Option<Abandoned>,
 ) -> Result<Attempt, Trap> {
     let Abandoned { mut cause, requests } = abandoned.unwrap_or_default();
@@ -121,11 +119,11 @@ fn complete<E: Environment>(
     }
     let work = if cause.is_some() { saving::list_work(node)? } else { Vec::new() };
     if request.options.is_check
-        && let Some(text) = variables::foresee(node, &request.plugin, &transfer)?
+        && let Some(text) = variables::foresee(node, &request.plugin, &save)?
     {
         node.swapper.add_caveat(Level::Warn, text);
     }
-    let mut installed = upgrade::install(node, request, transfer);
+    let mut installed = upgrade::install(node, request, save);
     if let (Ok(installation), Some(cause)) = (&mut installed, cause) {
         let abandoned = reports::abandoned_work(request.options, &work, &cause);
         installation.warning = join(Some(abandoned), installation.warning.take());
@@ -142,7 +140,7 @@ fn complete<E: Environment>(
 fn end<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
-    request: &Request,
+    request: &SwapRequest,
     installed: Result<Installation, Refusal>,
 ) -> Result<Attempt, Trap> {
     let inherited = node.swapper.end_request();

@@ -1,5 +1,5 @@
 //! Decides what happens when a swap can wait no longer for an obstacle. A forced swap overrules the obstacle,
-//! and so may a swap that repairs a degraded node (a cure). Any other swap is refused, permanently or until
+//! and so may a swap that repairs a degraded node (a correction). Any other swap is refused, permanently or until
 //! the obstacle ends.
 
 use std::sync::Arc;
@@ -12,8 +12,8 @@ use crate::node::swap::handover::{Direction, Harm, InitialState, OnLoss, Refusal
 use crate::node::swap::lost_work::forecast;
 use crate::node::swap::outcome::{Otherwise, SwapOptions};
 use crate::node::swap::recovery::crashed::CrashedTask;
-use crate::node::swap::saving::{self, Transfer};
-use crate::node::swap::state::{Contact, Request};
+use crate::node::swap::saving::{self, SaveOutcome};
+use crate::node::swap::state::{Contact, SwapRequest};
 use crate::node::swap::wait::obstacle::{LostWork, Obstacle};
 use crate::node::swap::wait::open_jobs;
 use crate::node::swap::wait::readiness;
@@ -21,7 +21,7 @@ use crate::node::swap::{dispatch, recovery};
 use crate::node::{Environment, Event, Node};
 
 pub(in crate::node::swap) enum Resolution {
-    Install(Transfer, Abandoned),
+    Install(SaveOutcome, Abandoned),
     Refuse(Refusal),
     /// Refuse for now, and keep the request.
     Block(Refusal),
@@ -63,7 +63,7 @@ fn outlook(obstacle: &Obstacle, options: SwapOptions, crashed_tasks: usize) -> O
 }
 
 /// Whether a degraded node would rather install a corrected version than preserve its unfinished work.
-fn prefers_cure(obstacle: &Obstacle, contact: Contact, crashed_tasks: usize) -> bool {
+fn prefers_correction(obstacle: &Obstacle, contact: Contact, crashed_tasks: usize) -> bool {
     match obstacle {
         Obstacle::HalfUpdate | Obstacle::Busy => false,
         // Calls, jobs and unsent messages finish by themselves, unless they depend on a crashed task or a
@@ -76,8 +76,8 @@ fn prefers_cure(obstacle: &Obstacle, contact: Contact, crashed_tasks: usize) -> 
 }
 
 /// Whether the swap overrules its obstacle. Only force overrules a guest that declines to save.
-fn may_abandon(transfer: &Transfer, options: SwapOptions, is_cure: bool) -> bool {
-    options.is_forced || is_cure && !matches!(transfer, Transfer::Busy)
+fn may_abandon(save: &SaveOutcome, options: SwapOptions, is_correction: bool) -> bool {
+    options.is_forced || is_correction && !matches!(save, SaveOutcome::Busy)
 }
 
 /// Resolves a swap that may not abandon the work that `reason` describes. `failure` is that of its dry run.
@@ -90,9 +90,10 @@ fn choose_resolution(
 ) -> Resolution {
     match failure {
         None => outlook.refuse(Refusal::to_prevent(Harm::AbandonedWork, reason)),
-        Some(failure) if otherwise == Otherwise::StartCold && !failure.is_final => {
-            Resolution::Install(Transfer::CannotMigrate(failure.reason), Abandoned { cause: None, requests })
-        }
+        Some(failure) if otherwise == Otherwise::StartCold && !failure.is_final => Resolution::Install(
+            SaveOutcome::CannotMigrate(failure.reason),
+            Abandoned { cause: None, requests },
+        ),
         Some(failure @ Refusal { harm: None, .. }) => Resolution::Refuse(failure),
         Some(loss) => outlook.refuse(Refusal { reason: format!("{reason}. Also, {}", loss.reason), ..loss }),
     }
@@ -100,7 +101,7 @@ fn choose_resolution(
 
 pub fn resolve<E: Environment>(
     node: &mut Node<E>,
-    request: &Request,
+    request: &SwapRequest,
     obstacle: &Obstacle,
 ) -> Result<Resolution, Trap> {
     node.core().send_withheld();
@@ -115,12 +116,12 @@ pub fn resolve<E: Environment>(
     let advice =
         (is_job && !request.options.is_forced).then(|| open_jobs::advice_on_jobs(&mut node.runner)).flatten();
     node.swapper.request_mut().awaits_jobs = is_job && node.swapper.degradation().is_some();
-    let is_cure = !is_job && cure_overrules(node, request, obstacle)?;
-    let transfer = readiness::ignoring_work(node, &request.plugin)?;
-    let may_abandon = may_abandon(&transfer, request.options, is_cure);
-    let (transfer, requests) = state_for_force(node, request, transfer);
+    let is_correction = !is_job && correction_overrules(node, request, obstacle)?;
+    let save = readiness::ignoring_work(node, &request.plugin)?;
+    let may_abandon = may_abandon(&save, request.options, is_correction);
+    let (save, requests) = state_for_force(node, request, save);
     if !is_compared {
-        forecast_changes(node, &transfer);
+        forecast_changes(node, &save);
     }
     // A job that ends in a copy does not depend on a crashed task.
     let crashed_tasks = if advice.is_some() { 0 } else { node.swapper.crashed_tasks().len() };
@@ -131,14 +132,13 @@ pub fn resolve<E: Environment>(
     let mut reason = format!("the running plugin {cause}{}{suffix}", advice.unwrap_or(&obstacle.remedy()));
     // A loop that sends a forgotten variable looks like lost work.
     if matches!(obstacle, Obstacle::Lost(..)) && !may_abandon {
-        reason.extend(
-            variables::foresee(node, &request.plugin, &transfer)?.map(|text| format!(". Also, {text}")),
-        );
+        reason
+            .extend(variables::foresee(node, &request.plugin, &save)?.map(|text| format!(". Also, {text}")));
     }
-    let initial = match transfer {
-        Transfer::Busy => return Ok(outlook.refuse(Refusal::failure(reason))),
-        Transfer::Saved(saved) if !may_abandon => InitialState::Saved(Arc::new(saved)),
-        transfer => return Ok(Resolution::Install(transfer, Abandoned { cause: Some(cause), requests })),
+    let initial = match save {
+        SaveOutcome::Busy => return Ok(outlook.refuse(Refusal::failure(reason))),
+        SaveOutcome::Saved(saved) if !may_abandon => InitialState::Saved(Arc::new(saved)),
+        save => return Ok(Resolution::Install(save, Abandoned { cause: Some(cause), requests })),
     };
     // Do a dry run, so that one refusal lists everything that force would accept, and suggests force only if
     // it would work.
@@ -149,9 +149,9 @@ pub fn resolve<E: Environment>(
 
 /// Finds the changes that the guest was about to make, which the verification must know. A comparison would
 /// have found them, but none runs while a call is open, for example.
-fn forecast_changes<E: Environment>(node: &mut Node<E>, transfer: &Transfer) {
+fn forecast_changes<E: Environment>(node: &mut Node<E>, save: &SaveOutcome) {
     if node.history.rules.examines_first_tick
-        && let Transfer::Saved(saved) = transfer
+        && let SaveOutcome::Saved(saved) = save
     {
         let world = node.core().present();
         let forecast = forecast::forecast_running(&mut node.runner, saved, world).unwrap_or_default();
@@ -160,14 +160,14 @@ fn forecast_changes<E: Environment>(node: &mut Node<E>, transfer: &Transfer) {
 }
 
 /// Whether the swap may abandon this work without force, because it gives a degraded node another version.
-fn cure_overrules<E: Environment>(
+fn correction_overrules<E: Environment>(
     node: &mut Node<E>,
-    request: &Request,
+    request: &SwapRequest,
     obstacle: &Obstacle,
 ) -> Result<bool, Trap> {
     let Some(degradation) = node.swapper.degradation() else { return Ok(false) };
     let tasks = node.swapper.crashed_tasks();
-    if node.runner.runs(&request.plugin) || !prefers_cure(obstacle, degradation.contact, tasks.len()) {
+    if node.runner.runs(&request.plugin) || !prefers_correction(obstacle, degradation.contact, tasks.len()) {
         return Ok(false);
     }
     // If there are crashed tasks, the attempt has already checked for a half-finished update.
@@ -178,21 +178,21 @@ fn cure_overrules<E: Environment>(
 /// returns the requests that were left out.
 fn state_for_force<E: Environment>(
     node: &mut Node<E>,
-    request: &Request,
-    transfer: Transfer,
-) -> (Transfer, Vec<u64>) {
-    let (is_busy, crashed) = (matches!(transfer, Transfer::Busy), node.swapper.crashed_tasks());
+    request: &SwapRequest,
+    save: SaveOutcome,
+) -> (SaveOutcome, Vec<u64>) {
+    let (is_busy, crashed) = (matches!(save, SaveOutcome::Busy), node.swapper.crashed_tasks());
     let wakeups = Vec::from_iter(crashed.iter().filter_map(|task| task.event.wakeup()));
     // Leaving out the unanswered handlers also removes their locks and their partial updates from the state.
     if (request.options.is_forced || is_busy)
         && let Some((saved, requests)) = node.runner.state_without_handlers(&wakeups)
     {
-        return (Transfer::Saved(saved), requests);
+        return (SaveOutcome::Saved(saved), requests);
     }
     if is_busy && let Some(saved) = state_without_calls(&mut node.runner, crashed) {
-        return (Transfer::Saved(saved), Vec::new());
+        return (SaveOutcome::Saved(saved), Vec::new());
     }
-    (transfer, Vec::new())
+    (save, Vec::new())
 }
 
 /// Times out all calls in a copy of the guest, and returns the copy's state. This is the last resort of a
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cure_abandons_work_that_may_never_end_but_not_half_an_update() {
+    fn a_correction_abandons_work_that_may_never_end_but_not_half_an_update() {
         for (obstacle, contact, crashed_tasks, expected) in [
             (CALLS, Contact::Talking, 0, false),
             (MESSAGE, Contact::Talking, 0, false),
@@ -267,7 +267,11 @@ mod tests {
             (Obstacle::Busy, Contact::Silent, 1, false),
             (Obstacle::HalfUpdate, Contact::Silent, 1, false),
         ] {
-            assert_eq!(prefers_cure(&obstacle, contact, crashed_tasks), expected, "{obstacle}, {contact:?}");
+            assert_eq!(
+                prefers_correction(&obstacle, contact, crashed_tasks),
+                expected,
+                "{obstacle}, {contact:?}"
+            );
         }
     }
 }

@@ -8,8 +8,8 @@ use crate::node::swap::handover::restart;
 use crate::node::swap::handover::{Direction, Harm, InitialState, Installation, OnLoss, Refusal, migrated};
 use crate::node::swap::outcome::{Handover, Otherwise};
 use crate::node::swap::recovery::probation;
-use crate::node::swap::saving::Transfer;
-use crate::node::swap::state::Request;
+use crate::node::swap::saving::SaveOutcome;
+use crate::node::swap::state::SwapRequest;
 use crate::node::swap::{dispatch, recovery};
 use crate::node::{Environment, Node, Phase};
 
@@ -17,42 +17,42 @@ use crate::node::{Environment, Node, Phase};
 /// that would succeed.
 pub fn install<E: Environment>(
     node: &mut Node<E>,
-    request: &Request,
-    transfer: Transfer,
+    request: &SwapRequest,
+    save: SaveOutcome,
 ) -> Result<Installation, Refusal> {
     let (previous, before) = (node.runner.plugin.clone(), node.core().outbox.mark());
-    let installed = replace_guest(node, request, transfer);
+    let installed = replace_guest(node, request, save);
     if installed.is_ok() && !request.options.is_check {
         probation::begin(node, previous);
     }
-    node.hold_since(before);
+    node.delay_since(before);
     installed
 }
 
 fn replace_guest<E: Environment>(
     node: &mut Node<E>,
-    request: &Request,
-    transfer: Transfer,
+    request: &SwapRequest,
+    save: SaveOutcome,
 ) -> Result<Installation, Refusal> {
-    let Request { ref plugin, otherwise, options, on_loss, .. } = *request;
+    let SwapRequest { ref plugin, otherwise, options, on_loss, .. } = *request;
     let direction = if options.is_check { Direction::Check } else { Direction::Forward };
     let failure = |reason: &str| Err(Refusal::failure(reason));
-    match transfer {
-        Transfer::Busy => failure("the running plugin is busy"),
-        Transfer::Rejected => {
+    match save {
+        SaveOutcome::Busy => failure("the running plugin is busy"),
+        SaveOutcome::Rejected => {
             failure("this file crashed and was rolled back; fix the plugin and build it again")
         }
-        Transfer::BeforeInit if options.is_check => {
+        SaveOutcome::BeforeInit if options.is_check => {
             Ok(Installation { state: Handover::Nothing, warning: None, remark: None })
         }
-        Transfer::BeforeInit => {
+        SaveOutcome::BeforeInit => {
             dispatch::hand_over(node, plugin, InitialState::BeforeInit, direction, on_loss)
         }
-        Transfer::CannotMigrate(reason) if otherwise == Otherwise::Refuse => failure(&format!(
+        SaveOutcome::CannotMigrate(reason) if otherwise == Otherwise::Refuse => failure(&format!(
             "{reason}; a node with --swap-fresh would swap anyway, but that discards the state"
         )),
-        Transfer::CannotMigrate(reason) => start_cold(node, plugin, &reason),
-        Transfer::Saved(saved) => {
+        SaveOutcome::CannotMigrate(reason) => start_cold(node, plugin, &reason),
+        SaveOutcome::Saved(saved) => {
             let initial = InitialState::Saved(Arc::new(saved));
             match dispatch::hand_over(node, plugin, initial, direction, on_loss) {
                 Err(refusal) if refusal.is_final || refusal.harm == Some(Harm::AbandonedWork) => Err(refusal),
@@ -72,7 +72,7 @@ pub fn start_cold<E: Environment>(
     reason: &str,
 ) -> Result<Installation, Refusal> {
     debug_assert!(!matches!(node.phase, Phase::Waiting(_)), "only an initialised node has a state");
-    let warning = restart::check_restart(&mut node.runner, &mut node.history, plugin, node.swapper.change())?;
+    let warning = restart::check_restart(&mut node.runner, &mut node.history, plugin, node.swapper.kind())?;
     node.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
     dispatch::hand_over(node, plugin, InitialState::Fresh, Direction::Forward, OnLoss::Refuse)
         .map(|it| Installation { warning, ..it })
@@ -82,7 +82,7 @@ pub fn start_cold<E: Environment>(
 /// tasks. Each request gets one try.
 pub fn install_by_replay<E: Environment>(
     node: &mut Node<E>,
-    request: &Request,
+    request: &SwapRequest,
 ) -> Result<Option<Installation>, Trap> {
     if request.was_replayed || node.swapper.crashed_tasks().is_empty() || node.runner.runs(&request.plugin) {
         return Ok(None);
@@ -90,7 +90,7 @@ pub fn install_by_replay<E: Environment>(
     node.swapper.request_mut().was_replayed = true;
     let Some(replayed) = recovery::replay_in(node, &request.plugin)? else { return Ok(None) };
     let Ok(warning) =
-        restart::check_restart(&mut node.runner, &mut node.history, &request.plugin, node.swapper.change())
+        restart::check_restart(&mut node.runner, &mut node.history, &request.plugin, node.swapper.kind())
     else {
         return Ok(None);
     };

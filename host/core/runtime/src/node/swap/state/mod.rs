@@ -1,6 +1,9 @@
 //! The states of a swap, and the transitions between them. The parent module has the diagram.
 //!
 //! Nothing here calls a guest, reads a clock or logs. `invariants` lists what holds between two events.
+//!
+//! The **goal** of a wait is a swap, a rollback, or a **refresh**, in which a degraded node swaps its version
+//! for itself.
 
 mod progress;
 #[cfg(test)]
@@ -11,7 +14,7 @@ use std::mem::take;
 pub(super) use self::progress::{Recheck, Wait};
 use super::compat::OldState;
 use super::handover::OnLoss;
-use super::handover::restart::Change;
+use super::handover::restart::SwapKind;
 use super::lost_work::finding::Finding;
 use super::model::{Procedure, SwapModel};
 use super::outcome::{Otherwise, SwapOptions};
@@ -38,7 +41,7 @@ pub(in crate::node) struct Swapper {
     /// then accepts the loss.
     pub(super) named_loss: Option<blake3::Hash>,
     pub(super) reports: Reports,
-    /// The extra state of swap models 1 to 3, which use it instead of the wait's drain and finding.
+    /// The extra state of swap models 1 to 3, which use it instead of the wait's schedule and finding.
     pub(super) old: Option<Box<OldState>>,
 }
 
@@ -62,9 +65,9 @@ pub(super) enum RequestState {
     #[default]
     None,
     /// The swap is pending, and will succeed or be refused by the deadline.
-    Waiting(Box<Request>),
+    Waiting(Box<SwapRequest>),
     /// The swap was refused at the deadline, but still succeeds if its obstacle ends.
-    Blocked(Box<Request>),
+    Blocked(Box<SwapRequest>),
 }
 
 /// The replacement of its guest that a node is trying to make.
@@ -75,18 +78,18 @@ pub(super) enum Goal {
     /// Return to the previous version, after a crash.
     Rollback,
     /// Start a new instance of the version that crashed, to drop its crashed tasks and restart the recording.
-    Reload,
+    Refresh,
 }
 
 #[derive(Clone)]
-pub(super) struct Request {
+pub(super) struct SwapRequest {
     pub plugin: Plugin,
     pub otherwise: Otherwise,
     pub options: SwapOptions,
     pub on_loss: OnLoss,
     /// Whether a degraded node has already tried to replay its recording in this version.
     pub was_replayed: bool,
-    /// Whether this is a cure that healthy jobs have blocked. It gets another deadline when they have ended.
+    /// Whether this is a correction that healthy jobs have blocked. It gets another deadline when they have ended.
     pub awaits_jobs: bool,
 }
 
@@ -127,10 +130,10 @@ pub(super) struct Degradation {
     pub reason: String,
     pub retry: Retry,
     pub contact: Contact,
-    /// The size of the recording after the last attempt to reload.
-    pub size_at_reload: u64,
-    /// The number of crashed tasks after the last attempt to reload.
-    pub tasks_at_reload: usize,
+    /// The size of the recording after the last attempt to refresh.
+    pub size_at_refresh: u64,
+    /// The number of crashed tasks after the last attempt to refresh.
+    pub tasks_at_refresh: usize,
 }
 
 /// Whether a degraded node keeps trying to roll back.
@@ -195,13 +198,13 @@ impl Swapper {
     }
 
     /// Accepts a request in any state. Returns the one that it replaces.
-    pub(super) fn set_request(&mut self, now_ns: u64, node_index: u64, request: Request) -> RequestState {
+    pub(super) fn set_request(&mut self, now_ns: u64, node_index: u64, request: SwapRequest) -> RequestState {
         self.begin_wait(now_ns, node_index);
         std::mem::replace(&mut self.request, RequestState::Waiting(Box::new(request)))
     }
 
     /// Like [`Swapper::set_request`], but also gives the request a deadline if the wait has none.
-    pub(super) fn begin_request(&mut self, now_ns: u64, node_index: u64, request: Request) {
+    pub(super) fn begin_request(&mut self, now_ns: u64, node_index: u64, request: SwapRequest) {
         // If the same file is requested again without force, keep a finding about retries, because another
         // comparison would only repeat it.
         let is_same = !request.options.is_forced
@@ -305,7 +308,7 @@ impl Swapper {
         self.health = match take(&mut self.health) {
             Health::RollingBack(recovery) => {
                 let contact = Contact::Talking;
-                let first = Degradation { reason, retry, contact, size_at_reload: 0, tasks_at_reload: 0 };
+                let first = Degradation { reason, retry, contact, size_at_refresh: 0, tasks_at_refresh: 0 };
                 Health::Degraded(recovery, first)
             }
             Health::Degraded(recovery, earlier) => {
@@ -348,7 +351,7 @@ impl Swapper {
             return old.restart(now_ns);
         }
         let wait = self.progress();
-        wait.drain.restart(now_ns);
+        wait.schedule.restart(now_ns);
         wait.admission.restart();
         wait.comparison.finding = None;
     }
@@ -385,16 +388,16 @@ impl Swapper {
             (Health::RollingBack(_), _) => Some(Goal::Rollback),
             (_, Some(_)) => Some(Goal::Swap),
             (Health::Degraded(_, Degradation { retry: Retry::WhenIdle, .. }), None) => Some(Goal::Rollback),
-            (Health::Degraded(_, Degradation { retry: Retry::Never, .. }), None) => Some(Goal::Reload),
+            (Health::Degraded(_, Degradation { retry: Retry::Never, .. }), None) => Some(Goal::Refresh),
             (Health::Stable | Health::Probation(_), None) => None,
         }
     }
 
-    pub(super) fn change(&self) -> Change {
+    pub(super) fn kind(&self) -> SwapKind {
         match (self.goal(), self.request().map(|request| request.options)) {
-            (Some(Goal::Rollback), _) => Change::Rollback,
-            (_, Some(SwapOptions { is_upgrade: true, is_forced: false, .. })) => Change::Upgrade,
-            _ => Change::Swap,
+            (Some(Goal::Rollback), _) => SwapKind::Rollback,
+            (_, Some(SwapOptions { is_upgrade: true, is_forced: false, .. })) => SwapKind::Upgrade,
+            _ => SwapKind::Swap,
         }
     }
 
@@ -406,14 +409,14 @@ impl Swapper {
         &self.request
     }
 
-    pub(super) fn request(&self) -> Option<&Request> {
+    pub(super) fn request(&self) -> Option<&SwapRequest> {
         match &self.request {
             RequestState::None => None,
             RequestState::Waiting(request) | RequestState::Blocked(request) => Some(request),
         }
     }
 
-    pub(super) fn request_mut(&mut self) -> &mut Request {
+    pub(super) fn request_mut(&mut self) -> &mut SwapRequest {
         match &mut self.request {
             RequestState::None => unreachable!("no swap is requested"),
             RequestState::Waiting(request) | RequestState::Blocked(request) => request,
@@ -494,7 +497,7 @@ impl Swapper {
     pub(super) fn is_holding(&self) -> bool {
         match (&self.wait, &self.old) {
             (None, _) => false,
-            (Some(wait), None) => wait.drain.is_holding(),
+            (Some(wait), None) => wait.schedule.is_holding(),
             (Some(_), Some(old)) => old.is_holding(),
         }
     }

@@ -12,18 +12,18 @@ use crate::node::swap::lost_work::Comparison;
 use crate::node::swap::lost_work::forecast::Changes;
 use crate::node::swap::recovery::crashed::CrashedTask;
 use crate::node::swap::wait::admission::{Admission, Decision, Facts};
-use crate::node::swap::wait::drain::{Drain, HoldKind, Occasion, Peers, Polling};
 use crate::node::swap::wait::polls::Polls;
+use crate::node::swap::wait::schedule::{HoldKind, HoldSchedule, Occasion, Peers, Polling};
 use crate::node::task_names::Counts;
 
-/// The progress of a pending swap, rollback or reload. They share one wait, so that queued requests keep
+/// The progress of a pending swap, rollback or refresh. They share one wait, so that queued requests keep
 /// their order.
 pub(in crate::node::swap) struct Wait {
     /// The start of the waiting time that the log reports.
     pub began_ns: u64,
     /// The requests that have arrived during the current hold.
     pub held: Inbox,
-    pub drain: Drain,
+    pub schedule: HoldSchedule,
     pub recheck: Recheck,
     pub admission: Admission,
     pub polls: Polls,
@@ -49,7 +49,7 @@ pub(in crate::node::swap) enum Recheck {
 
 impl Wait {
     pub fn next_attempt_ns(&self) -> u64 {
-        let scheduled_ns = self.drain.next_alarm_ns();
+        let scheduled_ns = self.schedule.next_alarm_ns();
         if let Recheck::At(at_ns) = self.recheck { scheduled_ns.min(at_ns) } else { scheduled_ns }
     }
 
@@ -57,7 +57,7 @@ impl Wait {
         Wait {
             began_ns: now_ns,
             held: Inbox::default(),
-            drain: Drain::new(now_ns, node_index),
+            schedule: HoldSchedule::new(now_ns, node_index),
             recheck: Recheck::None,
             admission: Admission::new(),
             polls: Polls::default(),
@@ -69,7 +69,7 @@ impl Wait {
     }
 }
 
-/// The schedule. [`Drain`] describes the transitions that have no comment here.
+/// The schedule. [`HoldSchedule`] describes the transitions that have no comment here.
 impl Swapper {
     /// Counts the waiting time that the log reports from now.
     pub(in crate::node::swap) fn reset_waiting_time(&mut self, now_ns: u64) {
@@ -83,7 +83,7 @@ impl Swapper {
         let has_sent = wait.comparison.finding.as_mut().is_some_and(|finding| finding.note_output(outbox));
         let is_recheck = matches!(wait.recheck, Recheck::At(at_ns) if now_ns >= at_ns);
         let occasion =
-            wait.drain.take_occasion(now_ns).or((has_sent || is_recheck).then_some(Occasion::Event))?;
+            wait.schedule.take_occasion(now_ns).or((has_sent || is_recheck).then_some(Occasion::Event))?;
         wait.recheck = if is_recheck { Recheck::Running } else { Recheck::None };
         wait.caveats.clear();
         Some(occasion)
@@ -95,37 +95,37 @@ impl Swapper {
     }
 
     pub(in crate::node::swap) fn give_up_at(&mut self, at_ns: u64) {
-        self.progress().drain.give_up_at(at_ns);
+        self.progress().schedule.give_up_at(at_ns);
     }
 
     pub(in crate::node::swap) fn poll_later(&mut self, now_ns: u64, polling: Polling) {
-        self.progress().drain.poll_later(now_ns, polling);
+        self.progress().schedule.poll_later(now_ns, polling);
     }
 
     pub(in crate::node::swap) fn begin_hold(&mut self, now_ns: u64, peers: Peers) -> Option<HoldKind> {
-        self.progress().drain.begin_hold(now_ns, peers)
+        self.progress().schedule.begin_hold(now_ns, peers)
     }
 
     pub(in crate::node::swap) fn begin_window(&mut self, now_ns: u64, round_trip_ns: u64, requests: usize) {
-        self.progress().drain.begin_window(now_ns, round_trip_ns, requests);
+        self.progress().schedule.begin_window(now_ns, round_trip_ns, requests);
     }
 
-    pub(in crate::node::swap) fn pause(&mut self, now_ns: u64, wall_clock_ns: u64, requests: usize) {
-        self.progress().drain.pause(now_ns, wall_clock_ns, requests);
+    pub(in crate::node::swap) fn begin_gap(&mut self, now_ns: u64, wall_clock_ns: u64, requests: usize) {
+        self.progress().schedule.begin_gap(now_ns, wall_clock_ns, requests);
     }
 
     pub(in crate::node::swap) fn note_held_peer(&mut self) {
-        self.progress().drain.note_held_peer();
+        self.progress().schedule.note_held_peer();
     }
 
     /// Decides whether jobs may begin. When the earlier jobs have ended, the next hold is due at once,
     /// because the waiting ones cannot begin meanwhile.
     pub(in crate::node::swap) fn decide_admission(&mut self, now_ns: u64, facts: Facts) -> Decision {
-        let Wait { admission, drain, .. } = self.progress();
+        let Wait { admission, schedule, .. } = self.progress();
         let was_draining = admission.is_draining();
         let decision = admission.decide(facts);
         if was_draining && admission.is_drained() {
-            drain.end_pause(now_ns);
+            schedule.end_gap(now_ns);
         }
         decision
     }

@@ -24,7 +24,7 @@ fn request(swapper: &mut Swapper, plugin: Plugin) {
     swapper.set_request(
         0,
         0,
-        Request {
+        SwapRequest {
             plugin,
             otherwise,
             options,
@@ -85,8 +85,8 @@ fn the_states_follow_the_diagram_and_determine_the_goal() {
         ("B crash degrade-for-now", ("degraded", "none", Some(Goal::Rollback))),
         ("B crash degrade-for-now request", ("degraded", "waiting", Some(Goal::Swap))),
         ("B crash degrade-for-now roll-back", ("stable", "none", None)),
-        ("B crash degrade-for-now degrade", ("degraded", "none", Some(Goal::Reload))),
-        ("B crash degrade crash pass", ("degraded", "none", Some(Goal::Reload))),
+        ("B crash degrade-for-now degrade", ("degraded", "none", Some(Goal::Refresh))),
+        ("B crash degrade crash pass", ("degraded", "none", Some(Goal::Refresh))),
         ("B crash degrade C", ("probation", "none", None)),
         ("B crash degrade A", ("stable", "none", None)),
     ] {

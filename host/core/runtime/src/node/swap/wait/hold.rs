@@ -1,10 +1,10 @@
-//! Queues new requests and withholds calls, so that the work that blocks a swap can finish. `drain` decides
+//! Queues new requests and withholds calls, so that the work that blocks a swap can finish. `schedule` decides
 //! when.
 
 use glomers_protocol::{Body, Envelope, is_client};
 
-use super::drain::{Drain, HoldKind, Occasion, Peers};
 use super::obstacle::Obstacle;
+use super::schedule::{HoldKind, HoldSchedule, Occasion, Peers};
 use super::{admission, own_timers, readiness};
 use crate::guest::Trap;
 use crate::node::core::Withholding;
@@ -21,7 +21,7 @@ enum Action {
     /// Make the deadline due at once, because the work will never end.
     GiveUp,
     KeepServing,
-    /// Keep serving until the pause is over, and then start a hold.
+    /// Keep serving until the gap is over, and then start a hold.
     HoldWhenDue,
     KeepHolding,
     /// Keep holding requests, but send the withheld calls, which the work may need.
@@ -30,11 +30,16 @@ enum Action {
     EndHold,
 }
 
-fn choose_action(drain: &Drain, obstacle: &Obstacle, occasion: Occasion, prospect: Prospect) -> Action {
-    if obstacle.is_endless() && drain.has_deadline() {
+fn choose_action(
+    schedule: &HoldSchedule,
+    obstacle: &Obstacle,
+    occasion: Occasion,
+    prospect: Prospect,
+) -> Action {
+    if obstacle.is_endless() && schedule.has_deadline() {
         return Action::GiveUp;
     }
-    if !drain.is_holding() {
+    if !schedule.is_holding() {
         return if prospect == Prospect::Futile { Action::KeepServing } else { Action::HoldWhenDue };
     }
     match (prospect, occasion, obstacle) {
@@ -63,8 +68,8 @@ fn prospect(obstacle: &Obstacle, occasion: Occasion, peers: Peers, found: Option
 /// Whether to queue requests while jobs are open. That is needed only if requests begin the jobs, or could
 /// crash the guest again. Otherwise a hold ends with its window, because it would only delay clients, and the
 /// jobs of peers.
-fn job_prospect(drain: &Drain, occasion: Occasion, needs_hold: bool) -> Prospect {
-    if needs_hold || drain.is_holding() && occasion == Occasion::Event {
+fn job_prospect(schedule: &HoldSchedule, occasion: Occasion, needs_hold: bool) -> Prospect {
+    if needs_hold || schedule.is_holding() && occasion == Occasion::Event {
         Prospect::MayEnd
     } else {
         Prospect::Futile
@@ -82,15 +87,15 @@ pub fn wait_for<E: Environment>(
     let peers = if core.calls.has_unreachable(core.now_ns) { Peers::Unreachable } else { Peers::Reachable };
     let found = node.swapper.finding().map(|it| it.prospect(obstacle, it.work.peers(core), core.now_ns));
     admission::update(node, now_ns, obstacle, occasion, found)?;
-    let Wait { admission, drain, .. } = node.swapper.wait();
+    let Wait { admission, schedule, .. } = node.swapper.wait();
     let prospect = match obstacle {
         Obstacle::Jobs(_) => {
             let is_rolling_back = matches!(node.swapper.health(), Health::RollingBack(_));
-            job_prospect(drain, occasion, admission.is_drained() || is_rolling_back)
+            job_prospect(schedule, occasion, admission.is_drained() || is_rolling_back)
         }
         _ => prospect(obstacle, occasion, peers, found),
     };
-    let action = choose_action(drain, obstacle, occasion, prospect);
+    let action = choose_action(schedule, obstacle, occasion, prospect);
     match action {
         Action::GiveUp => node.swapper.give_up_at(now_ns),
         Action::KeepServing => node.swapper.poll_later(now_ns, obstacle.polling()),
@@ -135,10 +140,10 @@ fn begin_if_due<E: Environment>(
 /// jobs therefore withholds whenever it has held a peer's request. Other plugins keep their released timing.
 fn end_window<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> {
     let awaits_lossy = node.history.rules.awaits_lossy_calls;
-    let may_await_peer = node.runner.plugin.has_jobs && node.swapper.wait().drain.is_contended();
-    let (core, drain) = (node.runner.core(), &node.swapper.wait().drain);
+    let may_await_peer = node.runner.plugin.has_jobs && node.swapper.wait().schedule.is_contended();
+    let (core, schedule) = (node.runner.core(), &node.swapper.wait().schedule);
     let oldest = core.calls.oldest_awaited(core.now_ns, false);
-    let are_all_new = oldest.is_some_and(|(_, opened_ns)| drain.is_in_window(opened_ns));
+    let are_all_new = oldest.is_some_and(|(_, opened_ns)| schedule.is_in_window(opened_ns));
     let are_all_lossy =
         awaits_lossy && oldest.is_some() && core.calls.oldest_awaited(core.now_ns, true).is_none();
     node.swapper.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
@@ -165,7 +170,7 @@ fn may_withhold<E: Environment>(node: &mut Node<E>) -> Result<bool, Trap> {
         return Ok(false);
     }
     let work = saving::list_work(node)?;
-    if node.swapper.finding().is_some() && !node.swapper.wait().drain.completed_holds().is_multiple_of(2) {
+    if node.swapper.finding().is_some() && !node.swapper.wait().schedule.completed_holds().is_multiple_of(2) {
         return Ok(false);
     }
     Ok(readiness::open_handlers(node.core(), &work).is_none())
@@ -190,7 +195,7 @@ pub fn end<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Trap> 
         return Ok(());
     }
     let core = node.runner.core();
-    node.swapper.pause(now_ns, core.environment.wall_clock_ns(), core.requests.len());
+    node.swapper.begin_gap(now_ns, core.environment.wall_clock_ns(), core.requests.len());
     core.send_withheld();
     if node.swapper.request().is_none() {
         core.gate.send_to_silenced(false);
@@ -243,23 +248,23 @@ mod tests {
 
     #[test]
     fn requests_are_held_only_while_that_can_end_the_obstacle() {
-        let [holding, mut paused, mut overdue] = [(); 3].map(|()| Drain::new(0, 0));
-        paused.pause(0, 0, 0);
+        let [holding, mut serving, mut overdue] = [(); 3].map(|()| HoldSchedule::new(0, 0));
+        serving.begin_gap(0, 0, 0);
         overdue.take_occasion(u64::MAX);
-        for (drain, obstacle, occasion, prospect, expected) in [
+        for (schedule, obstacle, occasion, prospect, expected) in [
             (&holding, CALLS, Event, MayEnd, Action::KeepHolding),
             (&holding, HANDLERS, Event, MayEnd, Action::StopWithholding),
             (&holding, CALLS, EndOfWindow, MayEnd, Action::EndWindow),
             (&holding, CALLS, EndOfHold, MayEnd, Action::EndHold),
             (&holding, TASKS, Event, Futile, Action::EndHold),
             (&holding, ENDLESS, Event, Futile, Action::GiveUp),
-            (&paused, ENDLESS, Event, Futile, Action::GiveUp),
-            (&paused, TASKS, Event, Futile, Action::KeepServing),
-            (&paused, TASKS, Event, MayEnd, Action::HoldWhenDue),
+            (&serving, ENDLESS, Event, Futile, Action::GiveUp),
+            (&serving, TASKS, Event, Futile, Action::KeepServing),
+            (&serving, TASKS, Event, MayEnd, Action::HoldWhenDue),
             (&overdue, ENDLESS, Deadline, Futile, Action::EndHold),
             (&overdue, CALLS, Deadline, MayEnd, Action::EndHold),
         ] {
-            let action = choose_action(drain, &obstacle, occasion, prospect);
+            let action = choose_action(schedule, &obstacle, occasion, prospect);
             assert_eq!(action, expected, "{obstacle}, {occasion:?}, {prospect:?}");
         }
     }

@@ -4,7 +4,7 @@
 //! A call is given up only if the previous version makes the same call as soon as it starts. It is then the
 //! first step of its job, so no acknowledged step is repeated.
 
-use super::drain::Occasion;
+use super::schedule::Occasion;
 use crate::guest::{Plugin, Saved};
 use crate::node::swap::state::{Goal, Recheck, Wait};
 use crate::node::{Environment, Node, Phase};
@@ -16,9 +16,9 @@ const SLOW_NS: u64 = 100_000_000;
 /// long polls. Because [`are_restarted`] is expensive, it does so only when they have just become slow, and
 /// at the end of a window.
 pub(super) fn candidates<E: Environment>(node: &mut Node<E>, occasion: Occasion) -> Option<Vec<u64>> {
-    let Wait { drain, recheck, .. } = node.swapper.wait();
+    let Wait { schedule, recheck, .. } = node.swapper.wait();
     let may_end = node.history.rules.rollback_ends_long_polls && node.swapper.goal() == Some(Goal::Rollback);
-    let has_waited = occasion >= Occasion::EndOfHold || drain.completed_holds() > 0;
+    let has_waited = occasion >= Occasion::EndOfHold || schedule.completed_holds() > 0;
     let core = node.runner.core();
     let calls = (may_end && has_waited).then(|| core.calls.awaited_without_writes(core.now_ns))??;
     let slow_ns = calls.iter().map(|(opened_ns, _)| opened_ns + SLOW_NS).max()?;
@@ -27,7 +27,7 @@ pub(super) fn candidates<E: Environment>(node: &mut Node<E>, occasion: Occasion)
         return is_due.then(|| calls.into_iter().map(|(_, digest)| digest).collect());
     }
     // The node's time stands still until the cluster is up, so the calls would never become slow.
-    if (drain.is_holding() || drain.has_deadline()) && matches!(node.phase, Phase::Running) {
+    if (schedule.is_holding() || schedule.has_deadline()) && matches!(node.phase, Phase::Running) {
         node.swapper.recheck_at(slow_ns);
     }
     None

@@ -4,7 +4,7 @@ use std::fmt;
 
 use glomers_protocol::quote;
 
-use super::drain::{MAX_WAIT_NS, Polling};
+use super::schedule::{MAX_WAIT_NS, Polling};
 use crate::guest::Work;
 use crate::node::swap::lost_work::traffic::without_id;
 use crate::node::task_names::summarize;

@@ -4,7 +4,7 @@ use crate::node::core::Barrier;
 use crate::node::runner::Runner;
 use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
 use crate::node::{Environment, Event};
-use crate::sandbox::Toolchain;
+use crate::sandbox::Crash;
 
 /// Those of `jobs` that stay open while no new job may begin, and those that stay open even afterwards.
 /// A copy that crashes shows neither.
@@ -28,16 +28,13 @@ fn lasting_jobs<E: Environment>(runner: &mut Runner<E>, jobs: &[u64]) -> [Option
 /// The jobs that end if a copy gets the event that crashed. `None` if the crash does not unwind its task.
 pub fn jobs_ended_by<E: Environment>(runner: &mut Runner<E>, event: &Event<'_>) -> Option<Vec<u64>> {
     let (timeout, world) = (runner.core().copy_timeout(), runner.core().present());
-    let is_go = runner.plugin.toolchain == Toolchain::Go;
     let jobs = Some(runner.core().calls.jobs.open.clone()).filter(|open| !open.is_empty())?;
     runner.with_running_copy(world, |copy| {
-        let trap =
-            copy.set_probation(false).and_then(|()| copy.within(timeout, |it| event.deliver(it))).err();
-        // Go and JavaScript trap only after they have unwound the task. A WebAssembly exception does not.
-        let is_js = |text: &str| text.starts_with("uncaught ") && !text.starts_with("uncaught exception");
+        let unwinds =
+            copy.set_probation(false).and_then(|()| copy.within(timeout, |it| event.deliver(it))).is_ok()
+                || copy.crash() == Some(Crash::Unwound);
         let open = &copy.host().core.calls.jobs.open;
         let ended = Vec::from_iter(jobs.keys().copied().filter(|job| !open.contains_key(job)));
-        let unwinds = trap.is_none_or(|it| is_js(&it.reason) || is_go && it.reason.starts_with("panic"));
         (!ended.is_empty() || unwinds).then_some(ended)
     })?
 }

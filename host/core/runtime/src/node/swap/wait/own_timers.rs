@@ -3,7 +3,7 @@
 
 use glomers_protocol::HOST;
 
-use super::drain::MAX_WINDOW_NS;
+use super::schedule::MAX_WINDOW_NS;
 use crate::guest::Level;
 use crate::node::core::{Deferral, StoppedClock};
 use crate::node::swap::recovery::probation;

@@ -1,7 +1,7 @@
 //! Finds out whether the guest can be replaced now. The checks run from the cheapest to the most expensive.
 
-use super::drain::Occasion;
 use super::obstacle::Obstacle;
+use super::schedule::Occasion;
 use super::{long_polls, polls};
 use crate::guest::{Guest, Level, Plugin, Saved, Trap, Work};
 use crate::node::runner::copies::Instance;
@@ -9,7 +9,7 @@ use crate::node::swap::dispatch;
 use crate::node::swap::lost_work;
 use crate::node::swap::lost_work::finding::{Finding, Validity};
 use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
-use crate::node::swap::saving::{self, Transfer};
+use crate::node::swap::saving::{self, SaveOutcome};
 use crate::node::task_names::{count_tasks, summarize};
 use crate::node::{Core, Environment, Event, Node, Phase};
 
@@ -25,7 +25,7 @@ const MAY_REPEAT: &str = "so that job may be repeated; to prevent this, run the 
 
 pub(in crate::node::swap) enum Assessment {
     /// No unfinished work blocks the replacement.
-    Clear(Transfer),
+    Clear(SaveOutcome),
     Obstructed(Obstacle),
 }
 
@@ -35,8 +35,8 @@ pub fn assess<E: Environment>(
     plugin: &Plugin,
     occasion: Occasion,
 ) -> Result<Assessment, Trap> {
-    if let Some(transfer) = without_saving(node, plugin) {
-        return Ok(Assessment::Clear(transfer));
+    if let Some(save) = without_saving(node, plugin) {
+        return Ok(Assessment::Clear(save));
     }
     if let Some(obstacle) = known_obstacle(node.runner.core(), node.swapper.finding()) {
         return Ok(Assessment::Obstructed(obstacle));
@@ -50,12 +50,12 @@ pub fn assess<E: Environment>(
         return Ok(Assessment::Obstructed(obstacle));
     }
     Ok(match dispatch::save(node)? {
-        Transfer::Busy => {
+        SaveOutcome::Busy => {
             let core = node.core();
             core.calls.expire_lost(core.now_ns);
             Assessment::Obstructed(Obstacle::Busy)
         }
-        Transfer::Saved(saved) => {
+        SaveOutcome::Saved(saved) => {
             let awaited =
                 slow_calls.filter(|(_, digests)| !long_polls::are_restarted(node, plugin, &saved, digests));
             match awaited.map(|(obstacle, _)| obstacle).or_else(|| polls::confirm(node)) {
@@ -68,24 +68,24 @@ pub fn assess<E: Environment>(
 }
 
 /// Returns the guest's state for `plugin`, or why there is none, without checking for unfinished work.
-pub fn ignoring_work<E: Environment>(node: &mut Node<E>, plugin: &Plugin) -> Result<Transfer, Trap> {
+pub fn ignoring_work<E: Environment>(node: &mut Node<E>, plugin: &Plugin) -> Result<SaveOutcome, Trap> {
     without_saving(node, plugin).map_or_else(|| dispatch::save(node), Ok)
 }
 
 /// Handles the cases that need no call of `save`, because no state can pass to `plugin`. Returns `None`
 /// otherwise.
-fn without_saving<E: Environment>(node: &Node<E>, plugin: &Plugin) -> Option<Transfer> {
+fn without_saving<E: Environment>(node: &Node<E>, plugin: &Plugin) -> Option<SaveOutcome> {
     if node.swapper.rejected() == Some(plugin.digest) {
-        return Some(Transfer::Rejected);
+        return Some(SaveOutcome::Rejected);
     }
     if matches!(node.phase, Phase::Waiting(_)) {
-        return Some(Transfer::BeforeInit);
+        return Some(SaveOutcome::BeforeInit);
     }
     if node.runner.guest.can_migrate() && plugin.can_migrate() {
         return None;
     }
     let which = if node.runner.guest.can_migrate() { "new" } else { "running" };
-    Some(Transfer::CannotMigrate(format!("the {which} plugin does not export `migrate`")))
+    Some(SaveOutcome::CannotMigrate(format!("the {which} plugin does not export `migrate`")))
 }
 
 /// Returns an obstacle that can be found without calling the guest: an open job, or recently found lost work.
@@ -143,14 +143,14 @@ fn hands_over_requests<E: Environment>(node: &mut Node<E>, work: &[Work]) -> Res
     }
     // Use `save` instead of `snapshot`, because it declines immediately if a request exists only on a
     // handler's stack.
-    let transfer = saving::save_with(node, Event::Save, Guest::save_with_headroom)?;
+    let save = saving::save_with(node, Event::Save, Guest::save_with_headroom)?;
     let (plugin, world) = (node.runner.plugin.clone(), node.core().present());
     let answers_all = |copy: &mut Instance<E>| {
         Forecast::new(&plugin).run_until(copy, STEPS);
         work.iter().filter_map(|work| work.request).all(|it| copy.host().core.requests.get(it).is_none())
     };
-    let hands_over = match transfer {
-        Transfer::Saved(saved) => {
+    let hands_over = match save {
+        SaveOutcome::Saved(saved) => {
             node.runner.with_reloaded(&plugin, &saved, world, answers_all) == Some(true)
         }
         _ => false,
@@ -201,5 +201,5 @@ fn compare_copies<E: Environment>(
     if let Some(part) = &swapper.wait().comparison.unchecked {
         swapper.add_caveat(Level::Info, format!("the host could not check {part}"));
     }
-    Assessment::Clear(Transfer::Saved(saved))
+    Assessment::Clear(SaveOutcome::Saved(saved))
 }

@@ -12,8 +12,8 @@ use glomers_protocol::json;
 use super::forecast::Forecast;
 use crate::node::core::Core;
 use crate::node::outbox::Outbox;
-use crate::node::swap::wait::drain::{Occasion, Peers};
 use crate::node::swap::wait::obstacle::{LostWork, Obstacle};
+use crate::node::swap::wait::schedule::{Occasion, Peers};
 use crate::node::task_names::{Counts, count_of, summarize};
 
 /// The initial intervals between comparisons. The short one applies after weak evidence that the work has

@@ -7,9 +7,9 @@
 #[cfg(test)]
 mod tests;
 
-use super::drain::{HOLD_NS, MAX_WAIT_NS, Occasion};
 use super::obstacle::Obstacle;
 use super::readiness;
+use super::schedule::{HOLD_NS, MAX_WAIT_NS, Occasion};
 use crate::guest::Trap;
 use crate::node::core::Barrier;
 use crate::node::swap::lost_work::finding::Prospect;
@@ -178,14 +178,14 @@ pub(super) fn update<E: Environment>(
         Obstacle::Calls(_) | Obstacle::Jobs(_) | Obstacle::HalfUpdate => Dependent::None,
     };
     let is_bounded = node.history.rules.bounds_waiting;
-    let (core, drain) = (node.runner.core(), &node.swapper.wait().drain);
+    let (core, schedule) = (node.runner.core(), &node.swapper.wait().schedule);
     let facts = Facts {
         now_ns,
         oldest_job: core.calls.jobs.oldest(),
         newest_id: core.calls.newest_timer(),
         dependent,
-        is_holding: drain.is_holding(),
-        has_deadline: drain.has_deadline(),
+        is_holding: schedule.is_holding(),
+        has_deadline: schedule.has_deadline(),
         is_bounded,
         are_dependent: core.calls.jobs.are_dependent,
     };

@@ -1,9 +1,9 @@
-//! From `init` until the cluster is known to be up, a node holds back its messages to other nodes and
+//! From `init` until the cluster is known to be up, a node delays its messages to other nodes and
 //! services.
 //!
 //! Maelstrom starts nodes concurrently. If a node writes to a peer that does not exist yet, Maelstrom stops
 //! reading that node's output for good (spec §19.1). Clients send no request until all nodes have replied to
-//! `init`, and if every node holds its messages, no node sends one earlier either. So the first message other
+//! `init`, and if every node delays its messages, no node sends one earlier either. So the first message other
 //! than `init` proves that all nodes are up.
 //!
 //! Maelstrom's Go library replies to `init` only when the handler has returned, and programs rely on that to
@@ -26,14 +26,14 @@ const SERVICE_WAIT_NS: u64 = 1_000_000_000;
 /// How long `init_ok` can be postponed. Maelstrom waits 10 s, which includes loading the plugin.
 const MAX_POSTPONEMENT_NS: u64 = 3_000_000_000;
 
-/// The limit on held bytes. It equals the output limit of one event, so the messages that `init` sends always
+/// The limit on delayed bytes. It equals the output limit of one event, so the messages that `init` sends always
 /// fit. Only a node that is swapped repeatedly while it waits can lose messages.
-const MAX_HELD_BYTES: usize = 64 << 20;
+const MAX_DELAYED_BYTES: usize = 64 << 20;
 
-/// The messages that are held until the cluster is up. The guest's timers and call timeouts are paused
+/// The messages that are delayed until the cluster is up. The guest's timers and call timeouts stand still
 /// meanwhile.
-pub(super) struct Holding {
-    /// When holding began. The guest's timers and calls see this as the current time.
+pub(super) struct ClusterWait {
+    /// When the wait began. The guest's timers and calls see this as the current time.
     pub since_ns: u64,
     /// When the node stops waiting and assumes that the cluster is up.
     pub until_ns: u64,
@@ -62,9 +62,9 @@ fn count_for_services(messages: &Outbox) -> usize {
     messages.messages().filter(|(dest, _)| is_service(dest)).count()
 }
 
-impl Holding {
-    pub fn new(now_ns: u64, wait_ns: u64) -> Holding {
-        Holding {
+impl ClusterWait {
+    pub fn new(now_ns: u64, wait_ns: u64) -> ClusterWait {
+        ClusterWait {
             since_ns: now_ns,
             until_ns: now_ns.saturating_add(wait_ns),
             messages: Outbox::default(),
@@ -78,7 +78,7 @@ impl Holding {
         postponed_ns.map_or(self.until_ns, |it| it.min(self.until_ns))
     }
 
-    /// Whether a message from `src` may be the reply to a service call that was sent during the hold.
+    /// Whether a message from `src` may be the reply to a service call that was sent during the wait.
     pub fn expects(&self, src: &str) -> bool {
         self.service_calls > 0 && is_service(src)
     }
@@ -99,18 +99,18 @@ impl Holding {
         self.messages.append(&held, |dest| !is_service(dest));
     }
 
-    /// Sends the messages to clients and holds the others. Returns false if those did not fit and were
+    /// Sends the messages to clients and delays the others. Returns false if those did not fit and were
     /// dropped.
     pub fn send_or_keep(&mut self, sent: &Outbox, outbox: &mut Outbox) -> bool {
         outbox.append(sent, is_client);
-        let has_room = self.messages.bytes().len() + sent.bytes().len() <= MAX_HELD_BYTES;
+        let has_room = self.messages.bytes().len() + sent.bytes().len() <= MAX_DELAYED_BYTES;
         if has_room {
             self.messages.append(sent, |dest| !is_client(dest));
         }
         has_room
     }
 
-    /// Sends the held messages.
+    /// Sends the delayed messages.
     pub fn release(&self, outbox: &mut Outbox) {
         outbox.append(&self.messages, |_| true);
     }
@@ -132,14 +132,14 @@ impl<E: Environment> Node<E> {
         Ok(work.iter().any(|work| work.is_calling && work.is_init_handler))
     }
 
-    /// Delivers a message that [`Holding::expects`], and keeps holding.
+    /// Delivers a message that [`ClusterWait::expects`], and keeps waiting.
     pub(super) fn receive_from_service(&mut self, now_ns: u64, message: &Envelope<'_>) -> Result<(), Trap> {
-        if let Phase::Holding(holding) = &mut self.phase {
-            holding.service_calls -= 1;
+        if let Phase::AwaitingCluster(wait) = &mut self.phase {
+            wait.service_calls -= 1;
         }
         let before = self.core().outbox.mark();
         self.dispatch(&message.src, message.body, message.fields.clone(), now_ns)?;
-        self.hold_since(before);
+        self.delay_since(before);
         self.continue_init(now_ns)?;
         self.end_input(now_ns)
     }
@@ -147,17 +147,17 @@ impl<E: Environment> Node<E> {
     /// Sends the service calls of a postponed `init` once the services are up. Sends `init_ok` when the
     /// handler stops waiting for them, or at the deadline.
     pub(super) fn continue_init(&mut self, now_ns: u64) -> Result<(), Trap> {
-        let Phase::Holding(holding) = &mut self.phase else { return Ok(()) };
-        let Some(postponed) = &mut holding.postponed else { return Ok(()) };
+        let Phase::AwaitingCluster(wait) = &mut self.phase else { return Ok(()) };
+        let Some(postponed) = &mut wait.postponed else { return Ok(()) };
         postponed.services_ns.take_if(|at_ns| *at_ns <= now_ns);
         if postponed.services_ns.is_some() {
             return Ok(());
         }
-        let has_calls = holding.service_calls + count_for_services(&holding.messages) > 0;
+        let has_calls = wait.service_calls + count_for_services(&wait.messages) > 0;
         let is_waiting = has_calls && now_ns < postponed.deadline_ns && self.is_init_calling()?;
         match &mut self.phase {
-            Phase::Holding(holding) if is_waiting => {
-                holding.release_for_services(&mut self.runner.core().outbox);
+            Phase::AwaitingCluster(wait) if is_waiting => {
+                wait.release_for_services(&mut self.runner.core().outbox);
             }
             _ => self.finish_postponed_init(),
         }
@@ -165,8 +165,8 @@ impl<E: Environment> Node<E> {
     }
 
     pub(super) fn finish_postponed_init(&mut self) {
-        let Phase::Holding(holding) = &mut self.phase else { return };
-        let Some(Postponed { init, .. }) = holding.postponed.take() else { return };
+        let Phase::AwaitingCluster(wait) = &mut self.phase else { return };
+        let Some(Postponed { init, .. }) = wait.postponed.take() else { return };
         // Do not reply twice: a swap that discarded the state has already failed this request.
         if init.request.is_none_or(|request| self.core().requests.get(request).is_some()) {
             self.finish_init(init);

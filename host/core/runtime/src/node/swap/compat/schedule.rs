@@ -15,7 +15,7 @@ const FIRST_WINDOW_NS: u64 = 50 * NANOS_PER_MILLI;
 /// The least time between two retries, each of which calls `save`.
 const RETRY_INTERVAL_NS: u64 = 100 * NANOS_PER_MILLI;
 
-pub(super) enum Drain {
+pub(super) enum HoldSchedule {
     /// The node queues new requests.
     Holding { deadline_ns: u64, window_ns: u64, window_end_ns: u64 },
     /// The node serves as usual, and retries the swap after an event that leaves no call open.
@@ -30,60 +30,60 @@ pub(super) enum Occasion {
     Deadline,
 }
 
-impl Drain {
-    pub fn holding(now_ns: u64) -> Drain {
-        Drain::Holding {
+impl HoldSchedule {
+    pub fn holding(now_ns: u64) -> HoldSchedule {
+        HoldSchedule::Holding {
             deadline_ns: now_ns.saturating_add(MAX_WAIT_NS),
             window_ns: FIRST_WINDOW_NS,
             window_end_ns: now_ns.saturating_add(FIRST_WINDOW_NS),
         }
     }
 
-    pub fn retrying(now_ns: u64) -> Drain {
-        Drain::Retrying { not_before_ns: now_ns.saturating_add(RETRY_INTERVAL_NS), is_due: false }
+    pub fn retrying(now_ns: u64) -> HoldSchedule {
+        HoldSchedule::Retrying { not_before_ns: now_ns.saturating_add(RETRY_INTERVAL_NS), is_due: false }
     }
 
     pub fn is_holding(&self) -> bool {
-        matches!(self, Drain::Holding { .. })
+        matches!(self, HoldSchedule::Holding { .. })
     }
 
     /// Moves the deadline forward to `at_ns`. If `at_ns` is after the deadline, waiting cannot help, so the
     /// wait ends now.
     pub fn wait_only_until(&mut self, now_ns: u64, at_ns: u64) {
-        if let Drain::Holding { deadline_ns, .. } = self {
+        if let HoldSchedule::Holding { deadline_ns, .. } = self {
             *deadline_ns = if at_ns <= *deadline_ns { at_ns } else { now_ns };
         }
     }
 
     /// Notes that an event has been handled.
     pub fn note_event(&mut self, is_idle: bool) {
-        if let Drain::Retrying { is_due, .. } = self {
+        if let HoldSchedule::Retrying { is_due, .. } = self {
             *is_due = is_idle;
         }
     }
 
     pub fn next_alarm_ns(&self) -> Option<u64> {
         match *self {
-            Drain::Holding { deadline_ns, window_end_ns, .. } => Some(deadline_ns.min(window_end_ns)),
-            Drain::Retrying { not_before_ns, is_due } => is_due.then_some(not_before_ns),
+            HoldSchedule::Holding { deadline_ns, window_end_ns, .. } => Some(deadline_ns.min(window_end_ns)),
+            HoldSchedule::Retrying { not_before_ns, is_due } => is_due.then_some(not_before_ns),
         }
     }
 
     /// Whether to make an attempt now. This starts the next window or the next interval, if one has ended.
     pub fn take_occasion(&mut self, now_ns: u64) -> Option<Occasion> {
         match self {
-            Drain::Holding { deadline_ns, .. } if now_ns >= *deadline_ns => Some(Occasion::Deadline),
-            Drain::Holding { window_ns, window_end_ns, .. } if now_ns >= *window_end_ns => {
+            HoldSchedule::Holding { deadline_ns, .. } if now_ns >= *deadline_ns => Some(Occasion::Deadline),
+            HoldSchedule::Holding { window_ns, window_end_ns, .. } if now_ns >= *window_end_ns => {
                 *window_ns *= 2;
                 *window_end_ns = now_ns.saturating_add(*window_ns);
                 Some(Occasion::EndOfWindow)
             }
-            Drain::Holding { .. } => Some(Occasion::Event),
-            Drain::Retrying { not_before_ns, is_due: true } if now_ns >= *not_before_ns => {
-                *self = Drain::retrying(now_ns);
+            HoldSchedule::Holding { .. } => Some(Occasion::Event),
+            HoldSchedule::Retrying { not_before_ns, is_due: true } if now_ns >= *not_before_ns => {
+                *self = HoldSchedule::retrying(now_ns);
                 Some(Occasion::Event)
             }
-            Drain::Retrying { .. } => None,
+            HoldSchedule::Retrying { .. } => None,
         }
     }
 }

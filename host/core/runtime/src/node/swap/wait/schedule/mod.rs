@@ -1,4 +1,4 @@
-//! Schedules when a pending swap queues requests (a hold) and when it serves them (a pause). The `hold`
+//! Schedules when a pending swap queues requests (a hold) and when it serves them (a gap). The `hold`
 //! module applies this schedule to the node.
 //!
 //! Client requests wait for a whole hold. Peer requests wait only for a part of it, a window, because nodes
@@ -30,7 +30,7 @@ pub(in crate::node::swap) const MAX_WINDOW_NS: u64 = 700 * MS;
 const TURN_NS: u64 = 450 * MS;
 const GROUPS: [u64; 6] = [3, 3, 4, 5, 7, 11];
 
-const MAX_PAUSE_NS: u64 = 60_000 * MS;
+const MAX_GAP_NS: u64 = 60_000 * MS;
 
 /// Why an attempt is due. The variants are ordered: the end of a hold is also the end of a window, and so on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,7 +49,7 @@ pub(in crate::node::swap) enum Peers {
     Unreachable,
 }
 
-/// When attempts are due during a pause.
+/// When attempts are due during a gap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::node::swap) enum Polling {
     AtIntervals,
@@ -65,16 +65,16 @@ pub(in crate::node::swap) enum HoldKind {
     Long,
 }
 
-/// The schedule of one pending swap or rollback. It starts with a hold, and then alternates between pauses
+/// The schedule of one pending swap or rollback. It starts with a hold, and then alternates between gaps
 /// and holds.
-pub(in crate::node::swap) struct Drain {
+pub(in crate::node::swap) struct HoldSchedule {
     began_ns: u64,
     /// When the wait must report an outcome. `None` once the attempt at that time has begun.
     deadline_ns: Option<u64>,
     stage: Stage,
     /// The number of holds that have run to their end.
     completed_holds: u32,
-    /// The number of requests that were open at the last hold's first call of [`Drain::begin_window`].
+    /// The number of requests that were open at the last hold's first call of [`HoldSchedule::begin_window`].
     requests: usize,
     /// Whether a peer's request has been held, so that this node may be delaying that peer's swap.
     is_contended: bool,
@@ -85,27 +85,27 @@ pub(in crate::node::swap) struct Drain {
 
 enum Stage {
     Holding(Hold),
-    Paused(Pause),
+    Serving(Gap),
 }
 
 struct Hold {
     end_ns: u64,
     window: Range<u64>,
-    /// The number of windows that [`Drain::begin_window`] has started.
+    /// The number of windows that [`HoldSchedule::begin_window`] has started.
     windows: u32,
 }
 
-struct Pause {
+struct Gap {
     end_ns: u64,
     next_attempt_ns: u64,
     polling: Polling,
     next_hold: HoldKind,
 }
 
-impl Drain {
-    pub fn new(now_ns: u64, index: u64) -> Drain {
+impl HoldSchedule {
+    pub fn new(now_ns: u64, index: u64) -> HoldSchedule {
         let hold = Hold { end_ns: now_ns + HOLD_NS, window: now_ns..now_ns + 50 * MS, windows: 0 };
-        Drain {
+        HoldSchedule {
             began_ns: now_ns,
             deadline_ns: Some(now_ns + MAX_WAIT_NS),
             stage: Stage::Holding(hold),
@@ -120,7 +120,7 @@ impl Drain {
     /// Restarts the schedule. A hold in progress keeps its end time, so that queued requests are not delayed
     /// further.
     pub fn restart(&mut self, now_ns: u64) {
-        let earlier = std::mem::replace(self, Drain::new(now_ns, self.index));
+        let earlier = std::mem::replace(self, HoldSchedule::new(now_ns, self.index));
         if earlier.is_holding() {
             self.stage = earlier.stage;
         }
@@ -160,7 +160,7 @@ impl Drain {
     pub fn next_alarm_ns(&self) -> u64 {
         let next_ns = match &self.stage {
             Stage::Holding(hold) => hold.window.end.min(hold.end_ns),
-            Stage::Paused(pause) => pause.next_attempt_ns,
+            Stage::Serving(gap) => gap.next_attempt_ns,
         };
         next_ns.min(self.deadline_ns.unwrap_or(u64::MAX))
     }
@@ -174,8 +174,8 @@ impl Drain {
             Stage::Holding(hold) if now_ns >= hold.end_ns => Some(Occasion::EndOfHold),
             Stage::Holding(hold) if now_ns >= hold.window.end => Some(Occasion::EndOfWindow),
             Stage::Holding(_) => Some(Occasion::Event),
-            Stage::Paused(pause) if pause.polling == Polling::AfterEachEvent => Some(Occasion::Event),
-            Stage::Paused(pause) => (now_ns >= pause.next_attempt_ns).then_some(Occasion::Event),
+            Stage::Serving(gap) if gap.polling == Polling::AfterEachEvent => Some(Occasion::Event),
+            Stage::Serving(gap) => (now_ns >= gap.next_attempt_ns).then_some(Occasion::Event),
         }
     }
 
@@ -199,37 +199,37 @@ impl Drain {
         matches!(&self.stage, Stage::Holding(hold) if hold.windows > 0 && opened_ns > hold.window.start)
     }
 
-    /// Ends the current hold, if any, and starts a pause. Pauses back off exponentially with the number of
+    /// Ends the current hold, if any, and starts a gap. Gaps back off exponentially with the number of
     /// completed holds. A hold that ended early does not count, because it delayed few requests.
-    pub fn pause(&mut self, now_ns: u64, wall_clock_ns: u64, requests: usize) {
+    pub fn begin_gap(&mut self, now_ns: u64, wall_clock_ns: u64, requests: usize) {
         let Stage::Holding(hold) = &self.stage else { return };
         let is_complete = now_ns >= hold.end_ns;
         self.completed_holds += u32::from(is_complete);
         let doublings = self.completed_holds.saturating_sub(3).clamp(u32::from(!is_complete), 8);
         let longest_ns = (300 * MS) << doublings;
-        let mut pause_ns = self.random.random_range(longest_ns / 3..=longest_ns).min(MAX_PAUSE_NS);
+        let mut gap_ns = self.random.random_range(longest_ns / 3..=longest_ns).min(MAX_GAP_NS);
         // If some requests finished during this hold but not all, a longer hold may let the rest finish.
         let has_slow_handlers = is_complete && (1..self.requests).contains(&requests);
         let next_hold = if self.takes_turns() {
-            pause_ns += self.time_until_turn_ns(wall_clock_ns.wrapping_add(pause_ns));
+            gap_ns += self.time_until_turn_ns(wall_clock_ns.wrapping_add(gap_ns));
             HoldKind::Turn
         } else if has_slow_handlers && self.completed_holds == 2 {
             HoldKind::Long
         } else {
             HoldKind::Ordinary
         };
-        self.stage = Stage::Paused(Pause {
-            end_ns: now_ns + pause_ns,
-            next_attempt_ns: now_ns + pause_ns.min(self.poll_interval_ns(now_ns)),
+        self.stage = Stage::Serving(Gap {
+            end_ns: now_ns + gap_ns,
+            next_attempt_ns: now_ns + gap_ns.min(self.poll_interval_ns(now_ns)),
             polling: Polling::AtIntervals,
             next_hold,
         });
     }
 
     /// Lets the next hold begin now.
-    pub fn end_pause(&mut self, now_ns: u64) {
-        if let Stage::Paused(pause) = &mut self.stage {
-            pause.end_ns = now_ns;
+    pub fn end_gap(&mut self, now_ns: u64) {
+        if let Stage::Serving(gap) = &mut self.stage {
+            gap.end_ns = now_ns;
         }
     }
 
@@ -239,13 +239,13 @@ impl Drain {
         (period_ns + offset_ns - wall_clock_ns % period_ns) % period_ns
     }
 
-    /// Starts another hold, if the pause is over.
+    /// Starts another hold, if the gap is over.
     pub fn begin_hold(&mut self, now_ns: u64, peers: Peers) -> Option<HoldKind> {
-        let Stage::Paused(pause) = &self.stage else { unreachable!("a pause precedes each further hold") };
-        if now_ns < pause.end_ns {
+        let Stage::Serving(gap) = &self.stage else { unreachable!("a gap precedes each further hold") };
+        if now_ns < gap.end_ns {
             return None;
         }
-        let (kind, length_ns) = match (pause.next_hold, peers) {
+        let (kind, length_ns) = match (gap.next_hold, peers) {
             (HoldKind::Turn, _) => (HoldKind::Turn, TURN_NS),
             (HoldKind::Long, Peers::Reachable) => (HoldKind::Long, MAX_WAIT_NS),
             (HoldKind::Long, Peers::Unreachable) | (HoldKind::Ordinary, _) => (HoldKind::Ordinary, HOLD_NS),
@@ -258,12 +258,12 @@ impl Drain {
         Some(kind)
     }
 
-    /// Schedules the next attempt of a pause.
+    /// Schedules the next attempt of a gap.
     pub fn poll_later(&mut self, now_ns: u64, polling: Polling) {
         let poll_ns = now_ns + self.poll_interval_ns(now_ns);
-        let Stage::Paused(pause) = &mut self.stage else { unreachable!("a hold needs no polling") };
-        pause.next_attempt_ns = if pause.end_ns > now_ns { poll_ns.min(pause.end_ns) } else { poll_ns };
-        pause.polling = polling;
+        let Stage::Serving(gap) = &mut self.stage else { unreachable!("a hold needs no polling") };
+        gap.next_attempt_ns = if gap.end_ns > now_ns { poll_ns.min(gap.end_ns) } else { poll_ns };
+        gap.polling = polling;
     }
 
     fn poll_interval_ns(&self, now_ns: u64) -> u64 {
