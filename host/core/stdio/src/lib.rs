@@ -113,7 +113,8 @@ fn serve(
         }
         handled = handled.and_then(|()| fire(node));
         output.flush(node, reload)?;
-        reporter.iter_mut().try_for_each(|reporter| reporter.report(node))?;
+        let audit = process::audit(node);
+        reporter.iter_mut().try_for_each(|reporter| reporter.report(node, &audit))?;
         if let Err(fatal) = handled {
             let id = node.id().to_owned();
             report_fatal(node, &id, &fatal);

@@ -2,6 +2,7 @@
 //! output. It is not a message, so a plugin cannot forge one.
 
 use std::io;
+use std::task::Poll;
 
 use glomers_runtime::guest::Trap;
 use glomers_runtime::node::{Node, SwapEvent};
@@ -23,6 +24,8 @@ pub enum SwapReport {
         /// A reason to doubt that the state is complete.
         warning: Option<String>,
     },
+    /// The audit of the last swap has found this loss.
+    FailedAudit(String),
     /// The old version keeps running, for this reason.
     Refused(String),
     /// The new version has crashed, and the node is trying to roll back.
@@ -66,7 +69,8 @@ pub(super) struct Reporter {
 }
 
 impl Reporter {
-    pub fn report(&mut self, node: &mut Node<Process>) -> io::Result<()> {
+    /// `audit` is the result of [`audit`](crate::process::audit).
+    pub fn report(&mut self, node: &mut Node<Process>, audit: &Poll<Option<String>>) -> io::Result<()> {
         while let Some(event) = node.take_swap_event() {
             let report = match event {
                 SwapEvent::Swapped { text, warning, .. } => SwapReport::Swapped { text, warning },
@@ -77,6 +81,9 @@ impl Reporter {
                 _ => continue,
             };
             report.write()?;
+        }
+        if let Poll::Ready(Some(loss)) = audit {
+            SwapReport::FailedAudit(loss.clone()).write()?;
         }
         // The test may kill the node before it has rolled back.
         let crash = node.first_crash().filter(|_| node.degradation().is_none());

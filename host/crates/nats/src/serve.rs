@@ -18,7 +18,7 @@ use async_nats::{Client, ConnectOptions, Event, Message, StatusCode, Subscriber}
 use futures_util::StreamExt;
 use glomers_protocol::{Envelope, ErrorCode, is_client};
 use glomers_runtime::guest::{self, Level};
-use glomers_runtime::node::{Environment, Node, declared_problem};
+use glomers_runtime::node::{Environment, Node, declared_problem, withdraw_rehearsal};
 use glomers_stdio::process::{
     self, End, Fatal, Process, Reload, Stop, fallback, file_disk, finish_syncs, fire, report_fatal,
     version_ready,
@@ -261,6 +261,7 @@ impl Server {
             self.health.lock().busy_since = Some(began);
             if let Woken::Stop = woken {
                 self.node.log(Level::Info, "shutting down after replying to the requests in flight");
+                withdraw_rehearsal(&mut self.node);
                 ends_at = Some(Instant::now() + DRAIN_TIMEOUT);
             }
             handled = self.handle(woken, ends_at.is_some()).await;

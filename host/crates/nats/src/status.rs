@@ -128,8 +128,8 @@ pub fn errors(report: &Report) -> &Errors {
 /// The outcome of a hot swap.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastSwap {
-    /// `swapped`, `unverified`, `refused`, `rolled-back` or `degraded`. It is text, because a newer node may
-    /// know further outcomes.
+    /// `swapped`, `unverified`, `failed-audit`, `refused`, `rolled-back` or `degraded`. It is text, because a
+    /// newer node may know further outcomes.
     pub outcome: String,
     /// The details, or the reason for a failure.
     pub text: String,
@@ -149,6 +149,10 @@ impl LastSwap {
             other => ("unknown", format!("{other:?}")),
         };
         LastSwap { outcome: outcome.to_owned(), text }
+    }
+
+    pub(super) fn has_swapped(&self) -> bool {
+        matches!(self.outcome.as_str(), "swapped" | "unverified")
     }
 
     /// Whether the new version crashed after the swap.

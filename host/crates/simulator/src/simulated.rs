@@ -9,7 +9,7 @@ use glomers_protocol::{Envelope, quote};
 use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
-    DroppedReply, Environment, Node, OPERATOR, Otherwise, CopyMethod, SwapEvent, SwapModel, SwapOptions,
+    CopyMethod, DroppedReply, Environment, Node, OPERATOR, Otherwise, SwapEvent, SwapModel, SwapOptions,
     Timeouts, check_swap_invariants, final_state_warnings, is_changed_by_inspection, isolate_inspection,
     new_node,
 };

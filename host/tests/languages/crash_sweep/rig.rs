@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use glomers_protocol::ErrorCode;
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{Otherwise, CopyMethod, SwapEvent, SwapModel, SwapOptions, Timeouts, new_node};
+use glomers_runtime::node::{CopyMethod, Otherwise, SwapEvent, SwapModel, SwapOptions, Timeouts, new_node};
 use glomers_test_support::driver::{Driver, Message, Network, SWAP_LIMIT_MS, World};
 use serde_json::{Value, json};
 

@@ -15,6 +15,7 @@ mod toolchain;
 mod types;
 
 pub use host::Host;
+pub(crate) use instance::Detached;
 pub use instance::Guest;
 pub use plugin::Plugin;
 pub use toolchain::is_interpreted;

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use wasmtime::Engine;
 use wasmtime::component::{Component, InstancePre, Linker};
 
 use super::contract::{self, CONTRACT, Exports};
@@ -53,6 +54,10 @@ impl Plugin {
     /// Whether the plugin exports `inspect`, which exposes its state.
     pub fn can_inspect(&self) -> bool {
         self.exports.inspect.is_some()
+    }
+
+    pub(crate) fn engine(&self) -> Engine {
+        self.code.current().engine().clone()
     }
 
     pub(crate) fn has_handover(&self) -> bool {

@@ -37,12 +37,14 @@ pub use self::inspection::{SHOWING, declared_problem};
 use self::outbox::Mark;
 pub use self::outbox::{Outbox, drop_late_replies};
 use self::recorder::Recorder;
+pub use self::runner::CopyMethod;
 use self::runner::Runner;
 pub use self::runner::observer::{is_changed_by_inspection, isolate_inspection};
-pub use self::runner::{CopyMethod, Subprocess};
+pub use self::runner::subprocess::{BackgroundTask, Child, Subprocess, Task, Tick};
 pub use self::swap::{
-    Handover, Otherwise, SwapEvent, SwapModel, SwapOptions, Swapped, check_swap_invariants,
-    final_state_warnings, has_pending_upgrade, require_restartable, try_restart, withdraw_upgrade,
+    FailedAudit, Handover, Otherwise, SwapEvent, SwapModel, SwapOptions, Swapped, check_swap_invariants,
+    final_state_warnings, has_pending_upgrade, poll_audit, require_restartable, try_restart,
+    withdraw_rehearsal, withdraw_upgrade,
 };
 use self::swap::{History, Swapper, hooks};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};

@@ -11,6 +11,7 @@ use glomers_runtime::node::disk::{Disk, DiskLimits, Memory};
 use glomers_runtime::node::{Environment, log_prefix};
 use serde_json::json;
 
+use super::copy;
 use super::disk::{FileDisk, has_disk};
 
 /// An environment that uses the operating system's clocks and random numbers, keeps the disk in a directory,
@@ -108,6 +109,11 @@ impl Environment for Process {
         if self.disk.is_none() {
             let Data { directory, limits } = &self.data;
             self.disk = Some(match directory {
+                // Opening the file would lock the node out. If it exists, the node must make this check itself.
+                _ if copy::is_in_background() => match directory {
+                    Some(directory) if has_disk(directory, node) => signal_hook::low_level::exit(1),
+                    _ => NodeDisk::Memory(Memory::new(*limits)),
+                },
                 Some(directory) => {
                     let state = if has_disk(directory, node) {
                         "holds data from an earlier run"

@@ -1,6 +1,8 @@
 //! What any driver needs to run a node in its own process: the system clock, a file-backed disk, the log,
 //! plugin reloading and signal handling. This crate's event loop and the NATS driver each add a transport.
 
+mod audit;
+mod copy;
 mod disk;
 mod environment;
 pub mod fallback;
@@ -15,6 +17,7 @@ mod watch;
 use glomers_runtime::guest::{Limits, Plugin};
 use glomers_runtime::node::{CopyMethod, Node, SwapModel, Timeouts, new_node, require_restartable};
 
+pub use self::audit::audit;
 pub use self::disk::{FileDisk, has_disk};
 pub use self::environment::{Data, Log, LogFormat, Process, file_disk};
 pub use self::reload::{Load, Reload, request_reload, version_ready};
@@ -56,7 +59,7 @@ pub fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload
     options.reload.files().take_if(|_| !has_directory);
     options.reload.log_changes(options.log);
     let process = Process::new(options.log, options.data);
-    let swaps = (SwapModel::CURRENT, CopyMethod::Subprocess(subprocess::run));
+    let swaps = (SwapModel::CURRENT, CopyMethod::Subprocess(subprocess::SUBPROCESS));
     match new_node(plugin, process, options.limits, options.timeouts, options.settings, swaps) {
         Ok(mut node) => {
             if has_directory {

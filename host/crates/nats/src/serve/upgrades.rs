@@ -1,5 +1,6 @@
 //! The node's side of a rolling upgrade, and the record of its swaps.
 
+use std::task::Poll;
 use std::time::Instant;
 
 use async_nats::{Message, Subject};
@@ -7,9 +8,9 @@ use futures_util::{FutureExt, StreamExt};
 use glomers_protocol::ErrorCode;
 use glomers_runtime::guest::Level;
 use glomers_runtime::node::{
-    Environment, SwapEvent, SwapOptions, has_pending_upgrade, try_restart, withdraw_upgrade,
+    Environment, Node, SwapEvent, SwapOptions, has_pending_upgrade, try_restart, withdraw_upgrade,
 };
-use glomers_stdio::process::{Fatal, fallback, request_reload, swap};
+use glomers_stdio::process::{Fatal, Process, audit, fallback, request_reload, swap};
 use tokio::task::JoinSet;
 
 use super::{FLUSH_TIMEOUT, Server};
@@ -24,8 +25,37 @@ pub(super) struct OpenUpgrade {
     has_started: bool,
     /// While the swap waits for the plugin's work: the reason, and when the command last asked.
     pending: Option<(String, Instant)>,
+    /// Whether the request is for a check of a restart, instead of a swap.
+    is_trial: bool,
+    /// The outcome of the swap, while its audit runs.
+    unaudited: Option<LastSwap>,
     /// The task that sends heartbeats to the requester. Dropping the set stops it.
     _heartbeats: JoinSet<()>,
+}
+
+impl OpenUpgrade {
+    /// The outcome to send, given the node's latest one. That of a swap waits for the swap's audit.
+    fn outcome(&mut self, latest: Option<LastSwap>, audit: Poll<Option<LastSwap>>) -> Option<LastSwap> {
+        let latest = latest.filter(|_| self.has_started)?;
+        match audit {
+            _ if !latest.has_swapped() => Some(latest),
+            Poll::Ready(failure) => Some(failure.unwrap_or(latest)),
+            Poll::Pending => {
+                (self.unaudited, self.pending) = (Some(latest), None);
+                None
+            }
+        }
+    }
+}
+
+/// Continues the check of a restart, and returns its outcome when it has ended.
+fn trial(node: &mut Node<Process>) -> Option<LastSwap> {
+    let (outcome, text) = match try_restart(node) {
+        Poll::Pending => return None,
+        Poll::Ready(Ok(())) => ("checked", String::new()),
+        Poll::Ready(Err(reason)) => ("refused", reason),
+    };
+    Some(LastSwap { outcome: outcome.to_owned(), text })
 }
 
 impl Server {
@@ -78,15 +108,18 @@ impl Server {
         }
         let mut heartbeats = JoinSet::new();
         heartbeats.spawn(send_heartbeats(self.client.clone(), inbox));
-        if upgrade == Action::Trial {
-            let (outcome, text) = match try_restart(&mut self.node) {
-                Ok(()) => ("checked", String::new()),
-                Err(reason) => ("refused", reason),
-            };
-            return self.send_outcome(reply, LastSwap { outcome: outcome.to_owned(), text }).await;
+        let is_trial = upgrade == Action::Trial;
+        self.upgrade_request = Some(OpenUpgrade {
+            reply,
+            has_started: false,
+            pending: None,
+            is_trial,
+            unaudited: None,
+            _heartbeats: heartbeats,
+        });
+        if is_trial {
+            return;
         }
-        self.upgrade_request =
-            Some(OpenUpgrade { reply, has_started: false, pending: None, _heartbeats: heartbeats });
         let (is_forced, is_check) = (upgrade == Action::Force, upgrade == Action::Check);
         let mut options = SwapOptions::default().forced(is_forced).check(is_check).single_attempt(!waits);
         options.is_upgrade = true;
@@ -127,7 +160,7 @@ impl Server {
     /// Reports swaps, refusals and crashes to the status, the metrics, the health check and any open upgrade
     /// request.
     pub(super) async fn report_swaps(&mut self) {
-        let mut outcome: Option<LastSwap> = None;
+        let mut outcome = self.upgrade_request.as_mut().and_then(|open| open.unaudited.take());
         while let Some(event) = self.node.take_swap_event() {
             let is_check = matches!(event, SwapEvent::Checked { .. });
             let is_same_version = self.plugin.version == version_of(self.node.running_version().into());
@@ -155,15 +188,31 @@ impl Server {
                 outcome = Some(swap);
             }
         }
-        let open = self.upgrade_request.as_mut().filter(|open| open.has_started);
-        let Some((mut swap, open)) = outcome.zip(open) else { return };
-        let reply = open.reply.clone();
+        let audit = self.report_audit();
+        let Some(open) = self.upgrade_request.as_mut() else { return };
+        let swap = if open.is_trial { trial(&mut self.node) } else { open.outcome(outcome, audit) };
+        let (Some(mut swap), reply) = (swap, open.reply.clone()) else { return };
         if has_pending_upgrade(&self.node) {
             (open.pending, swap.outcome) = (Some((swap.text.clone(), Instant::now())), PENDING.to_owned());
         } else {
             (self.upgrade_request, self.last_outcome) = (None, Some((reply.clone(), swap.clone())));
         }
         self.send_outcome(reply, swap).await;
+    }
+
+    /// Continues the audit of the last swap, and reports a failure to the status and the metrics.
+    fn report_audit(&mut self) -> Poll<Option<LastSwap>> {
+        audit(&mut self.node).map(|failure| {
+            let failure = LastSwap { outcome: "failed-audit".to_owned(), text: failure? };
+            self.metrics.set_version(&self.plugin.version, Some(&failure.outcome));
+            match self.last_swap.as_mut().filter(|last| last.is_crash()) {
+                Some(crash) => {
+                    crash.text += &format!("; also, the swap has failed its audit: {}", failure.text)
+                }
+                None => self.last_swap = Some(failure.clone()),
+            }
+            Some(failure)
+        })
     }
 
     pub(super) fn crashed_version(&self) -> Option<String> {

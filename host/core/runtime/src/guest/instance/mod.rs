@@ -33,6 +33,31 @@ pub struct Guest<H> {
     pub(crate) cpu_timer: Option<fn(Duration)>,
 }
 
+/// An instance without its host, which can move to another thread and get another type of host.
+pub(crate) struct Detached(Guest<()>);
+
+// SAFETY: only the host keeps an instance from being `Send`. `Guest::detach` drops it, and the store has it only
+// during an event.
+unsafe impl Send for Detached {}
+
+impl Detached {
+    /// The instance must not be called until it has [borrowed a host](Guest::borrow_host).
+    pub fn attach<H>(self) -> Guest<H> {
+        self.0.without_host()
+    }
+}
+
+impl<H> Guest<H> {
+    pub(crate) fn detach(self) -> Detached {
+        Detached(self.without_host())
+    }
+
+    fn without_host<Other>(self) -> Guest<Other> {
+        let Guest { running, functions, code, exempts_saves, cpu_timer, .. } = self;
+        Guest { host: None, running, functions, code, exempts_saves, cpu_timer }
+    }
+}
+
 /// The guest's exports. `'static` stands for any lifetime, because `TypedFunc` is covariant in its
 /// parameters.
 struct Functions {

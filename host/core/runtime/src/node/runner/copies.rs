@@ -1,6 +1,8 @@
 //! Runs temporary instances: a copy of the running one, or a new one with a given state. All of their effects
 //! on the node are discarded.
 
+use std::time::Duration;
+
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -125,15 +127,24 @@ impl<E: Environment> Runner<E> {
         world: VirtualWorld,
         run: impl Fn(&mut Instance<E>) -> T,
     ) -> Option<T> {
-        let CopyMethod::Subprocess(subprocess) = self.copy_method else {
+        if !matches!(self.copy_method, CopyMethod::Subprocess(_)) {
             return self.replica().ok().map(|replica| self.with_replica(replica, world, run).0);
-        };
+        }
+        self.in_subprocess(|runner, cpu_timer| {
+            runner.guest.cpu_timer = Some(cpu_timer);
+            runner.isolated(world, |runner| run(&mut runner.guest))
+        })
+    }
+
+    /// Runs `task` in a copy of the process, and waits for its result. The task gets a [`Guest::cpu_timer`].
+    pub fn in_subprocess<T: Serialize + DeserializeOwned>(
+        &mut self,
+        mut task: impl FnMut(&mut Self, fn(Duration)) -> T,
+    ) -> Option<T> {
+        let CopyMethod::Subprocess(subprocess) = self.copy_method else { return None };
         // Allow one event timeout for the copy's events, and one for `save`.
         let timeout = self.guest.limits().event_timeout.saturating_mul(2);
-        let mut task = |cpu_timer| {
-            self.guest.cpu_timer = Some(cpu_timer);
-            serde_json::to_vec(&self.isolated(world, |runner| run(&mut runner.guest))).unwrap_or_default()
-        };
-        serde_json::from_slice(&subprocess(&mut task, timeout).ok()?).ok()
+        let mut task = |cpu_timer| serde_json::to_vec(&task(self, cpu_timer)).unwrap_or_default();
+        serde_json::from_slice(&(subprocess.run)(&mut task, timeout).ok()?).ok()
     }
 }

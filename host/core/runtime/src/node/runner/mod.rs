@@ -6,6 +6,7 @@
 //!   to date.
 //! - A **copy** is a temporary instance without effects.
 
+mod background_start;
 pub(super) mod copies;
 pub(super) mod observer;
 mod omission;
@@ -13,20 +14,17 @@ pub(super) mod recorded_outcomes;
 pub(super) mod recording;
 pub(super) mod standby;
 pub(super) mod startup;
+pub(super) mod subprocess;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use self::observer::Observer;
 use self::recording::Recording;
 use self::standby::Standby;
 use self::startup::{InitCalls, Step};
+use self::subprocess::Subprocess;
 use super::{Core, Environment, Recorder};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap};
-
-/// Runs a task in a copy of the process, for at most the given CPU time. Returns the task's output, or why
-/// there is none. The task gets a function that sets a second limit, or removes it for zero.
-pub type Subprocess = fn(&mut dyn FnMut(fn(Duration)) -> Vec<u8>, Duration) -> Result<Vec<u8>, String>;
 
 /// How a node copies its guest, for example to survive a trap in `save`.
 #[derive(Clone, Copy, Debug)]

@@ -158,6 +158,8 @@ impl<E: Environment> Runner<E> {
     /// Replays the events before the index `end`, in the standby or else in a new instance. The guest's host
     /// moves to the returned replica.
     pub fn replay_until(&mut self, end: usize) -> Result<Replica<E>, String> {
+        // A replay may lead to another version, which a replica that is still starting would not match.
+        self.standby.starting = None;
         let standby = self.standby.replica.take();
         self.replay_in(standby.map(|replica| *replica), end)
     }

@@ -6,16 +6,18 @@
 //! when it is far behind.
 
 use std::collections::VecDeque;
+use std::sync::mpsc::TryRecvError;
 
-use super::Runner;
-use crate::guest::Guest;
+use super::background_start::Starting;
+use super::{CopyMethod, Runner};
+use crate::guest::{Guest, Level};
 use crate::node::{Environment, Recorder};
 
 /// The time in the guest after which a standby is worth its memory and its `load`.
 const FIRST_STEP_NS: u64 = 100_000_000;
 
-/// That `load` stops the node, so the standby also waits until a replay would take this many times the swap's
-/// pause.
+/// That `load` costs about as much as the swap's pause, so the standby also waits until a replay would take this
+/// many times as long.
 const PAUSE_FACTOR: u64 = 5;
 
 /// The time in the guest between two steps. A request can wait this long for the replay of earlier requests.
@@ -42,6 +44,8 @@ pub(in crate::node) struct Replica<E> {
 pub(in crate::node) struct Standby<E> {
     /// Its guest has no host.
     pub replica: Option<Box<Replica<E>>>,
+    /// Set while another thread starts the replica.
+    pub(super) starting: Option<Starting>,
     backlog: Backlog,
     /// The number of events that it may replay, according to the last search for omissible handlers.
     limit: usize,
@@ -59,7 +63,14 @@ impl<E> Default for Standby<E> {
 impl<E> Standby<E> {
     pub fn after_pause(pause_ns: u64) -> Self {
         let next_search_ns = FIRST_STEP_NS.max(PAUSE_FACTOR * pause_ns);
-        Standby { replica: None, backlog: Backlog::default(), limit: 0, next_search_ns, has_failed: false }
+        Standby {
+            replica: None,
+            starting: None,
+            backlog: Backlog::default(),
+            limit: 0,
+            next_search_ns,
+            has_failed: false,
+        }
     }
 }
 
@@ -122,7 +133,9 @@ impl<E: Environment> Runner<E> {
             self.standby.next_search_ns = now.work_ns + visited as u64 * SEARCH_INTERVAL_NS;
         }
         // An omission shortens the recording.
-        let end = self.standby.backlog.step(now, self.standby.limit.min(now.events));
+        let limit = self.standby.limit.min(now.events);
+        let limit = if limit > 0 && self.awaits_standby() { 0 } else { limit };
+        let end = self.standby.backlog.step(now, limit);
         let Some(end) = end.filter(|end| *end > reached) else { return };
         let began_ns = self.standby.replica.is_none().then(|| self.core().environment.now_ns());
         match self.replay_until(end) {
@@ -135,6 +148,24 @@ impl<E: Environment> Runner<E> {
         if let Some(began_ns) = began_ns {
             self.log_pause(began_ns, "to start a standby instance, which keeps a rollback short");
         }
+    }
+
+    /// Starts the standby of a real node on another thread. Returns true until it is ready.
+    fn awaits_standby(&mut self) -> bool {
+        let (CopyMethod::Subprocess(subprocess), None) = (self.copy_method, &self.standby.replica) else {
+            return false;
+        };
+        let starting = self.standby.starting.take().or_else(|| self.start_in_background(subprocess));
+        match starting.as_ref().map(Starting::try_recv) {
+            Some(Ok((instance, position))) => {
+                self.standby.replica =
+                    Some(Box::new(Replica { guest: instance.attach(), events: 0, position }));
+                self.log(Level::Debug, "started a standby instance, which keeps a rollback short");
+            }
+            Some(Err(TryRecvError::Empty)) => self.standby.starting = starting,
+            Some(Err(TryRecvError::Disconnected)) | None => self.standby.has_failed = true,
+        }
+        self.standby.replica.is_none()
     }
 }
 

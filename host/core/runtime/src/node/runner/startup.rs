@@ -196,19 +196,29 @@ impl<E: Environment> Runner<E> {
         step: &Step,
         saved: Option<&Saved>,
     ) -> Result<(), String> {
-        let node_id = instance.host().core.id.clone();
-        let node_ids = serde_json::from_str(&self.node_ids).expect("`init` has been read");
-        let saved = || saved.expect("the instance starts with a state");
-        let started = with_context(&node_id, &node_ids, &self.settings, |context| match step {
-            Step::Init => instance.init(context),
-            Step::Load => instance.load(context, saved()),
-            Step::Prepare { with_init } => instance.prepare(context, *with_init),
-            Step::Restore => instance.restore(saved()),
-            Step::Start => instance.start(&mut None),
-            Step::Event(event) => event.deliver(instance).map(Ok),
-        });
-        step_result(step, started)
+        run_step(instance, &self.node_ids, &self.settings, step, saved)
     }
+}
+
+pub(super) fn run_step<E: Environment>(
+    instance: &mut Guest<Recorder<E>>,
+    node_ids: &str,
+    settings: &[(String, String)],
+    step: &Step,
+    saved: Option<&Saved>,
+) -> Result<(), String> {
+    let node_id = instance.host().core.id.clone();
+    let node_ids = serde_json::from_str(node_ids).expect("`init` has been read");
+    let saved = || saved.expect("the instance starts with a state");
+    let started = with_context(&node_id, &node_ids, settings, |context| match step {
+        Step::Init => instance.init(context),
+        Step::Load => instance.load(context, saved()),
+        Step::Prepare { with_init } => instance.prepare(context, *with_init),
+        Step::Restore => instance.restore(saved()),
+        Step::Start => instance.start(&mut None),
+        Step::Event(event) => event.deliver(instance).map(Ok),
+    });
+    step_result(step, started)
 }
 
 fn step_result(step: &Step, started: Result<Result<(), String>, Trap>) -> Result<(), String> {

@@ -1,10 +1,10 @@
 //! The methods with which a driver, or a program that embeds a node, requests swaps and observes them.
 
-use super::dispatch;
-use super::handover::OnLoss;
+use super::handover::{OnLoss, Refusal};
 use super::outcome::{Otherwise, SwapEvent, SwapOptions, Swapped};
 use super::state::SwapRequest;
 use super::wait::own_timers;
+use super::{dispatch, reports};
 use crate::guest::{Level, Plugin, Trap, TrapCause};
 use crate::node::{Environment, Node};
 
@@ -111,6 +111,16 @@ pub fn withdraw_upgrade<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Resu
         node.swapper.end_request();
     }
     node.fire(now_ns)
+}
+
+/// Gives up a swap that is in its rehearsal, because the node is shutting down.
+pub fn withdraw_rehearsal<E: Environment>(node: &mut Node<E>) {
+    if node.swapper.rehearsal.is_running() {
+        let request = node.swapper.request().expect("a rehearsal has a request").clone();
+        node.swapper.end_request();
+        node.swapper.release_held();
+        reports::refusal(node, &request, Refusal::failure("the node is shutting down"));
+    }
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //! obstacle to `hold`.
 
 use super::recovery::{degraded, rollback};
+use super::request::rehearsal;
 use super::state::{Goal, RequestState, SwapRequest};
 use super::wait::hold;
 use super::wait::obstacle::Obstacle;
@@ -11,7 +12,7 @@ use crate::node::{Environment, Node};
 
 /// The result of an attempt.
 pub(super) enum Attempt {
-    /// The swap, rollback or refresh has succeeded or was given up.
+    /// The swap, rollback or refresh has succeeded or was given up, or a rehearsal has begun.
     Ended,
     Obstructed(Obstacle),
 }
@@ -31,6 +32,9 @@ pub(super) fn advance<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result
 }
 
 pub(super) fn next_alarm_ns<E: Environment>(node: &Node<E>) -> Option<u64> {
+    if node.swapper.rehearsal.is_running() {
+        return rehearsal::next_alarm_ns(node);
+    }
     let attempt_ns = active_goal(node).map(|_| node.swapper.wait().next_attempt_ns());
     let abandon_ns = node.swapper.recovery().and_then(|recovery| recovery.abandon_at_ns);
     attempt_ns.into_iter().chain(abandon_ns).min()
@@ -42,6 +46,9 @@ fn active_goal<E: Environment>(node: &Node<E>) -> Option<Goal> {
 }
 
 fn attempt_if_due<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<Next, Trap> {
+    if node.swapper.rehearsal.is_running() {
+        return rehearsal::poll(node, now_ns);
+    }
     recovery::abandon_blocked_handlers(node, now_ns)?;
     let is_other = |request: &SwapRequest| !node.runner.runs(&request.plugin);
     let is_correction = node.swapper.degradation().is_some() && node.swapper.request().is_some_and(is_other);

@@ -1,8 +1,10 @@
 //! What the swap has learned about a node's instances, beyond the states of its [`Swapper`](super::Swapper).
 
+use super::background::Background;
 use super::handover::Baseline;
 use super::handover::restart::DiskChecks;
 use super::model::{Rules, SwapModel};
+use super::request::audit::Audit;
 use crate::node::Environment;
 use crate::node::calls::Replies;
 use crate::node::runner::Runner;
@@ -14,6 +16,9 @@ pub(in crate::node) struct History {
     /// The recent replies, which are kept only for a plugin with protected jobs.
     pub(super) replies: Option<Box<Replies>>,
     pub(super) disk_checks: DiskChecks,
+    pub(super) audit: Option<Audit>,
+    /// The running check of a restart, with the version that it checks. Its result is the failure.
+    pub(super) restart_check: Option<([u8; 32], Background<Option<String>>)>,
     /// When the node last stopped serving for an attempt or a crash, on the environment's clock.
     pub(super) paused_ns: u64,
 }
@@ -25,8 +30,17 @@ impl History {
             baseline: None,
             replies: None,
             disk_checks: DiskChecks::default(),
+            audit: None,
+            restart_check: None,
             paused_ns: u64::MAX,
         }
+    }
+
+    /// When the driver must next poll the audit or the check of a restart.
+    #[inline]
+    pub(super) fn next_poll_ns(&self) -> Option<u64> {
+        let audit_ns = self.audit.as_ref().map(|audit| audit.check.due_ns);
+        audit_ns.into_iter().chain(self.restart_check.as_ref().map(|(_, check)| check.due_ns)).min()
     }
 
     pub(super) fn begin_pause<E: Environment>(&mut self, runner: &mut Runner<E>) {

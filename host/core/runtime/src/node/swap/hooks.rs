@@ -106,16 +106,18 @@ pub fn advance<E: Environment>(node: &mut Node<E>, now_ns: u64) -> Result<(), Tr
     }
 }
 
-/// The next time at which [`advance`] must run, even if no event arrives.
+/// The next time at which the swap has work to do, even if no event arrives.
 #[inline]
 pub fn next_alarm_ns<E: Environment>(node: &Node<E>) -> Option<u64> {
+    let poll_ns = node.history.next_poll_ns();
     if !node.swapper.has_wait() {
-        return None;
+        return poll_ns;
     }
-    match node.history.rules.procedure {
+    let attempt_ns = match node.history.rules.procedure {
         Procedure::Current => attempt::next_alarm_ns(node),
         _ => compat::next_alarm_ns(node),
-    }
+    };
+    attempt_ns.into_iter().chain(poll_ns).min()
 }
 
 /// Whether the guest's timers are deferred, so that they start no new calls while a swap waits for the open

@@ -63,7 +63,7 @@
 //! | the rules of each model | `model`, `dispatch`, `compat` |
 //! | wait for the guest, and save its state | `attempt`, `wait`, `saving` |
 //! | find work that the state lacks | `lost_work` |
-//! | swap or refuse | `request` |
+//! | swap or refuse; on a real node, rehearse and audit | `request`, `background` |
 //! | start and verify a successor | `handover` |
 //! | handle a crash | `recovery` |
 //!
@@ -72,6 +72,7 @@
 
 mod api;
 mod attempt;
+mod background;
 mod compat;
 mod dispatch;
 mod handover;
@@ -88,11 +89,12 @@ mod saving;
 mod state;
 mod wait;
 
-pub use self::api::{has_pending_upgrade, withdraw_upgrade};
+pub use self::api::{has_pending_upgrade, withdraw_rehearsal, withdraw_upgrade};
 pub use self::handover::restart::{require_restartable, try_restart};
 pub use self::handover::state_warnings::final_state_warnings;
 pub(super) use self::history::History;
 pub use self::invariants::check_swap_invariants;
 pub use self::model::SwapModel;
 pub use self::outcome::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
+pub use self::request::audit::{FailedAudit, poll_audit};
 pub(super) use self::state::Swapper;

@@ -30,7 +30,7 @@ impl Reports {
 }
 
 pub(super) fn swap<E: Environment>(node: &mut Node<E>, now_ns: u64, installation: Installation) {
-    let (Installation { state, warning, remark }, wait) = (installation, node.swapper.wait());
+    let (Installation { state, warning, remark, .. }, wait) = (installation, node.swapper.wait());
     let swapped = Swapped { waited_ns: now_ns.saturating_sub(wait.began_ns), held: wait.held.len(), state };
     let (caveats, has_warning) = take_caveats(node);
     let level = if has_warning || warning.is_some() || remark.is_some() { Level::Warn } else { Level::Info };
@@ -44,7 +44,7 @@ pub(super) fn swap<E: Environment>(node: &mut Node<E>, now_ns: u64, installation
 }
 
 pub(super) fn passed_check<E: Environment>(node: &mut Node<E>, now_ns: u64, installation: Installation) {
-    let Installation { state, warning, remark } = installation;
+    let Installation { state, warning, remark, .. } = installation;
     let waited_ns = now_ns.saturating_sub(node.swapper.wait().began_ns);
     let doubt = warning.or(remark).map(|warning| format!("; but {warning}")).unwrap_or_default();
     let (caveats, _) = take_caveats(node);

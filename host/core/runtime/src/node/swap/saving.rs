@@ -55,7 +55,7 @@ pub fn save_with<E: Environment>(
         node.core().begin_event();
         encode(save(&mut node.runner.guest).unwrap_or_else(|trap| Err(crashed(&trap))))
     };
-    Ok(subprocess(&mut task, timeout).and_then(decode).into())
+    Ok((subprocess.run)(&mut task, timeout).and_then(decode).into())
 }
 
 /// Lists the running guest's unfinished handlers and background tasks.

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use glomers_protocol::file_name;
 use glomers_runtime::guest::Change;
@@ -36,6 +36,8 @@ const MAX_QUEUED_BYTES: usize = 8 << 20;
 
 /// The estimated memory overhead of a queued write, and of each change in it.
 const OVERHEAD_BYTES: usize = 128;
+
+const LOCK_WAIT: Duration = Duration::from_secs(1);
 
 /// A disk that is kept in a file.
 pub struct FileDisk {
@@ -88,7 +90,7 @@ impl FileDisk {
         signal_hook::flag::register(signal_hook::consts::SIGXFSZ, Arc::default())
             .map_err(|error| cannot(&error))?;
         fs::create_dir_all(&folder).map_err(|error| cannot(&error))?;
-        let database = open(&file).map_err(|error| match error {
+        let database = open_when_free(&file).map_err(|error| match error {
             DatabaseError::DatabaseAlreadyOpen => {
                 let process = process_with_open(&file).map_or("it".to_owned(), |id| format!("process {id}"));
 cannot(&format!("another process is running this node; stop {process}, or choose another --data"))
@@ -190,6 +192,20 @@ impl Disk for FileDisk {
         self.outstanding.push_back(Instant::now());
         self.enqueue(Work::Sync(call));
         false
+    }
+}
+
+/// Like [`open`], but waits briefly for the lock. If a node is killed just as it forks, its copy has the lock
+/// until that copy first runs.
+fn open_when_free(file: &Path) -> Result<Database, DatabaseError> {
+    let began = Instant::now();
+    loop {
+        match open(file) {
+            Err(DatabaseError::DatabaseAlreadyOpen) if began.elapsed() < LOCK_WAIT => {
+                thread::sleep(LOCK_WAIT / 100)
+            }
+            result => return result,
+        }
     }
 }
 

@@ -54,7 +54,7 @@ pub(super) fn old_hand_over<E: Environment>(
     let steps = [step].into_iter().chain(saved.iter().map(|_| Step::Event(Event::Save))).collect();
     let successor = Successor { plugin, instance: successor, steps };
     let state = handover::install(runner, history, successor, &checkpoint, initial, resaved.as_ref());
-    Ok(Installation { state, warning, remark: None })
+    Ok(Installation { warning, ..Installation::of(state) })
 }
 
 /// Checks the state and the start of an instance that has loaded `saved`. Only model 2 returns a warning.

@@ -5,7 +5,7 @@ pub(super) mod comparison;
 mod disk_loss;
 mod first_tick;
 pub(super) mod restart;
-mod start_checks;
+pub(super) mod start_checks;
 pub(super) mod state_warnings;
 mod trial;
 mod type_table;
@@ -13,6 +13,8 @@ pub(super) mod variables;
 pub(super) mod verification;
 
 use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
 
 use self::restart::SwapKind;
 use super::lost_work::forecast::Changes;
@@ -78,7 +80,7 @@ pub(super) struct Criteria<'a> {
 
 /// The damage that a swap would do. A forced swap accepts it, but accepts a loss of state only after a
 /// refusal has reported that loss.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Harm {
     AbandonedWork,
     LostState,
@@ -86,6 +88,7 @@ pub(super) enum Harm {
 }
 
 /// Why a new instance did not take over.
+#[derive(Serialize, Deserialize)]
 pub(super) struct Refusal {
     pub reason: String,
     /// The damage that forcing the swap would do, or `None` if the instance cannot take over even with force.
@@ -111,13 +114,33 @@ pub(super) struct Installation {
     pub warning: Option<String>,
     /// Explains why `init` was skipped, if it was.
     pub remark: Option<String>,
+    /// Whether a dry run has accepted a state that differs from the saved one, or could not compare them.
+    pub has_excused: bool,
+}
+
+impl Installation {
+    pub fn of(state: Handover) -> Installation {
+        Installation { state, warning: None, remark: None, has_excused: false }
+    }
 }
 
 /// Lets a rollback detect that the state has not changed since the swap. It exists only if the running
 /// instance sent nothing while it loaded its state.
-pub(super) struct Baseline {
-    /// The hash of what the instance saved directly after `load`.
-    pub hash: Option<blake3::Hash>,
+pub(super) enum Baseline {
+    /// The hash of what the instance saved directly after `load`, unless it was busy.
+    Known(Option<blake3::Hash>),
+    /// The instance did not save then, so a replica must repeat its start to find that hash.
+    Deferred,
+}
+
+impl Baseline {
+    pub fn hash<E: Environment>(&self, runner: &mut Runner<E>) -> Option<blake3::Hash> {
+        let Baseline::Known(hash) = self else {
+            let replica = runner.replay_in(None, 0).ok()?.guest.lend_host(&mut runner.guest);
+            return runner.state_of(replica).0.as_ref().map(hash);
+        };
+        *hash
+    }
 }
 
 /// An instance that has started, and has lent its host to the running guest.
@@ -130,7 +153,7 @@ pub(super) struct Successor<'a, E> {
 
 /// What to restore if a new instance is discarded.
 pub(super) struct Checkpoint {
-    mark: Mark,
+    pub mark: Mark,
     pub outstanding: Outstanding,
     gate: Gate,
     tape: Option<Box<Tape>>,
@@ -155,11 +178,10 @@ pub(super) fn replace_guest<E: Environment>(
         startup.is_on_probation =
             matches!(criteria.direction, Direction::Forward | Direction::Check) && !runner.runs(plugin);
         let mut variables = None;
-        let resaved = runner
-            .restore(&mut successor, saved, &mut startup)
-            .and_then(|()| runner.start(&mut successor, saved, &mut startup))
-            .and_then(|()| variables::report(&mut successor, &mut startup).map(|it| variables = it))
-            .and_then(|()| save_again(&mut successor, Guest::snapshot));
+        let resaved = start(runner, &mut successor, saved, &mut startup).and_then(|report| {
+            variables = report;
+            save_again(&mut successor, Guest::snapshot)
+        });
         // Return the host to the old guest, because the checks below borrow it from there for their
         // temporary instances.
         let successor = successor.lend_host(&mut runner.guest);
@@ -201,19 +223,41 @@ pub(super) fn replace_guest<E: Environment>(
         };
         if criteria.direction == Direction::Check {
             discard_instance(runner, checkpoint).map_err(Refusal::failure)?;
-            return Ok(Installation { state: migrated(saved), warning, remark });
+            let has_excused = resaved.is_none_or(|resaved| verification::differs(saved, &resaved));
+            return Ok(Installation { state: migrated(saved), warning, remark, has_excused });
         }
-        if startup.has_skipped_write {
-            runner.log(Level::Info, "a key-value write from the node's start was not repeated");
-        }
-        let reset = variables
-            .filter(|_| criteria.direction == Direction::Forward)
-            .and_then(|it| variables::reset_variables(runner, &it));
+        let reset =
+            report_start(runner, &startup, variables.filter(|_| criteria.direction == Direction::Forward));
         startup.steps.push(Step::Event(Event::Snapshot));
         let successor = Successor { plugin, instance: successor, steps: startup.steps };
         let state = install(runner, history, successor, &checkpoint, initial, resaved.as_ref());
-        return Ok(Installation { state, warning: join(warning, reset), remark });
+        return Ok(Installation { state, warning: join(warning, reset), remark, has_excused: false });
     }
+}
+
+/// Loads the state into a new instance, and runs its start hook. Returns its list of variables, if it has one.
+pub(super) fn start<E: Environment>(
+    runner: &Runner<E>,
+    successor: &mut Guest<Recorder<E>>,
+    saved: &Saved,
+    startup: &mut Startup,
+) -> Result<Option<String>, String> {
+    runner.restore(successor, saved, startup)?;
+    runner.start(successor, saved, startup)?;
+    variables::report(successor, startup)
+}
+
+/// Logs what the start of a successor has left out, and returns a warning of the variables that it resets. Call
+/// it only when the swap is certain.
+pub(super) fn report_start<E: Environment>(
+    runner: &mut Runner<E>,
+    startup: &Startup,
+    variables: Option<String>,
+) -> Option<String> {
+    if startup.has_skipped_write {
+        runner.log(Level::Info, "a key-value write from the node's start was not repeated");
+    }
+    variables::reset_variables(runner, &variables?)
 }
 
 fn replace_without_state<E: Environment>(
@@ -233,7 +277,7 @@ fn replace_without_state<E: Environment>(
     runner.note_init();
     let successor = Successor { plugin, instance: successor, steps: vec![Step::Init] };
     let state = install(runner, history, successor, &checkpoint, initial, None);
-    Ok(Installation { state, warning: None, remark: None })
+    Ok(Installation::of(state))
 }
 
 /// Replaces the node's guest with a successor, and begins a new recording.
@@ -261,7 +305,7 @@ pub(super) fn install<E: Environment>(
         InitialState::BeforeInit => (Handover::Nothing, None),
     };
     let is_quiet = host.core.outbox.bytes_since(checkpoint.mark) == 0;
-    history.baseline = (start.is_some() && is_quiet).then(|| Baseline { hash: resaved.map(hash) });
+    history.baseline = (start.is_some() && is_quiet).then(|| Baseline::Known(resaved.map(hash)));
     if let Some(tape) = &mut host.tape {
         tape.commit();
     }

@@ -1,14 +1,17 @@
 //! Checks that an incoming version can restart from the node's disk, and recovers as much as the running one.
 //! A swap alone does not show that, because the version gets its state from its predecessor.
 
-use super::disk_loss;
-use super::disk_loss::DiskLoss;
-use super::trial;
-use super::trial::{FailedStart, Purpose, Trial};
+use std::task::{Poll, ready};
+
+use serde::{Deserialize, Serialize};
+
+use super::disk_loss::{self, DiskLoss};
+use super::trial::{self, FailedStart, Purpose, Trial};
 use super::{Harm, Refusal};
 use crate::guest::Plugin;
 use crate::node::core::VirtualWorld;
 use crate::node::runner::Runner;
+use crate::node::swap::background::Background;
 use crate::node::swap::history::History;
 use crate::node::{Environment, Node};
 
@@ -17,32 +20,49 @@ pub fn require_restartable<E: Environment>(node: &mut Node<E>) {
     node.history.disk_checks.are_required = true;
 }
 
-/// Checks that the running version could restart from the disk, which by now holds its own writes.
-pub fn try_restart<E: Environment>(node: &mut Node<E>) -> Result<(), String> {
-    let Node { runner, history, .. } = node;
+/// Checks that the running version could restart from the disk, which by now holds its own writes. A real node
+/// does that in the background. Call this again after each of its alarms, until the result is ready.
+pub fn try_restart<E: Environment>(node: &mut Node<E>) -> Poll<Result<(), String>> {
+    let (plugin, now_ns) = (node.runner.plugin.clone(), node.environment().now_ns());
+    let version = plugin.version();
+    // A result is stale if the node has swapped since its check began.
+    if node.history.restart_check.as_ref().is_none_or(|(checked, _)| *checked != version) {
+        let check =
+            node.history.disk_checks.are_required.then(|| Background::fork(node, &plugin, failed_restart));
+        node.history.restart_check = check.flatten().map(|check| (version, check));
+    }
+    let result = match &mut node.history.restart_check {
+        Some((_, check)) => ready!(check.poll(now_ns)).ok(),
+        None => None,
+    };
+    node.history.restart_check = None;
+    let Some(reason) = result.unwrap_or_else(|| failed_restart(node)) else { return Poll::Ready(Ok(())) };
+    node.history.disk_checks.unstartable = Some(version);
+    Poll::Ready(Err(format!(
+        "its plugin cannot start from the disk that it has written, so the next restart would fail: {reason}. Keep \
+         the node running, and upgrade it to a version that reads this data"
+    )))
+}
+
+/// Why the running version could not restart, if it could not.
+fn failed_restart<E: Environment>(Node { runner, history, .. }: &mut Node<E>) -> Option<String> {
     let (plugin, world) = (runner.plugin.clone(), runner.core().present());
     let failure = restart(runner, history, &plugin, world, Purpose::Start).failure;
     runner.log_pause(world.now_ns, "to try a restart");
-    let failure =
-        failure.filter(|failure| failure.is_certain || history.disk_checks.excused != Some(plugin.digest));
-    let Some(FailedStart { reason, .. }) = failure else { return Ok(()) };
-    history.disk_checks.unstartable = Some(plugin.digest);
-    Err(format!(
-        "its plugin cannot start from the disk that it has written, so the next restart would fail: {reason}. Keep \
-         the node running, and upgrade it to a version that reads this data"
-    ))
+    let is_excused = history.disk_checks.excused == Some(plugin.version());
+    failure.filter(|failure| failure.is_certain || !is_excused).map(|FailedStart { reason, .. }| reason)
 }
 
 /// Whether a node makes trial starts, and what the earlier ones have shown.
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub(in crate::node::swap) struct DiskChecks {
     are_required: bool,
     /// The last version whose failure was attributed to the copy's isolation.
-    excused: Option<blake3::Hash>,
+    excused: Option<[u8; 32]>,
     /// The last version that could not read its own writes. Its failure excuses no other.
-    unstartable: Option<blake3::Hash>,
+    unstartable: Option<[u8; 32]>,
     /// The last outgoing version whose trial read every stored key, and those keys.
-    loader: Option<(blake3::Hash, Vec<Vec<u8>>)>,
+    loader: Option<([u8; 32], Vec<Vec<u8>>)>,
     /// Why the disk has prevented a rollback in this pause. A second trial could differ, and discard the
     /// state.
     pub refused_rollback: Option<String>,
@@ -112,13 +132,13 @@ fn compare_restarts<E: Environment>(
     if let Some(failure) = &new.failure {
         // If the running version fails too, the cause may be the copy's isolation and not the data.
         let is_excused = !failure.is_certain
-            && history.disk_checks.unstartable != Some(running.digest)
+            && history.disk_checks.unstartable != Some(running.version())
             && trial::trial(runner, &running, world, Purpose::Repeat(failure.events)).failure.is_some();
         if !is_excused {
             let text = "cannot start from this node's disk, so the next restart would fail";
             return Err(Refusal::failure(format!("{name} {text}: {}{advice}", failure.reason)));
         }
-        history.disk_checks.excused = Some(plugin.digest);
+        history.disk_checks.excused = Some(plugin.version());
     }
     let Some(DiskLoss { text, is_likely }) = disk_loss::disk_loss(runner, plugin, &old, &new) else {
         return Ok(None);
@@ -143,9 +163,9 @@ fn add_skipped<E: Environment>(
     let stored = runner.core().stored_keys();
     let skipped = Vec::from_iter(stored.iter().filter(|key| !old.keys.contains_key(*key)).cloned());
     if skipped.is_empty() && !stored.is_empty() {
-        history.disk_checks.loader = Some((runner.plugin.digest, stored.clone()));
+        history.disk_checks.loader = Some((runner.plugin.version(), stored.clone()));
     }
-    let (_, earlier) = history.disk_checks.loader.as_ref().filter(|it| it.0 == incoming.digest)?;
+    let (_, earlier) = history.disk_checks.loader.as_ref().filter(|it| it.0 == incoming.version())?;
     old.keys.extend(skipped.iter().map(|key| (key.clone(), 1)));
     earlier.iter().any(|key| stored.binary_search(key).is_err()).then_some(skipped)
 }

@@ -156,7 +156,7 @@ pub(super) fn revived_by_init<E: Environment>(
 
 /// Whether the new instance makes an initializing write to a service: one that it would also make on a
 /// new node. Writes that this node made in its own `init` have been skipped already.
-fn repeats_write<E: Environment>(runner: &mut Runner<E>, incoming: &Plugin, startup: &Startup) -> bool {
+pub fn repeats_write<E: Environment>(runner: &mut Runner<E>, incoming: &Plugin, startup: &Startup) -> bool {
     !startup.writes.is_empty()
         && runner.with_fresh(incoming, |instance| {
             Some(

@@ -53,6 +53,16 @@ pub fn difference(before: &Saved, after: &Saved, uses_shapes: bool) -> Differenc
     }
 }
 
+/// Whether a comparison of these states finds a difference, which it then refuses or excuses.
+pub fn differs(saved: &Saved, resaved: &Saved) -> bool {
+    saved.version == resaved.version
+        && match difference(saved, resaved, true) {
+            Difference::None => false,
+            Difference::Losses(_) => true,
+            Difference::Bytes => !is_permutation(&saved.bytes, &resaved.bytes),
+        }
+}
+
 /// The result of loading the state into the outgoing version. It shows which differences arise even without a
 /// change of version.
 struct Control {

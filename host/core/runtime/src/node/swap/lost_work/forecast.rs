@@ -67,17 +67,13 @@ impl Forecast {
         Forecast { polls_timers: plugin.polls_timers(), budget: 4, ..Forecast::default() }
     }
 
-    pub fn of_running<E: Environment>(
-        plugin: &Plugin,
-        instance: &mut Instance<E>,
-        saved: &Saved,
-    ) -> Forecast {
+    /// Runs a copy of the running instance ahead. This does not find its changes, which would take a save.
+    pub fn of_running<E: Environment>(plugin: &Plugin, instance: &mut Instance<E>) -> Forecast {
         let mut forecast = Forecast { budget: 1, ..Forecast::new(plugin) };
         forecast.has_trapped = instance.set_probation(false).is_err();
         instance.host().core.send_withheld();
         instance.host().core.remove_barrier();
         forecast.run_until(instance, STEPS);
-        forecast.changes = forecast.changes_now(instance, saved).unwrap_or_default();
         forecast
     }
 
@@ -211,7 +207,10 @@ pub fn forecast_running<E: Environment>(
 ) -> Option<Forecast> {
     let plugin = runner.plugin.clone();
     runner.core().state_bytes = saved.bytes.len();
-    runner.with_running_copy(world, |copy| Forecast::of_running(&plugin, copy, saved))
+    runner.with_running_copy(world, |copy| {
+        let forecast = Forecast::of_running(&plugin, copy);
+        Forecast { changes: forecast.changes_now(copy, saved).unwrap_or_default(), ..forecast }
+    })
 }
 
 /// Returns the differences between two states, by path. A change inside an array counts as a change of the

@@ -10,6 +10,7 @@
 
 pub(super) mod finding;
 pub(super) mod forecast;
+pub(super) mod successor;
 pub(super) mod traffic;
 
 use self::finding::Finding;
@@ -97,9 +98,7 @@ fn compare_forecasts<E: Environment>(
     // A plugin without `handover` may have hidden work: it does not list its runtime's timers, and its
     // `load` may repeat the calls of `init`.
     let is_opaque = !outgoing.has_handover();
-    let can_act = has_timers
-        || runner.core().calls.has_calls()
-        || outgoing.polls_timers() && (is_opaque || !work.is_empty());
+    let can_act = can_act(runner, work);
     let copy = if can_act { forecast::forecast_running(runner, saved, world) } else { None };
     let mut unchecked = match &copy {
         Some(forecast) => forecast.unchecked(),
@@ -132,6 +131,12 @@ fn compare_forecasts<E: Environment>(
     let since_ns = runner.core().now_ns + rest_ns;
     let finding = finding.map(|finding| finding.valid_from(since_ns, earlier));
     Comparison { finding, changes: running.forecast.changes, unchecked }
+}
+
+/// Whether the guest, which has these tasks, can do anything without a further message.
+fn can_act<E: Environment>(runner: &mut Runner<E>, work: &[Work]) -> bool {
+    let has_own_timers = runner.plugin.polls_timers() && (!runner.plugin.has_handover() || !work.is_empty());
+    has_own_timers || runner.core().calls.has_timers() || runner.core().calls.has_calls()
 }
 
 /// Whether `incoming` restarts the work that the running version would not.

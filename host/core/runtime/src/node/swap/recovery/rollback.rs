@@ -135,11 +135,14 @@ pub fn state_for_previous<E: Environment>(node: &mut Node<E>, save: SaveOutcome)
     };
     let has_written = runner.guest.host().tape.as_ref().is_none_or(|tape| tape.has_written);
     let baseline = node.history.baseline.as_ref().filter(|_| probation.is_direct && !has_written);
-    let original = baseline.and_then(|baseline| Some((recording.start.clone()?, baseline.hash)));
+    let is_untouched = recording.inputs == 0;
+    let original = baseline.and_then(|baseline| Some((recording.start.clone()?, baseline)));
     match (save, original) {
-        (_, Some((original, _))) if recording.inputs == 0 => CurrentState::Known(original, Direction::Resume),
+        (_, Some((original, _))) if is_untouched => CurrentState::Known(original, Direction::Resume),
         _ if !runner.guest.can_migrate() => CurrentState::Lost("it does not export `migrate`".to_owned()),
-        (SaveOutcome::Saved(saved), Some((original, loaded))) if loaded == Some(hash(&saved)) => {
+        (SaveOutcome::Saved(saved), Some((original, loaded)))
+            if loaded.hash(runner) == Some(hash(&saved)) =>
+        {
             CurrentState::Known(original, Direction::Resume)
         }
         (SaveOutcome::Saved(saved), _) => CurrentState::Known(Arc::new(saved), Direction::Back),

@@ -1,6 +1,9 @@
 //! Attempts and ends a requested swap.
 
+pub(super) mod audit;
 mod overdue;
+pub(super) mod rehearsal;
+mod short_pause;
 pub(super) mod upgrade;
 
 use self::overdue::{Abandoned, Resolution};
@@ -55,6 +58,9 @@ pub(super) fn attempt<E: Environment>(
     }
     if let Some(installation) = upgrade::install_by_replay(node, request)? {
         return end(node, now_ns, request, Ok(installation));
+    }
+    if let Some(attempt) = rehearsal::attempt(node, now_ns, request, occasion)? {
+        return Ok(attempt);
     }
     let obstacle = match assess(node, request, occasion)? {
         Assessment::Clear(save) => return complete(node, now_ns, request, save, None),
@@ -118,11 +124,7 @@ fn complete<E: Environment>(
         cause = Some("has a task that crashed".to_owned());
     }
     let work = if cause.is_some() { saving::list_work(node)? } else { Vec::new() };
-    if request.options.is_check
-        && let Some(text) = variables::foresee(node, &request.plugin, &save)?
-    {
-        node.swapper.add_caveat(Level::Warn, text);
-    }
+    warn_of_variables(node, request, &save)?;
     let mut installed = upgrade::install(node, request, save);
     if let (Ok(installation), Some(cause)) = (&mut installed, cause) {
         let abandoned = reports::abandoned_work(request.options, &work, &cause);
@@ -134,6 +136,20 @@ fn complete<E: Environment>(
         }
     }
     end(node, now_ns, request, installed)
+}
+
+/// In a check, adds a caveat about the variables that the swap would reset.
+fn warn_of_variables<E: Environment>(
+    node: &mut Node<E>,
+    request: &SwapRequest,
+    save: &SaveOutcome,
+) -> Result<(), Trap> {
+    if request.options.is_check
+        && let Some(text) = variables::foresee(node, &request.plugin, save)?
+    {
+        node.swapper.add_caveat(Level::Warn, text);
+    }
+    Ok(())
 }
 
 /// Reports the final outcome of a request, and serves again.

@@ -42,9 +42,7 @@ fn replace_guest<E: Environment>(
         SaveOutcome::Rejected => {
             failure("this file crashed and was rolled back; fix the plugin and build it again")
         }
-        SaveOutcome::BeforeInit if options.is_check => {
-            Ok(Installation { state: Handover::Nothing, warning: None, remark: None })
-        }
+        SaveOutcome::BeforeInit if options.is_check => Ok(Installation::of(Handover::Nothing)),
         SaveOutcome::BeforeInit => {
             dispatch::hand_over(node, plugin, InitialState::BeforeInit, direction, on_loss)
         }
@@ -99,5 +97,5 @@ pub fn install_by_replay<E: Environment>(
             handover::continue_with(&mut node.runner, &mut node.history, &request.plugin, replayed.replica);
         probation::begin(node, failed);
     }
-    Ok(Some(Installation { state: migrated(&replayed.saved), warning, remark: None }))
+    Ok(Some(Installation { warning, ..Installation::of(migrated(&replayed.saved)) }))
 }

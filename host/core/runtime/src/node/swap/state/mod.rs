@@ -20,6 +20,7 @@ use super::model::{Procedure, SwapModel};
 use super::outcome::{Otherwise, SwapOptions};
 use super::recovery::crashed::CrashedTask;
 use super::reports::Reports;
+use super::request::rehearsal::Rehearsal;
 use crate::guest::{Plugin, Trap, TrapCause};
 use crate::node::event::Event;
 use crate::node::inbox::Inbox;
@@ -40,6 +41,8 @@ pub(in crate::node) struct Swapper {
     /// The last requested version, if its refusal reported a loss of state. A forced swap to that version
     /// then accepts the loss.
     pub(super) named_loss: Option<blake3::Hash>,
+    /// The rehearsal of the request. A crash and the end of the request reset it.
+    pub(super) rehearsal: Rehearsal,
     pub(super) reports: Reports,
     /// The extra state of swap models 1 to 3, which use it instead of the wait's schedule and finding.
     pub(super) old: Option<Box<OldState>>,
@@ -91,6 +94,13 @@ pub(super) struct SwapRequest {
     pub was_replayed: bool,
     /// Whether this is a correction that healthy jobs have blocked. It gets another deadline when they have ended.
     pub awaits_jobs: bool,
+}
+
+impl SwapRequest {
+    /// The same request as a dry run.
+    pub fn as_check(&self) -> SwapRequest {
+        SwapRequest { options: self.options.check(true), otherwise: Otherwise::Refuse, ..self.clone() }
+    }
 }
 
 pub(super) struct Probation {
@@ -192,6 +202,7 @@ impl Swapper {
             wait: None,
             rejected: None,
             named_loss: None,
+            rehearsal: Rehearsal::default(),
             reports: Reports::default(),
             old: (model.rules().procedure != Procedure::Current).then(|| Box::new(OldState::new())),
         }
@@ -205,6 +216,16 @@ impl Swapper {
 
     /// Like [`Swapper::set_request`], but also gives the request a deadline if the wait has none.
     pub(super) fn begin_request(&mut self, now_ns: u64, node_index: u64, request: SwapRequest) {
+        let is_repeated = self.request().is_some_and(|earlier| {
+            (earlier.plugin.digest, earlier.options) == (request.plugin.digest, request.options)
+        });
+        if is_repeated && self.rehearsal.is_running() {
+            return;
+        }
+        // The wait stands still during a rehearsal, and may have used up its deadline.
+        if !is_repeated && take(&mut self.rehearsal).is_running() {
+            self.restart_wait(now_ns);
+        }
         // If the same file is requested again without force, keep a finding about retries, because another
         // comparison would only repeat it.
         let is_same = !request.options.is_forced
@@ -228,12 +249,13 @@ impl Swapper {
             unreachable!("only a waiting request has a deadline");
         };
         self.request = RequestState::Blocked(request);
+        self.progress().schedule.drop_deadline();
     }
 
     /// Forgets a request that has its final outcome. Returns the crashed tasks that the new version inherits.
     pub(super) fn end_request(&mut self) -> Vec<CrashedTask> {
         debug_assert!(self.request().is_some(), "a request ends only once");
-        self.request = RequestState::None;
+        (self.request, self.rehearsal) = (RequestState::None, Rehearsal::default());
         let wait = self.progress();
         wait.comparison.finding = None;
         take(&mut wait.inherited)
@@ -283,6 +305,7 @@ impl Swapper {
     /// Counts a crash. The first one starts a rollback.
     pub(super) fn crash(&mut self, now_ns: u64, node_index: u64, trap: Trap, cause: Option<TrapCause>) {
         debug_assert!(self.probation().is_some(), "a crash without a fallback ends the node");
+        self.rehearsal = Rehearsal::default();
         self.health = match take(&mut self.health) {
             Health::Probation(probation) => {
                 self.begin_wait(now_ns, node_index);
@@ -374,7 +397,7 @@ impl Swapper {
     pub(super) fn abort(&mut self) -> Inbox {
         let (probation, _) = take(&mut self.health).into_parts();
         self.health = Health::without_crash(probation);
-        self.request = RequestState::None;
+        (self.request, self.rehearsal) = (RequestState::None, Rehearsal::default());
         self.wait.take().map(|wait| wait.held).unwrap_or_default()
     }
 }

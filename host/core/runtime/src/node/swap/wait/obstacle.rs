@@ -3,6 +3,7 @@
 use std::fmt;
 
 use glomers_protocol::quote;
+use serde::{Deserialize, Serialize};
 
 use super::schedule::{MAX_WAIT_NS, Polling};
 use crate::guest::Work;
@@ -27,7 +28,7 @@ pub(in crate::node::swap) enum Obstacle {
     HalfUpdate,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(in crate::node::swap) enum LostWork {
     /// Only the running copy sends this message or makes this disk write.
     Message { dest: String, body: String },

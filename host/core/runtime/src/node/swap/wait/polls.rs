@@ -62,9 +62,17 @@ pub fn withhold<E: Environment>(node: &mut Node<E>, answered: u64, newest: u64, 
     }
 }
 
+/// What a copy must leave unchanged to count as polling.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::node::swap) enum Depth {
+    Calls,
+    /// Its calls and its state. Checking that takes two saves.
+    State,
+}
+
 /// Checks in a copy that all withheld calls are polls. If they are not, sends them and returns them as an
 /// obstacle.
-pub fn confirm<E: Environment>(node: &mut Node<E>) -> Option<Obstacle> {
+pub fn confirm<E: Environment>(node: &mut Node<E>, depth: Depth) -> Option<Obstacle> {
     let Node { swapper, runner, history, .. } = node;
     if history.rules.withholding != Withholding::Polls {
         return None;
@@ -76,7 +84,7 @@ pub fn confirm<E: Environment>(node: &mut Node<E>) -> Option<Obstacle> {
     if let Some(Deferral::ByClock(clock)) = core.gate.deferral() {
         world.now_ns = clock.reading_ns;
     }
-    if runner.with_running_copy(world, |copy| keeps_polling(copy, &polls.replies)) == Some(true) {
+    if runner.with_running_copy(world, |copy| keeps_polling(copy, &polls.replies, depth)) == Some(true) {
         return None;
     }
     swapper.refute_polls();
@@ -86,7 +94,10 @@ pub fn confirm<E: Environment>(node: &mut Node<E>) -> Option<Obstacle> {
 
 /// Whether the copy repeats its calls for [`ROUNDS`] rounds without changing its state. Only the first round
 /// may change it, for example to store the time of the reply.
-fn keeps_polling<E: Environment>(copy: &mut Instance<E>, replies: &Replies) -> bool {
+fn keeps_polling<E: Environment>(copy: &mut Instance<E>, replies: &Replies, depth: Depth) -> bool {
+    if depth == Depth::Calls {
+        return (0..ROUNDS).all(|_| repeats_calls(copy, replies));
+    }
     let mut state_after =
         |rounds: usize| (0..rounds).all(|_| repeats_calls(copy, replies)).then(|| snapshot(copy)).flatten();
     state_after(1).is_some_and(|first| state_after(ROUNDS - 1) == Some(first))

@@ -1,6 +1,7 @@
 //! Finds out whether the guest can be replaced now. The checks run from the cheapest to the most expensive.
 
 use super::obstacle::Obstacle;
+use super::polls::Depth;
 use super::schedule::Occasion;
 use super::{long_polls, polls};
 use crate::guest::{Guest, Level, Plugin, Saved, Trap, Work};
@@ -29,42 +30,86 @@ pub(in crate::node::swap) enum Assessment {
     Obstructed(Obstacle),
 }
 
+/// The result of the checks that precede a save.
+pub(in crate::node::swap) enum Survey {
+    Decided(Assessment),
+    Idle(Idle),
+}
+
+/// A guest in which only its state can still show an obstacle.
+#[derive(Clone)]
+pub(in crate::node::swap) struct Idle {
+    pub work: Vec<Work>,
+    /// In a rollback, a description and the hashes of the open calls that may be long polls.
+    slow_calls: Option<(String, Vec<u64>)>,
+}
+
 /// Whether `plugin` can take over without losing work.
 pub fn assess<E: Environment>(
     node: &mut Node<E>,
     plugin: &Plugin,
     occasion: Occasion,
 ) -> Result<Assessment, Trap> {
-    if let Some(save) = without_saving(node, plugin) {
-        return Ok(Assessment::Clear(save));
-    }
-    if let Some(obstacle) = known_obstacle(node.runner.core(), node.swapper.finding()) {
-        return Ok(Assessment::Obstructed(obstacle));
-    }
-    let slow_calls = match (awaited_call(node, occasion), long_polls::candidates(node, occasion)) {
-        (Some(obstacle), None) => return Ok(Assessment::Obstructed(obstacle)),
-        (obstacle, digests) => obstacle.zip(digests),
+    let idle = match survey(node, plugin, occasion)? {
+        Survey::Decided(assessment) => return Ok(assessment),
+        Survey::Idle(idle) => idle,
     };
-    let work = saving::list_work(node)?;
-    if let Some(obstacle) = listed_obstacle(node, &work, occasion)? {
-        return Ok(Assessment::Obstructed(obstacle));
-    }
     Ok(match dispatch::save(node)? {
         SaveOutcome::Busy => {
             let core = node.core();
             core.calls.expire_lost(core.now_ns);
             Assessment::Obstructed(Obstacle::Busy)
         }
-        SaveOutcome::Saved(saved) => {
-            let awaited =
-                slow_calls.filter(|(_, digests)| !long_polls::are_restarted(node, plugin, &saved, digests));
-            match awaited.map(|(obstacle, _)| obstacle).or_else(|| polls::confirm(node)) {
-                Some(obstacle) => Assessment::Obstructed(obstacle),
-                None => compare_copies(node, plugin, saved, work),
-            }
-        }
+        SaveOutcome::Saved(saved) => match examine(node, plugin, idle, &saved) {
+            Some(obstacle) => Assessment::Obstructed(obstacle),
+            None => Assessment::Clear(SaveOutcome::Saved(saved)),
+        },
         other => Assessment::Clear(other),
     })
+}
+
+/// The first half of [`assess`], which does not take the guest's state.
+pub fn survey<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    occasion: Occasion,
+) -> Result<Survey, Trap> {
+    let obstructed = |obstacle| Survey::Decided(Assessment::Obstructed(obstacle));
+    if let Some(save) = without_saving(node, plugin) {
+        return Ok(Survey::Decided(Assessment::Clear(save)));
+    }
+    if let Some(obstacle) = known_obstacle(node.runner.core(), node.swapper.finding()) {
+        return Ok(obstructed(obstacle));
+    }
+    let slow_calls = match (awaited_call(node, occasion), long_polls::candidates(node, occasion)) {
+        (Some(call), None) => return Ok(obstructed(Obstacle::Calls(call))),
+        (call, digests) => call.zip(digests),
+    };
+    let work = saving::list_work(node)?;
+    Ok(listed_obstacle(node, &work, occasion)?.map_or(Survey::Idle(Idle { work, slow_calls }), obstructed))
+}
+
+/// The second half of [`assess`], which runs copies of a guest that has saved this state.
+pub fn examine<E: Environment>(
+    node: &mut Node<E>,
+    plugin: &Plugin,
+    idle: Idle,
+    saved: &Saved,
+) -> Option<Obstacle> {
+    let awaited =
+        idle.slow_calls.filter(|(_, digests)| !long_polls::are_restarted(node, plugin, saved, digests));
+    if let Some(obstacle) =
+        awaited.map(|(call, _)| Obstacle::Calls(call)).or_else(|| polls::confirm(node, Depth::State))
+    {
+        return Some(obstacle);
+    }
+    let Node { swapper, runner, history, .. } = node;
+    let (work, crashed) = (idle.work.clone(), swapper.crashed_tasks());
+    let comparison =
+        lost_work::compare_copies(runner, history, plugin, saved, work, crashed, swapper.finding());
+    swapper.note_comparison(comparison);
+    add_caveats(node, &idle.work);
+    node.swapper.finding().map(Finding::obstacle)
 }
 
 /// Returns the guest's state for `plugin`, or why there is none, without checking for unfinished work.
@@ -96,11 +141,11 @@ fn known_obstacle<E>(core: &Core<E>, finding: Option<&Finding>) -> Option<Obstac
     finding.filter(|it| it.is_recent(it.work.peers(core), core.now_ns)).map(Finding::obstacle)
 }
 
-fn awaited_call<E: Environment>(node: &mut Node<E>, occasion: Occasion) -> Option<Obstacle> {
+fn awaited_call<E: Environment>(node: &mut Node<E>, occasion: Occasion) -> Option<String> {
     let skips_lossy = occasion >= Occasion::EndOfHold && !node.history.rules.awaits_lossy_calls;
     let core = node.core();
     let (awaited, _) = core.calls.oldest_awaited(core.now_ns, skips_lossy)?;
-    core.calls.describe(|call| call == awaited).map(Obstacle::Calls)
+    core.calls.describe(|call| call == awaited)
 }
 
 /// Looks for an obstacle in the guest's task list: lost work that is still pending, or an open handler.
@@ -161,12 +206,8 @@ fn hands_over_requests<E: Environment>(node: &mut Node<E>, work: &[Work]) -> Res
     Ok(hands_over)
 }
 
-fn compare_copies<E: Environment>(
-    node: &mut Node<E>,
-    plugin: &Plugin,
-    saved: Saved,
-    work: Vec<Work>,
-) -> Assessment {
+/// Notes the work that a swap would now end, and what the last comparison could not check.
+pub fn add_caveats<E: Environment>(node: &mut Node<E>, work: &[Work]) {
     let Node { swapper, runner, history, .. } = node;
     let callers = summarize(work.iter().filter(|work| work.is_calling).map(|work| &*work.name));
     let core = runner.core();
@@ -176,18 +217,8 @@ fn compare_copies<E: Environment>(
     if let Some(names) = late.filter(|_| history.rules.spares_healthy_work) {
         swapper.add_caveat(Level::Warn, format!("the host ended {names}, {HALF_DONE}"));
     }
-    let comparison = lost_work::compare_copies(
-        runner,
-        history,
-        plugin,
-        &saved,
-        work,
-        swapper.crashed_tasks(),
-        swapper.finding(),
-    );
-    swapper.note_comparison(comparison);
-    if let Some(finding) = swapper.finding() {
-        return Assessment::Obstructed(finding.obstacle());
+    if swapper.finding().is_some() {
+        return;
     }
     if let Some(names) = summarize(runner.core().calls.awaited_destinations()) {
         let text = format!("the host gave up an overdue call to {names}");
@@ -201,5 +232,4 @@ fn compare_copies<E: Environment>(
     if let Some(part) = &swapper.wait().comparison.unchecked {
         swapper.add_caveat(Level::Info, format!("the host could not check {part}"));
     }
-    Assessment::Clear(SaveOutcome::Saved(saved))
 }

@@ -8,6 +8,7 @@
 mod tests;
 
 use glomers_protocol::json;
+use serde::{Deserialize, Serialize};
 
 use super::forecast::Forecast;
 use crate::node::core::Core;
@@ -23,7 +24,7 @@ const INTERVAL_NS: u64 = 1_000_000_000;
 const LONG_INTERVAL_NS: u64 = 8_000_000_000;
 
 /// Doubles the interval between comparisons each time that one finds lost work.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Serialize, Deserialize)]
 struct Backoff {
     since_ns: u64,
     doublings: u32,
@@ -50,6 +51,7 @@ impl Backoff {
 /// Work that a swap would lose, and what the node has seen of it since the comparison.
 ///
 /// In its methods, `peers` refers to the destination of the missing message; see [`LostWork::peers`].
+#[derive(Clone, Serialize, Deserialize)]
 pub(in crate::node::swap) struct Finding {
     pub work: LostWork,
     /// The tasks that may hold the work, for the log.
@@ -72,7 +74,7 @@ pub(in crate::node::swap) struct Finding {
 }
 
 /// Whether the tasks that a swap would lose are retrying the missing message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Retries {
     None,
     /// The running copy has extra tasks, and sends the message repeatedly.
@@ -83,7 +85,7 @@ enum Retries {
 }
 
 /// Whether queueing new requests can help the blocking work to finish.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::node::swap) enum Prospect {
     MayEnd,
     Futile,

@@ -157,6 +157,10 @@ impl HoldSchedule {
         self.deadline_ns = self.deadline_ns.map(|deadline_ns| deadline_ns.min(at_ns));
     }
 
+    pub fn drop_deadline(&mut self) {
+        self.deadline_ns = None;
+    }
+
     pub fn next_alarm_ns(&self) -> u64 {
         let next_ns = match &self.stage {
             Stage::Holding(hold) => hold.window.end.min(hold.end_ns),
