@@ -102,6 +102,36 @@ JOB_RUNS = {
     "long-poll": f"{JOBS} --set design=follower --set crash=request {CALM}=jobs-B",
     "memory": f"{JOBS} --set design=hungry --max-memory 16MiB {CALM}=jobs-B",
 }
+# Runs whose journals differ under swap model 6. With this seed, a swap has to wait for a whole slow job.
+BOUNDED_RUNS = {
+    design: f"{JOBS} --set design={design} --time-limit 30 --rate 1 --nemesis-interval 8 {CALM}=jobs-B --seed 4"
+    for design in ("dependent", "slow")
+}
+FAILURES = "-w unique-ids --plugin failures"
+# Runs whose messages or verdict differ under run model 2.
+FAILURE_RUNS = {
+    # With this seed, most additions succeed, so only the probe casts doubt on the run.
+    "refusal": "-w g-counter --plugin failures --node-count 1 --rate 2 --set design=refuses --seed 5",
+    "certain-violation": f"{FAILURES} --set design=repeats --liveness",
+    "early-crash": f"{FAILURES} --set design=fragile",
+}
+# For each run of the shell: its flags, its commands and its exit status.
+SHELL_RUNS = {
+    "upgrade": (
+        "-w broadcast --plugin designs-A",
+        (
+            "call n1 broadcast message=1000; load 5; cut n3; wait 1s; swap designs-B n1 n2; heal; wait 1s; "
+            "pause n2; wait 2s; swap designs-C; wait 1s; call n3 read"
+        ),
+        0,
+    ),
+    # One job of `jobs-C` crashes while the other is open, and `jobs-D` corrects it.
+    "correction": (
+        "-w echo --plugin jobs-A --set design=uneven --set crash=job",
+        "load 1; swap jobs-C n1; wait 2s; swap jobs-D n1; wait 10s; call n1 echo echo=a",
+        1,
+    ),
+}
 OVERLAPS = "-w broadcast --plugin flood --node-count 3 --nemesis partition,kill,slow,slow-disk --strategies=rounds,restarts"
 SLOW_NETWORK = "--time-limit 8 --rate 10 --latency 800 --latency-dist exponential"
 # Runs whose verdict does not follow from `valid?`, with their exit statuses.
@@ -174,10 +204,10 @@ DISKS = {
 }
 
 
-def host(arguments: str, status: int | None = 0) -> str:
+def host(arguments: str, status: int | None = 0, stdin: str = "") -> str:
     """Returns the output of a command that must exit with `status`. `None` accepts any verdict."""
     command = ["host", *shlex.split(arguments)]
-    result = subprocess.run(command, executable=HOST, capture_output=True, text=True, check=False)
+    result = subprocess.run(command, executable=HOST, input=stdin, capture_output=True, text=True, check=False)
     if result.returncode not in ((0, 1, 2) if status is None else (status,)):
         sys.exit(f"host {arguments}: exit status {result.returncode}\n{result.stdout}{result.stderr}")
     return result.stdout
@@ -234,7 +264,7 @@ def record_plugins() -> None:
     """Builds the plugins in a new project, without local paths in their panic messages."""
     host("new flood")
     sources = {"flood": source(MIGRATING["lib.rs"]), "designs": DESIGNS.read_text()}
-    sources |= {name: DESIGNS.with_name(f"{name}.rs").read_text() for name in ("clocks", "jobs")}
+    sources |= {name: DESIGNS.with_name(f"{name}.rs").read_text() for name in ("clocks", "failures", "jobs")}
     sources |= {name: source(f"host/tests/plugins/{name}/src/lib.rs") for name in ("operated", "unstable")}
     registries = Path(os.environ.get("CARGO_HOME", Path.home() / ".cargo")).glob("registry/src/*")
     os.environ["RUSTFLAGS"] = " ".join(f"--remap-path-prefix={path}=" for path in [Path.home(), *registries])
@@ -243,9 +273,11 @@ def record_plugins() -> None:
         build_plugin(name, text)
     split_versions("unstable", "ABD")
     split_versions("designs", "ABC")
-    split_versions("jobs", "AB")
+    split_versions("jobs", "ABCD")
     for plugin in Path("plugins").iterdir():
-        save_compressed(plugin, str(plugin))
+        # Only the shell runs these two, and it stores its own copies.
+        if plugin.stem not in ("jobs-C", "jobs-D"):
+            save_compressed(plugin, str(plugin))
     build_plugin("capture", DESIGNS.with_name("capture.rs").read_text())
     shutil.copy(UNLISTED, OUTPUT / "plugins")
     Path("plugins", UNLISTED.stem).write_bytes(gzip.decompress(UNLISTED.read_bytes()))
@@ -329,6 +361,15 @@ def record_journals(directory: str, runs: dict[str, str]) -> None:
             save_compressed(Path("store/latest", file), f"{directory}/{name}/{file}")
 
 
+def record_shell_runs() -> None:
+    for name, (flags, commands, status) in SHELL_RUNS.items():
+        host(f"shell --no-report --seed 1 --latency 20 {flags}", status, commands.replace("; ", "\n"))
+        run = Path("store/latest").resolve()
+        for file in run.rglob("*"):
+            if file.is_file() and file.suffix not in (".svg", ".html"):
+                save_compressed(file, f"shell-runs/{name}/{file.relative_to(run)}")
+
+
 def record_overlaps() -> None:
     """Records the first seed whose run the strategy changes."""
 
@@ -375,27 +416,38 @@ def record_states() -> None:
         for parent in (Path("released"), directory):
             shutil.copy(DESIGNS.with_name(name), parent / PROJECTS[language])
         host("build --draft released")
-        shutil.move("released/plugins/released.wasm", "live.wasm")
+        shutil.move("released/plugins/released.wasm", "state.wasm")
         shutil.rmtree("released")
-        pipe = subprocess.PIPE
-        with subprocess.Popen([HOST, "--plugin", "live.wasm"], stdin=pipe, stdout=pipe, stderr=pipe, text=True) as node:
-            call(node, 0, INIT)
-            call(node, 1, {"type": "fill"})
-            (directory / "shown.txt").write_bytes(call(node, 2, {"type": "show"})["text"].encode())
-            swap(node, "capture")
-            Path("saved.json").write_bytes(call(node, 3, {"type": "show"})["text"].encode())
-            node.communicate()
-        # Compression also keeps editors from trimming the trailing whitespace, which holds the types.
-        save_compressed(Path("saved.json"), f"states/{language}/saved.json")
+        record_state(f"states/{language}", is_extended=False)
+        record_state(f"states/{language}/extended", is_extended=True)
 
 
-def swap(node: subprocess.Popen[str], plugin: str) -> None:
-    """Swaps a node that runs `live.wasm`."""
+def record_state(directory: str, *, is_extended: bool) -> None:
+    shutil.copy("state.wasm", "live.wasm")
+    pipe = subprocess.PIPE
+    with subprocess.Popen([HOST, "--plugin", "live.wasm"], stdin=pipe, stdout=pipe, stderr=pipe, text=True) as node:
+        call(node, 0, INIT)
+        call(node, 1, {"type": "fill"})
+        if is_extended:
+            call(node, 2, {"type": "extend"})
+        shown = call(node, 3, {"type": "show"})["text"]
+        # The host refuses to pass shared references to a plugin in another language.
+        swap(node, "capture", needs_force=is_extended)
+        Path("saved.json").write_bytes(call(node, 4, {"type": "show"})["text"].encode())
+        node.communicate()
+    # Compression also keeps editors from trimming the trailing whitespace, which holds the types.
+    save_compressed(Path("saved.json"), f"{directory}/saved.json")
+    (OUTPUT / directory / "shown.txt").write_bytes(shown.encode())
+
+
+def swap(node: subprocess.Popen[str], plugin: str, *, needs_force: bool = False) -> None:
+    """Swaps a node that runs `live.wasm`. Force accepts a loss only after a refusal has named it."""
     shutil.copy(f"plugins/{plugin}.wasm", "live.wasm")
-    node.send_signal(signal.SIGHUP)
-    outcome = next(line for line in node.stderr if "swapped the plugin" in line or "hot swap failed" in line)
-    if "hot swap failed" in outcome:
-        sys.exit(f"{node.args}: {outcome}")
+    for request in (signal.SIGHUP, signal.SIGUSR2) if needs_force else (signal.SIGHUP,):
+        node.send_signal(request)
+        outcome = next(line for line in node.stderr if "swapped the plugin" in line or "hot swap failed" in line)
+        if ("hot swap failed" in outcome) != (needs_force and request == signal.SIGHUP):
+            sys.exit(f"{node.args}: {outcome}")
 
 
 def call(node: subprocess.Popen[str], number: int, body: dict) -> dict:
@@ -463,6 +515,9 @@ if __name__ == "__main__":
         record_journals("fault-runs", FAULT_RUNS)
         record_journals("model-runs", MODEL_RUNS)
         record_journals("job-runs", JOB_RUNS)
+        record_journals("bounded-runs", BOUNDED_RUNS)
+        record_journals("failure-runs", FAILURE_RUNS)
+        record_shell_runs()
         record_overlaps()
         record_verdicts()
         record_rejection()

@@ -6,10 +6,14 @@
 //! | setting `design` | difference |
 //! |---|---|
 //! | `long` | Each job lasts longer than a swap waits. |
+//! | `slow` | Each job lasts only a little longer than a swap waits. |
+//! | `dependent` | Each job waits until another one has begun. |
+//! | `uneven` | Only the first worker's jobs can crash. Those of the second last longer than a swap waits. |
 //! | `follower` | An unprotected loop makes long polls. In `B`, it never sleeps between them. |
 //! | `hungry` | `save` allocates 10 MiB. A job of `B` needs 20 MiB, which fits a limit of 16 MiB only if the memory of `save` is exempt. |
 //!
-//! The letter in [`VERSION`] is replaced in the built file. `B` panics whenever it reaches the place that the setting `crash` names.
+//! The letter in [`VERSION`] is replaced in the built file. `B` and `C` panic whenever they reach the place that the setting `crash` names.
+//! Only `C` and `D` save the field `steps`, so `A` cannot take over their state. They count differently, so `D` cannot finish a job of `C`.
 
 use std::hint::black_box;
 use std::time::Duration;
@@ -26,6 +30,8 @@ struct State {
     polls: u64,
     #[serde(serialize_with = "save_with_buffer")]
     is_hungry: bool,
+    #[serde(default, skip_serializing_if = "lacks_steps")]
+    steps: u64,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -41,6 +47,10 @@ enum Request {
 
 fn version() -> u8 {
     black_box(&VERSION)[13]
+}
+
+fn lacks_steps(_: &u64) -> bool {
+    version() < b'C'
 }
 
 fn allocate(mebibytes: usize) {
@@ -59,15 +69,16 @@ fn setting(node: &Node<State>, name: &str) -> String {
 }
 
 fn may_crash(node: &Node<State>, place: &str) {
-    assert!(version() == b'A' || setting(node, "crash") != place, "planted crash");
+    assert!(matches!(version(), b'A' | b'D') || setting(node, "crash") != place, "planted crash");
 }
 
 fn peer(node: &Node<State>) -> &str {
     node.peers().next().expect("the cluster has several nodes")
 }
 
-async fn run_job(node: &Node<State>) {
+async fn run_job(node: &Node<State>, worker: usize) {
     node.state().jobs += 1;
+    node.state().steps += if version() == b'D' { 2 } else { 1 };
     let job = node.state().jobs;
     node.send(peer(node), &Request::Begin { job });
     if node.state().is_hungry && version() == b'B' {
@@ -76,17 +87,30 @@ async fn run_job(node: &Node<State>) {
     for account in ["debit", "credit"] {
         node.disk().write(format!("{account}/{job}"), &job).expect("the disk has space");
     }
-    node.sleep(Duration::from_millis(if setting(node, "design") == "long" { 6000 } else { 300 })).await;
-    may_crash(node, "job");
+    let design = setting(node, "design");
+    let is_spared = design == "uneven" && worker > 0;
+    let duration_ms = match design.as_str() {
+        "long" => 6000,
+        "slow" => 4800,
+        _ if is_spared => 6000,
+        _ => 300,
+    };
+    node.sleep(Duration::from_millis(duration_ms)).await;
+    while design == "dependent" && node.state().jobs == job {
+        node.sleep(Duration::from_millis(100)).await;
+    }
+    if !is_spared {
+        may_crash(node, "job");
+    }
     let step = node.call::<Value, _>(peer(node), &Request::Step { job }).timeout(Duration::from_secs(2));
     drop(node.uninterrupted(step).await);
     node.send(peer(node), &Request::End { job });
 }
 
-async fn work(node: Node<State>, pause_ms: u64) {
+async fn work(node: Node<State>, worker: usize, pause_ms: u64) {
     loop {
         node.sleep(Duration::from_millis(pause_ms)).await;
-        node.uninterrupted(run_job(&node)).await;
+        node.uninterrupted(run_job(&node, worker)).await;
     }
 }
 
@@ -135,8 +159,8 @@ impl Migrate for State {
     const VERSION: u32 = 1;
 
     fn resume(node: &Node<Self>) {
-        for pause_ms in [200, 450] {
-            node.spawn_resident(work(node.clone(), pause_ms));
+        for (worker, pause_ms) in [200, 450].into_iter().enumerate() {
+            node.spawn_resident(work(node.clone(), worker, pause_ms));
         }
         if setting(node, "design") == "follower" {
             node.spawn_resident(follow(node.clone()));

@@ -1,10 +1,20 @@
-"""`fill` puts every kind of value that `node.state` supports into the state. `show` describes the state with its types."""
+"""`fill` puts every kind of value of format 1 into the state, and `extend` adds those that format 2 has introduced.
 
+`show` describes the state with its types.
+"""
+
+import types
+from asyncio import Lock
 from collections import Counter, OrderedDict, defaultdict, deque
 from dataclasses import dataclass, field, fields, is_dataclass
+from datetime import UTC, date, datetime, time, timedelta
+from decimal import Decimal
 from enum import Enum, Flag, IntEnum, StrEnum
+from fractions import Fraction
+from itertools import count
 from math import inf, nan
 from typing import Any, NamedTuple
+from uuid import UUID
 
 from glomers import Message, node
 
@@ -44,11 +54,21 @@ class Log:
     entries: list[Entry] = field(default_factory=list)
 
 
+class Peer:
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.links: list[Peer] = []
+
+    def greet(self) -> str:
+        return self.name
+
+
 def first_offset():
     return 100
 
 
 DEFAULTS = {"retries": 1}
+LEADER = Peer("n1")
 
 
 @dataclass
@@ -66,9 +86,9 @@ class State:
     request: Any = None
 
 
-state = node.state(State(), version=1)
+state = node.state(State(), version=1, exclude=["scratch"])
 # These must still refer to the state's containers, and loading must not refill a container that was replaced.
-variables = [state.values, state.offsets, state.acks, state.recent, state.buffer, state.log.entries, DEFAULTS]
+variables = [state.values, state.offsets, state.acks, state.recent, state.buffer, state.log.entries, DEFAULTS, LEADER]
 
 
 @node.handler("fill")
@@ -94,14 +114,45 @@ async def fill(request):
     return {"type": "fill_ok"}
 
 
+@node.handler("extend")
+async def extend(_: Message) -> dict[str, str]:
+    small, large, peer = [5], [index % 2 for index in range(300)], Peer("n2")
+    peer.links.append(peer)
+    state.shared = [small, {"a": large}, large, small, state.log]
+    state.cycle, state.method, state.constant = peer, peer.greet, LEADER
+    state.markers, state.scratch = [first_offset, Lock()], iter([1])
+    state.numbers = [UUID(int=7), Decimal("1.10"), Fraction(1, 3), 1 + 2j, range(1, 9, 2), count(3)]
+    state.times = [datetime(2020, 1, 2, 3, 4, 5, 6, UTC), date(2020, 1, 2), time(3, 4), timedelta(1, 2, 3)]
+    state.packed = [(index, (index,), b"a")[index % 3] for index in range(90)]
+    return {"type": "extend_ok"}
+
+
 @node.handler("show")
 async def show(_):
     shown = vars(state) | {"variables": variables}
+    shown.pop("scratch", None)
+    numbers.clear()
     return {"type": "show_ok", "text": "".join(f"{name}: {describe(value)}\n" for name, value in shown.items())}
 
 
+# The mutable objects that `show` has met, by their IDs. It describes a second occurrence by its number.
+numbers: dict[int, tuple[int, Any]] = {}  # glomers:cache
+
+
 def describe(value):
-    if isinstance(value, Message):
+    if isinstance(value, (list, dict, set, deque, Log, Peer)):
+        if id(value) in numbers:
+            return f"#{numbers[id(value)][0]}"
+        numbers[id(value)] = (len(numbers), value)
+    if isinstance(value, Lock):
+        members = [describe(value.locked())]
+    elif isinstance(value, types.FunctionType):
+        members = [describe(value())]
+    elif isinstance(value, types.MethodType):
+        members = [value.__name__, describe(value.__self__)]
+    elif isinstance(value, Peer):
+        members = [describe(value.name), describe(value.links)]
+    elif isinstance(value, Message):
         members = [describe(value.src), describe(value.body)]
     elif isinstance(value, Enum):
         members = [describe(value.value)]
