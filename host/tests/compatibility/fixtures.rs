@@ -10,8 +10,8 @@ use glomers_test_support::{host_executable, scratch};
 use tempfile::TempDir;
 
 /// The releases that `record.py` has recorded, oldest first.
-pub const RELEASES: [&str; 8] =
-    ["6000b72", "725df5b", "4795894", "a4b294de", "c4e64b01", "939cb437", "be001423", "ac518f71"];
+pub const RELEASES: [&str; 9] =
+    ["6000b72", "725df5b", "4795894", "a4b294de", "c4e64b01", "939cb437", "be001423", "ac518f71", "5d1e39ad"];
 
 pub struct Fixtures {
     scratch: TempDir,
@@ -50,7 +50,6 @@ impl Fixtures {
     }
 
     /// Whether the fixtures are older than `release`.
-    #[cfg(unix)]
     pub fn is_before(&self, release: &str) -> bool {
         self.index < index_of(release)
     }

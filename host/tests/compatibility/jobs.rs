@@ -1,4 +1,4 @@
-//! Runs with protected jobs replay with the journal that the release recorded, and depend on swap model 6.
+//! Runs with protected jobs replay with the journal that the release recorded, and depend on swap models 6 and 7.
 
 use super::fixtures::Fixtures;
 use super::runs::replay_journal;
@@ -32,5 +32,21 @@ fn swap_model_5_gives_each_run_another_journal() {
         let [older, recorded] =
             ["store/latest", &run].map(|run| fixtures.read(&format!("{run}/journal.jsonl")));
         assert!(older != recorded, "swap model 5 gives the same journal for {run}");
+    }
+}
+
+#[test]
+fn jobs_that_stall_a_swap_replay_and_depend_on_swap_model_7() {
+    let fixtures = Fixtures::of("5d1e39ad");
+    for (name, older_status) in [("dependent", 2), ("slow", 0)] {
+        let run = format!("bounded-runs/{name}");
+        let recorded = fixtures.json(&format!("{run}/results.json"));
+        assert_eq!(incidents(&replay_journal(&fixtures, &run)), incidents(&recorded), "{run}");
+        let schedule = format!("{run}/schedule.json");
+        fixtures.replace(&schedule, "--swap-model 7", "--swap-model 6");
+        fixtures.run(&format!("test --no-report --schedule {schedule}"), older_status);
+        let [older, recorded] =
+            ["store/latest", &run].map(|run| fixtures.read(&format!("{run}/journal.jsonl")));
+        assert!(older != recorded, "swap model 6 gives the same journal for {run}");
     }
 }

@@ -26,6 +26,7 @@ mod schedules;
 mod sdks;
 #[cfg(target_os = "linux")]
 mod servers;
+mod shell;
 #[cfg(unix)]
 mod states;
 mod swaps;

@@ -13,6 +13,9 @@ use serde_json::json;
 
 use super::fixtures::Fixtures;
 
+/// The first release that saves and loads format 2.
+const FORMAT_2: &str = "5d1e39ad";
+
 fn load_plugin(file: &Path) -> Plugin {
     load::plugin(file, &fs::read(file).unwrap(), 1).unwrap()
 }
@@ -24,28 +27,36 @@ fn node_with_state(saved: &str) -> Driver {
     node
 }
 
+fn assert_loads_state(fixtures: &Fixtures, directory: &str, current: &Plugin) {
+    let [saved, shown] =
+        ["saved.json", "shown.txt"].map(|file| fixtures.read(&format!("{directory}/{file}")));
+
+    // The second swap shows that the loaded state can be saved again.
+    let mut node = node_with_state(&saved);
+    for _ in 0..2 {
+        node.try_swap(current, false).unwrap();
+        assert_eq!(node.ask("show")["text"], shown, "{directory}");
+        assert_eq!(node.take_warnings(), "", "{directory}");
+    }
+
+    // The types are in the whitespace behind the JSON.
+    let mut node = node_with_state(saved.trim_end());
+    let is_whole = node.try_swap(current, false).is_ok() && node.ask("show")["text"] == shown;
+    assert!(!is_whole, "{directory} does not depend on its saved types");
+}
+
 fn assert_loads(language: &str, source: &str) {
     with_language(language, |_| {
         for fixtures in Fixtures::since("ac518f71") {
-            let [text, saved, shown] = [source, "saved.json", "shown.txt"]
-                .map(|file| fixtures.read(&format!("states/{language}/{file}")));
+            let text = fixtures.read(&format!("states/{language}/{source}"));
             fixtures.run(&format!("new current --lang {language}"), 0);
             fs::write(fixtures.path("current").join(source), text).unwrap();
             fixtures.run("build --draft current", 0);
             let current = load_plugin(&glomers_toolchains::component_of(&fixtures.path("current")).unwrap());
-
-            // The second swap shows that the loaded state can be saved again.
-            let mut node = node_with_state(&saved);
-            for _ in 0..2 {
-                node.try_swap(&current, false).unwrap();
-                assert_eq!(node.ask("show")["text"], shown);
-                assert_eq!(node.take_warnings(), "");
+            assert_loads_state(&fixtures, &format!("states/{language}"), &current);
+            if !fixtures.is_before(FORMAT_2) {
+                assert_loads_state(&fixtures, &format!("states/{language}/extended"), &current);
             }
-
-            // The types are in the whitespace behind the JSON.
-            let mut node = node_with_state(saved.trim_end());
-            let is_whole = node.try_swap(&current, false).is_ok() && node.ask("show")["text"] == shown;
-            assert!(!is_whole, "the state does not depend on its saved types");
         }
     });
 }
@@ -75,7 +86,7 @@ fn assert_returns(language: &str, source: &str, text: &str) {
                 fixtures.run(&format!("build --draft {project}"), 0);
                 load_plugin(&glomers_toolchains::component_of(&fixtures.path(project)).unwrap())
             });
-            for (request, must_return) in [("fill", true), ("mix", false)] {
+            for (request, must_return) in [("fill", true), ("mix", !fixtures.is_before(FORMAT_2))] {
                 let mut node: Driver = Driver::started(&released, &[]);
                 node.try_swap(&current, false).unwrap();
                 assert_eq!(node.ask(request)["type"], "ok");

@@ -1,4 +1,4 @@
-//! Schedules of swap models 2 to 6 replay with the history, the swaps and the rollbacks that the release recorded.
+//! Schedules of swap models 2 to 7 replay with the history, the swaps and the rollbacks that the release recorded.
 
 use std::fs;
 
