@@ -1,17 +1,15 @@
 //! Finds a write that a node acknowledged although its `cas` had failed, as after a bounded retry loop.
 
-use std::cell::LazyCell;
+use std::ops::Deref;
 
+use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
-use glomers_checker::checker::{Anomaly, counter};
-use glomers_checker::history::Value;
 use glomers_protocol::{is_client, json};
 use glomers_services as services;
-use rustc_hash::FxHashMap;
 
+use super::counts::{Counts, field, is_update};
 use super::scalars;
 use super::service_errors::error_in;
-use super::stale_reads::total;
 use crate::Run;
 use crate::journal::calls::Call;
 
@@ -27,7 +25,11 @@ pub(super) fn may_explain(finding: &Finding, run: &Run) -> bool {
 
 /// Describes the first acknowledged write during which every update failed, and the node's last call was a
 /// `cas`. A write that was stored later is not blamed.
-pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<String> {
+pub(super) fn first<'j>(
+    calls: &[Call<'_>],
+    counts: &impl Deref<Target = Counts<'j>>,
+    run: &Run,
+) -> Option<String> {
     let journal = &run.journal;
     let is_write = |call: &Call<'_>| {
         matches!(call.kind.as_str(), "add" | "broadcast" | "send")
@@ -49,9 +51,8 @@ pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<String> {
         (updates.iter().all(|call| is_rejected(call)) && error_in(journal, reply).is_none()).then_some(())?;
         Some((request, last, updates.len()))
     });
-    let has_all_additions = LazyCell::new(|| has_all_additions(calls, run));
     let is_lost = |request, cas| match field(request, &["delta"], run) {
-        Some(_) => !*has_all_additions,
+        Some(_) => !counts.has_all_additions(),
         None => !is_stored_later(request, cas, calls, run),
     };
     failures.take(MAX_FAILURES).find(|(request, last, _)| is_lost(request, last)).and_then(|(request, last, count)| {
@@ -67,28 +68,6 @@ pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<String> {
     })
 }
 
-/// Whether a counter's last stored values account for its additions, in one key or in all keys together.
-fn has_all_additions(calls: &[Call<'_>], run: &Run) -> bool {
-    let key = |call: &Call<'_>| (call.dest.to_owned(), field(call, &["key"], run));
-    // A key that never gets a `cas` is taken for a barrier, whose value is arbitrary.
-    let mut counts: FxHashMap<_, _> =
-        calls.iter().filter(|call| is_cas(call)).map(|call| (key(call), 0)).collect();
-    let mut updates: Vec<_> = calls.iter().filter(|call| is_update(call, run)).collect();
-    updates.sort_by_key(|call| call.reply);
-    for update in updates {
-        let value = field(update, &["to", "value"], run);
-        // A `cas` that changes nothing can succeed on an old version, but it can also create its key.
-        if let Some(count) = counts.get_mut(&key(update))
-            && (*count == 0 || field(update, &["from"], run) != value)
-        {
-            *count = total(value.as_ref());
-        }
-    }
-    let sums = counter::check(&run.history).acceptable;
-    let is_acceptable = |sum: i128| sums.iter().any(|(low, high)| (*low..=*high).contains(&sum));
-    is_acceptable(counts.values().sum()) || counts.into_values().any(is_acceptable)
-}
-
 /// Whether an update after the failed `cas` has the request's value.
 fn is_stored_later(request: &Call<'_>, cas: &Call<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     let value = field(request, &["message", "element", "msg"], run);
@@ -101,16 +80,4 @@ fn is_stored_later(request: &Call<'_>, cas: &Call<'_>, calls: &[Call<'_>], run: 
 /// Whether a call is a `cas` to a service. Between peers, that type can have any meaning.
 fn is_cas(call: &Call<'_>) -> bool {
     call.kind == "cas" && services::NAMES.contains(&call.dest)
-}
-
-/// Whether a call is a `write` or a `cas` that succeeded.
-fn is_update(call: &Call<'_>, run: &Run) -> bool {
-    matches!(call.kind.as_str(), "write" | "cas")
-        && call.reply.is_some_and(|reply| error_in(&run.journal, reply).is_none())
-}
-
-/// The value of the first of these fields that the request has.
-fn field(call: &Call<'_>, names: &[&str], run: &Run) -> Option<Value> {
-    let body = run.journal.body(call.message);
-    names.iter().find_map(|name| Value::from_json(json::field(&body, name)?).ok())
 }

@@ -3,6 +3,7 @@
 //! change a verdict.
 
 mod carriers;
+mod counts;
 mod failed_cas;
 mod hang;
 mod logged;
@@ -20,6 +21,7 @@ use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_checker::history::{History, Op};
 
+use self::counts::Counts;
 use super::Results;
 use crate::Run;
 use crate::journal::calls;
@@ -37,13 +39,14 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     if results.valid == Valid::True && results.doubt.is_none() {
         return results;
     }
-    stale_reads::explain(&mut results.violations, nodes, run);
+    // Pairing calls with replies parses every message, and most failing runs of a search do not need it.
+    let calls = LazyCell::new(|| calls::since(&run.journal, 0));
+    let counts = LazyCell::new(|| Counts::of(&calls, run));
+    stale_reads::explain(&mut results.violations, nodes, &counts, run);
     carriers::explain(&mut results.violations, run);
     // The remaining causes concern the whole run, so they are attached to the finding that summaries print.
     let gravest = results.index_of_gravest();
     let reported = [unhandled::first_message(nodes, run), logged::first_exception(nodes, run)];
-    // Pairing calls with replies parses every message, and most failing runs of a search do not need it.
-    let calls = LazyCell::new(|| calls::since(&run.journal, 0));
     let has_timeouts = !run.observed().waiting.is_empty();
     let hang = has_timeouts.then(|| hang::first(&calls, run)).flatten();
     // If a node has reported its own failure, a hang is worth adding only if it involves further calls.
@@ -64,8 +67,9 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     }
     if let Some(finding) = results.violations.get(gravest) {
         let mut causes = mistakes::find(&results, finding, nodes, run);
-        causes
-            .extend(failed_cas::may_explain(finding, run).then(|| failed_cas::first(&calls, run)).flatten());
+        causes.extend(
+            failed_cas::may_explain(finding, run).then(|| failed_cas::first(&calls, &counts, run)).flatten(),
+        );
         results.violations[gravest].details.extend(causes);
     }
     results

@@ -3,16 +3,17 @@
 //! it and it fits the violation.
 
 use std::num::NonZeroUsize;
-use std::ops::RangeInclusive;
+use std::ops::{Deref, RangeInclusive};
 
+use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::{Finding, seconds};
-use glomers_checker::checker::{Anomaly, counter};
 use glomers_checker::history::{Op, Value};
 use glomers_protocol::json;
 use glomers_services::kv::{self, Operation};
 use glomers_services::{Choices, Services};
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::counts::{Counts, total};
 use super::{add_of, scalars};
 use crate::Run;
 use crate::journal::{Happening, MessageId};
@@ -67,7 +68,12 @@ struct Overwrite<'a> {
 }
 
 /// Adds to each finding the stale reads that explain it.
-pub(super) fn explain(findings: &mut [Finding], nodes: &[String], run: &Run) {
+pub(super) fn explain<'j>(
+    findings: &mut [Finding],
+    nodes: &[String],
+    counts: &impl Deref<Target = Counts<'j>>,
+    run: &Run,
+) {
     let is_open =
         |finding: &&mut Finding| finding.op_index.is_some() && !finding.kind.is_mere_unavailability();
     let mut findings = findings.iter_mut().filter(is_open).take(MAX_FINDINGS).peekable();
@@ -76,12 +82,10 @@ pub(super) fn explain(findings: &mut [Finding], nodes: &[String], run: &Run) {
         return;
     }
     let overwrites = overwrites(&replies);
-    let mut sums = None;
     for finding in findings {
         let (read, overwrite) = match finding.kind {
             Anomaly::ImpossibleSum => {
-                let sums = sums.get_or_insert_with(|| counter::check(&run.history).acceptable);
-                behind_sum(finding, sums, &replies, &overwrites, run).unwrap_or_default()
+                behind_sum(finding, counts, &replies, &overwrites, run).unwrap_or_default()
             }
             Anomaly::LostElement => {
                 behind_lost_element(finding, &replies, &overwrites, run).unwrap_or_default()
@@ -102,7 +106,7 @@ type Blamed<'a> = (Option<StaleReply<'a>>, Option<Overwrite<'a>>);
 /// brought the result closer to an acceptable sum.
 fn behind_sum<'a>(
     finding: &Finding,
-    sums: &[counter::Interval],
+    counts: &Counts<'_>,
     replies: &'a [Reply<'a>],
     overwrites: &[Overwrite<'a>],
     run: &Run,
@@ -110,7 +114,7 @@ fn behind_sum<'a>(
     let read = run.history.op(finding.op_index?)?;
     let (node, result) = (run.history.node_of(read.process)?, i128::from(read.value.as_i64()?));
     let end = *messages_of(&read, run)?.end();
-    let error = |sum: i128| sums.iter().map(|(low, high)| sum.abs_diff(sum.clamp(*low, *high))).min();
+    let error = |sum: i128| counts.sums.iter().map(|(low, high)| sum.abs_diff(sum.clamp(*low, *high))).min();
     let fits = |(_, stale): &StaleReply<'_>| {
         error(result + total(stale.current.as_ref()) - total(stale.returned.as_ref())) < error(result)
     };
@@ -126,19 +130,19 @@ fn behind_sum<'a>(
     let is_complete = blamed.is_some_and(|(_, stale)| {
         error(result + total(stale.current.as_ref()) - total(stale.returned.as_ref())) == Some(0)
     });
-    let lost = || lost_update(result, sums, replies, overwrites, run);
+    let lost = || lost_update(result, counts, replies, overwrites, run);
     Some((blamed, (!is_complete).then(lost).flatten()))
 }
 
 /// Finds the write that explains a counter's wrong `result`. It prefers one that lowered a count.
 fn lost_update<'a>(
     result: i128,
-    sums: &[counter::Interval],
+    counts: &Counts<'_>,
     replies: &[Reply<'_>],
     overwrites: &[Overwrite<'a>],
     run: &Run,
 ) -> Option<Overwrite<'a>> {
-    let (low, high) = (sums.first()?.0, sums.last()?.1);
+    let low = counts.sums.first()?.0;
     let follows_stale_read = |it: &&Overwrite<'_>| {
         it.read.is_some_and(|(_, stale)| {
             (total(stale.current.as_ref()) > total(stale.returned.as_ref())) == (result < low)
@@ -148,15 +152,7 @@ fn lost_update<'a>(
     if result >= low || !only_grows {
         return overwrites.iter().find(follows_stale_read).copied();
     }
-    // A barrier is never read or has an arbitrary value, and a lock ends as 0. Neither is a count.
-    let reads = replies.iter().filter(|reply| returned(reply).is_some());
-    let mut last: FxHashMap<_, _> = reads.map(|reply| (&reply.key, reply)).collect();
-    for reply in replies {
-        last.entry(&reply.key).and_modify(|it| *it = if it.message < reply.message { reply } else { it });
-    }
-    let count =
-        |key: &Value| Some(total(last.get(key)?.held.as_ref())).filter(|count| (1..=high).contains(count));
-    let lacks_updates = last.keys().filter_map(|key| count(key)).sum::<i128>() < low;
+    let count = |key: &Value| counts.in_key(SERVICE, key);
     let lowers = |it: &&Overwrite<'_>| {
         total(it.write.held.as_ref()) < total(it.replaced.as_ref()) && count(&it.write.key).is_some()
     };
@@ -172,7 +168,7 @@ fn lost_update<'a>(
         .or_else(|| lowering().rfind(is_lasting))
         .or_else(|| lowering().find(was_read))
         .or_else(|| overwrites.iter().find(follows_stale_read));
-    blamed.copied().filter(|_| lacks_updates)
+    blamed.copied().filter(|_| counts.lacks_updates(SERVICE))
 }
 
 /// Finds the stale reads behind a lost set element. A read is blamed if it lacks the element and the current
@@ -253,14 +249,6 @@ fn returned<'a>(reply: &'a Reply<'_>) -> Option<&'a Option<Value>> {
         Content::Current => Some(&reply.held),
         Content::Overwrote(_) | Content::Cas => None,
     }
-}
-
-/// The sum of the integers in a stored value, which may be a count or a map of counts.
-pub(super) fn total(value: Option<&Value>) -> i128 {
-    let mut sum = 0;
-    let text = value.map(Value::to_string).unwrap_or_default();
-    scalars::each(&text, 0, &mut |_, scalar| sum += scalar.parse::<i64>().map_or(0, i128::from));
-    sum
 }
 
 /// Makes `seq-kv` serve the state that is this many versions behind the newest.

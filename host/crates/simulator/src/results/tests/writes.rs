@@ -176,6 +176,62 @@ fn only_the_keys_that_hold_counts_show_whether_an_addition_was_stored() {
     ])));
 }
 
+/// Keeps its sum in memory, and its reads always return 0. Each addition makes a `cas` of the key `sum`, which
+/// fails. After the load, a timer reads that key, lowers it from 2 to 1, and sends the requests of `flush`.
+fn loses_twice(node: &mut Node, message: &Message, flush: fn(i64) -> Vec<serde_json::Value>) {
+    let sum = node.state.as_i64().unwrap_or(0) + message.body["delta"].as_i64().unwrap_or(0);
+    node.state = sum.into();
+    match message.kind() {
+        "read" => node.reply_with(message, json!({"value": 0})),
+        "add" => {
+            node.open.push(message.clone());
+            node.call("seq-kv", cas("sum", -1, sum, false));
+            node.tick_in(3 * SECOND_NS);
+        }
+        "tick" => {
+            let lowering = [read("sum"), write("sum", 2), write("sum", 1)];
+            lowering.into_iter().chain(flush(sum)).for_each(|request| node.call("seq-kv", request));
+        }
+        _ => std::mem::take(&mut node.open).iter().for_each(|add| node.reply_with(add, json!({}))),
+    }
+}
+
+fn read(key: &str) -> serde_json::Value {
+    json!({"type": "read", "key": key})
+}
+
+fn cas(key: &str, from: i64, to: i64, creates: bool) -> serde_json::Value {
+    json!({"type": "cas", "key": key, "from": from, "to": to, "create_if_not_exists": creates})
+}
+
+/// Whether the lowering `write` and the failed `cas` of [`loses_twice`] are blamed.
+macro_rules! blamed {
+    ($flush:expr) => {{
+        let text = explanation(1, |node, message| loses_twice(node, message, $flush));
+        ["its `write` stored 1;", "its `cas` had failed"].map(|cause| text.contains(cause))
+    }};
+}
+
+#[test]
+fn a_barrier_does_not_make_up_for_missing_additions() {
+    assert_eq!(blamed!(|_| vec![]), [true, true]);
+    assert_eq!(blamed!(|sum| vec![write("barrier", sum)]), [true, true]);
+    assert_eq!(blamed!(|_| vec![write("barrier", 900_000), read("barrier")]), [true, true]);
+}
+
+#[test]
+fn a_cas_that_changes_nothing_counts_only_if_it_creates_its_key() {
+    assert_eq!(blamed!(|sum| vec![cas("copy", sum, sum, true), read("copy")]), [false, false]);
+    assert_eq!(blamed!(|sum| vec![cas("copy", sum, sum, false), read("copy")]), [true, true]);
+    assert_eq!(blamed!(|sum| vec![cas("sum", sum, sum, true)]), [true, true]);
+}
+
+#[test]
+fn one_key_of_several_can_hold_the_whole_sum() {
+    assert_eq!(blamed!(|sum| vec![write("sum", sum), cas("epoch", 900, 900, true)]), [false, false]);
+    assert_eq!(blamed!(|_| vec![cas("epoch", 900, 900, true)]), [true, true]);
+}
+
 #[test]
 fn a_cas_between_peers_is_not_blamed() {
     /// Acknowledges an addition after the next node has rejected its `cas`.
