@@ -27,6 +27,21 @@ use super::manual;
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 
+/// Runs `step` once, and then repeats it on another thread while `action` runs. Each step returns the pause
+/// before the next one.
+fn repeat_during(mut step: impl FnMut() -> Duration + Send, action: impl FnOnce()) {
+    let mut pause = step();
+    thread::scope(|scope| {
+        let (_running, ended) = mpsc::channel::<()>();
+        scope.spawn(move || {
+            while ended.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
+                pause = step();
+            }
+        });
+        action();
+    });
+}
+
 /// Nodes that each run their own file.
 struct Cluster {
     servers: Servers,
@@ -93,17 +108,9 @@ impl Cluster {
             for node in NODES {
                 requests.iter().for_each(|request| drop(client.call(node, request.clone())));
             }
+            Duration::from_millis(50)
         };
-        round();
-        thread::scope(|scope| {
-            let (_running, ended) = mpsc::channel::<()>();
-            scope.spawn(move || {
-                while ended.recv_timeout(Duration::from_millis(50)) == Err(RecvTimeoutError::Timeout) {
-                    round();
-                }
-            });
-            action();
-        });
+        repeat_during(round, action);
     }
 
     fn statuses(&self) -> Vec<Value> {

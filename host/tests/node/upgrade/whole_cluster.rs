@@ -67,17 +67,12 @@ fn contend(cluster: &Cluster, from: u64, action: impl FnOnce()) {
     let client = Client::connect(&cluster.servers);
     let flip = |node| drop(client.call(node, json!({"type": "cas", "key": 1, "from": from, "to": 1 - from})));
     NODES.into_iter().for_each(flip);
-    thread::scope(|scope| {
-        let (_running, ended) = mpsc::channel::<()>();
-        scope.spawn(move || {
-            let random = &mut ChaCha8Rng::seed_from_u64(from);
-            let pauses = [0, 10, 40].map(Duration::from_millis);
-            while ended.recv_timeout(*pauses.choose(random).unwrap()) == Err(RecvTimeoutError::Timeout) {
-                flip(NODES.choose(random).unwrap());
-            }
-        });
-        action();
-    });
+    let mut random = ChaCha8Rng::seed_from_u64(from);
+    let step = || {
+        flip(NODES.choose(&mut random).unwrap());
+        Duration::from_millis(*[0, 10, 40].choose(&mut random).unwrap())
+    };
+    repeat_during(step, action);
 }
 
 #[test]
