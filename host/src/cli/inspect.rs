@@ -6,9 +6,9 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, anyhow};
 use bytesize::ByteSize;
 use clap::Args;
-use glomers_runtime::guest::anatomy::{Anatomy, Memory, Producer, WasiImport};
 use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox};
 use glomers_simulator::workload::component::{Component, OptionKind};
+use glomers_toolchains::anatomy::{Anatomy, Memory, Producer, WasiImport};
 use serde::Serialize;
 
 use super::plugin;

@@ -10,5 +10,5 @@ pub use glomers_runtime::guest::{
 
 /// The imports, exports and memory of a component, as `host inspect` shows them.
 pub mod anatomy {
-    pub use glomers_runtime::guest::anatomy::{Anatomy, Memory, Producer, WasiImport};
+    pub use glomers_toolchains::anatomy::{Anatomy, Memory, Producer, WasiImport};
 }

@@ -2,9 +2,10 @@
 
 pub use glomers_protocol::{
     Body, CommandName, Envelope, ErrorCode, HOST, Malformed, MsgId, Names, Stamp, excerpt, file_name,
-    is_client, kind, printable, quote, shape, with_command_name, without_numbers, without_secrets,
-    write_error_body, write_message,
+    is_client, kind, printable, quote, with_command_name, without_numbers, without_secrets, write_error_body,
+    write_message,
 };
+pub use glomers_traffic::shape;
 
 /// Scans JSON text without building values.
 pub mod json {

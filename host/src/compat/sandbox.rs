@@ -14,7 +14,7 @@ pub mod contract {
 }
 
 pub mod snapshot {
-    pub use glomers_runtime::sandbox::snapshot::{EXPORTS, Outcome, ReadFile, load};
+    pub use glomers_toolchains::snapshot::{EXPORTS, Outcome, ReadFile, load};
 }
 
 pub mod wasi {

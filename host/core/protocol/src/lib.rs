@@ -12,8 +12,6 @@ pub mod json;
 mod kind;
 mod names;
 pub mod repository;
-pub mod segment;
-mod shape;
 mod specials;
 pub mod watch;
 
@@ -24,7 +22,6 @@ pub use error::ErrorCode;
 pub use excerpt::{excerpt, printable, quote, without_numbers, without_secrets};
 pub use kind::kind;
 pub use names::Names;
-pub use shape::shape;
 
 /// Percent-encodes a node's name for use as a file name, so that it cannot escape its directory. Distinct
 /// nodes get distinct files on a case-sensitive file system.

@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use anyhow::{Result, anyhow, bail, ensure};
-use glomers_runtime::sandbox::for_programs::{
+use glomers_runtime::sandbox::for_tools::{
     HEAP_OVERHEAD, Tier, Tiers, cached_module, exception_message, is_heap_exhausted, is_uncaught,
     unsupported_proposal,
 };

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anyhow::Result;
-use glomers_runtime::sandbox::for_programs::Tiers;
+use glomers_runtime::sandbox::for_tools::Tiers;
 use glomers_runtime::sandbox::upgrade::Upgrade;
 use glomers_runtime::sandbox::{Cache, Sandbox};
 

@@ -9,7 +9,7 @@ use std::task::Poll;
 
 use glomers_runtime::node::disk::{Contents, DiskLimits};
 use glomers_runtime::sandbox::Limits;
-use glomers_runtime::sandbox::for_programs::Deadline;
+use glomers_runtime::sandbox::for_tools::Deadline;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use wasmtime::{Result, UpdateDeadline};

@@ -1,6 +1,6 @@
 //! The data of a thread's store, and bounds-checked access to its linear memory for import functions.
 
-use glomers_runtime::sandbox::for_programs::MAX_TABLE_ELEMENTS;
+use glomers_runtime::sandbox::for_tools::MAX_TABLE_ELEMENTS;
 use glomers_runtime::sandbox::shortage;
 use wasmtime::{Caller, ResourceLimiter, Result, SharedMemory};
 

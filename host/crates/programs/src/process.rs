@@ -5,7 +5,7 @@ use std::task::{Context, Poll, Waker};
 
 use glomers_protocol::interface::Origin;
 use glomers_runtime::node::disk::Contents;
-use glomers_runtime::sandbox::for_programs::{deadline, depends_on_tier};
+use glomers_runtime::sandbox::for_tools::{deadline, depends_on_tier};
 
 use super::descriptors::Stream;
 use super::executable::{Executable, Fiber, Launcher};

@@ -1,7 +1,7 @@
 //! Chooses the compiler tier on which a command or an interpreter starts.
 
 use anyhow::Result;
-use glomers_runtime::sandbox::for_programs::{Compilation, Counter, Tier, Tiers, is_cached};
+use glomers_runtime::sandbox::for_tools::{Compilation, Counter, Tier, Tiers, is_cached};
 use glomers_runtime::sandbox::{Cache, shared_engines};
 
 /// Compiles WebAssembly with the engine of a tier, or takes the result from the cache.

@@ -17,7 +17,6 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use glomers_protocol::diagnostics;
 use glomers_runtime::guest::Cache;
-use glomers_runtime::sandbox::snapshot::Outcome;
 
 use super::compiler::{TOP_LEVEL_LIMIT, failure, run_top_level, show_failure, timeout_message};
 use super::component::{JOBS, UNINTERRUPTED, WHOLE_WORLD, contract_at, with_whole_world};
@@ -27,6 +26,7 @@ use super::source_map::Places;
 use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::{Inputs, inputs, subprocess};
+use crate::snapshot::Outcome;
 
 /// How the host detects, creates and builds JavaScript plugins.
 pub(super) const JS: Language = Language {

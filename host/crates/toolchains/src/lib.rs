@@ -2,6 +2,7 @@
 //! toolchain, checks the component against the WIT interface, and writes `<name>.wasm`. Each language has its
 //! own module.
 
+pub mod anatomy;
 mod backdating;
 mod build;
 mod build_directory;
@@ -37,6 +38,7 @@ mod record;
 mod rust;
 mod rustflags;
 mod sdk;
+pub mod snapshot;
 mod source_map;
 mod sources;
 pub mod subprocess;

@@ -57,13 +57,6 @@ impl<'a> RawStr<'a> {
         serde_json::from_str(&format!("\"{text}\"")).ok().map(Cow::Owned)
     }
 
-    /// The decoded bytes of the string, or its raw bytes if it cannot be decoded.
-    #[inline]
-    pub(super) fn bytes(self) -> Cow<'a, [u8]> {
-        let decoded = self.escaped.then(|| self.decode()).flatten();
-        decoded.map_or(Cow::Borrowed(self.bytes), |text| Cow::Owned(text.into_owned().into_bytes()))
-    }
-
     /// Whether the string's value is `other`.
     #[inline]
     pub fn is(self, other: &str) -> bool {
@@ -139,11 +132,18 @@ pub fn write_string(out: &mut Vec<u8>, text: &str) {
     }
 }
 
+/// The decoded bytes of a string, or its raw bytes if it cannot be decoded.
+#[inline]
+pub fn decoded_bytes(raw: RawStr<'_>) -> Cow<'_, [u8]> {
+    let decoded = raw.escaped.then(|| raw.decode()).flatten();
+    decoded.map_or(Cow::Borrowed(raw.bytes), |text| Cow::Owned(text.into_owned().into_bytes()))
+}
+
 /// A stack of the closing brackets that the scanner expects. It allocates only for deeply nested values.
 type Brackets = smallvec::SmallVec<[u8; 16]>;
 
 /// A cursor in a JSON text. Everything before the cursor has been validated.
-pub(super) struct Scanner<'a> {
+pub struct Scanner<'a> {
     text: &'a str,
     bytes: &'a [u8],
     at: usize,
@@ -152,7 +152,9 @@ pub(super) struct Scanner<'a> {
 }
 
 impl<'a> Scanner<'a> {
-    pub(super) fn new(text: &'a str) -> Scanner<'a> {
+    /// A cursor at the start of `text`.
+    #[inline]
+    pub fn new(text: &'a str) -> Scanner<'a> {
         Scanner { text, bytes: text.as_bytes(), at: 0, has_line_break: false, specials: Specials::new(text) }
     }
 
@@ -177,14 +179,15 @@ impl<'a> Scanner<'a> {
     }
 
     /// Whether the next value is an object.
-    pub(super) fn is_at_object(&self) -> bool {
+    #[inline]
+    pub fn is_at_object(&self) -> bool {
         self.peek() == Some(b'{')
     }
 
     /// Scans the object whose opening brace is the next byte, and returns whether it is empty. `member`
     /// receives each member's offset and key, and must scan its value.
     #[inline]
-    pub(super) fn object(
+    pub fn object(
         &mut self,
         mut member: impl FnMut(&mut Scanner<'a>, usize, RawStr<'a>) -> Result<(), SyntaxError>,
     ) -> Result<bool, SyntaxError> {
@@ -213,7 +216,7 @@ impl<'a> Scanner<'a> {
 
     /// Scans one value of any kind, and returns it if it is a string.
     #[inline(always)]
-    pub(super) fn value(&mut self) -> Result<Option<RawStr<'a>>, SyntaxError> {
+    pub fn value(&mut self) -> Result<Option<RawStr<'a>>, SyntaxError> {
         match self.peek() {
             Some(b'"') => return self.string().map(Some),
             Some(b'0'..=b'9') => self.number()?,
@@ -223,13 +226,14 @@ impl<'a> Scanner<'a> {
     }
 
     /// The offset of the next byte to scan.
-    pub(super) fn position(&self) -> usize {
+    #[inline]
+    pub fn position(&self) -> usize {
         self.at
     }
 
     /// The text from `start` to the current position.
     #[inline]
-    pub(super) fn since(&self, start: usize) -> &'a str {
+    pub fn since(&self, start: usize) -> &'a str {
         &self.text[start..self.at]
     }
 

@@ -3,7 +3,6 @@
 //! a plugin. Events enter through [`Guest`] and effects leave through [`Host`]; nothing else crosses the
 //! boundary.
 
-pub mod anatomy;
 mod contract;
 pub mod draft;
 mod host;
@@ -18,7 +17,7 @@ pub use host::Host;
 pub(crate) use instance::Detached;
 pub use instance::Guest;
 pub use plugin::Plugin;
-pub use toolchain::is_interpreted;
+pub use toolchain::{Producer, is_interpreted, producers};
 pub use types::{
     Answer, Answers, Assertion, Change, Claim, Context, DiskError, Entries, Entry, Failure, Message, Saved,
     Store,

@@ -42,8 +42,9 @@ impl Plugin {
             .map_err(|error| CONTRACT.reject_unlinkable(&error))?;
         contract::check_exports(&pre, &exports)?;
         let has_jobs = has_import(&component, "glomers:node/jobs@");
+        let toolchain = toolchain::of(&bytes, has_import(&component, "wasi:"));
         let code = Arc::new(Tiers::single(pre));
-        Ok(Plugin { code, exports, digest: blake3::hash(wasm), toolchain: toolchain::of(&bytes), has_jobs })
+        Ok(Plugin { code, exports, digest: blake3::hash(wasm), toolchain, has_jobs })
     }
 
     /// The BLAKE3 hash of the plugin's file, by which a node identifies this version.

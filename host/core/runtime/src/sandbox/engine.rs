@@ -11,7 +11,7 @@ use wasmtime::{CacheStore, Config, Engine, EngineWeak, Strategy};
 
 /// How often running guests are checked against their event timeout. Coarse, because it costs a wake-up each
 /// time.
-pub(super) const TICK: Duration = Duration::from_millis(20);
+pub const TICK: Duration = Duration::from_millis(20);
 
 /// The compiler of an engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Tracks whether a large interpreter, such as CPython, has been optimized.
 //!
-//! All [snapshots](super::snapshot) of an interpreter share its machine code. Tests run them on baseline code
+//! All snapshots of an interpreter share its machine code. Tests run them on baseline code
 //! until their total time would have repaid the optimization, or until another command optimizes one of them.
 
 use wasmparser::{Parser, Payload};
@@ -17,7 +17,7 @@ const OPTIMIZED: u64 = u64::MAX;
 
 /// Returns the time that the interpreter in `wasm` has run on baseline code. Returns `None` if `wasm` is not
 /// a snapshot of a large interpreter, or if the optimizing `engine` has compiled that interpreter.
-pub(crate) fn baseline_time(cache: &Cache, engine: &Engine, wasm: &[u8]) -> Option<Counter> {
+pub fn baseline_time(cache: &Cache, engine: &Engine, wasm: &[u8]) -> Option<Counter> {
     MemoryImage::of_snapshot(wasm)?;
     let sections = Parser::new(0).parse_all(wasm).map_while(Result::ok).filter_map(|payload| match payload {
         Payload::CodeSectionStart { range, .. } => wasm.get(range),
@@ -37,7 +37,7 @@ pub(super) fn note_optimized(cache: &Cache, engine: &Engine, wasm: &[u8]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sandbox::{Sandbox, snapshot};
+    use crate::sandbox::Sandbox;
 
     /// A snapshot with this much code, and with `data` in its memory.
     fn snapshot_with(code_bytes: usize, data: &str) -> Vec<u8> {
@@ -45,7 +45,8 @@ mod tests {
         let code = "v128.const i64x2 0 0 drop ".repeat(code_bytes.div_ceil(19));
         let module =
             format!(r#"(core module (memory 1) (func unreachable {code}) (data (i32.const 0) "{data}"))"#);
-        snapshot::of_interpreter(&wat::parse_str(format!("(component {module})")).unwrap()).unwrap()
+        let component = wat::parse_str(format!("(component {module})")).unwrap();
+        MemoryImage::of(&component).unwrap().replace(1 << 16, &[(0, data.as_bytes())]).unwrap()
     }
 
     #[test]
@@ -58,7 +59,7 @@ mod tests {
         let edited = MemoryImage::of(&first).unwrap().replace(1, &[(0, b"b")]).unwrap();
         time(&first).unwrap().add(7);
         assert_eq!(time(&edited).unwrap().get(), 7);
-        snapshot::optimize(&cache, &first).unwrap();
+        cache.component(sandbox.engine(), &first).unwrap();
         assert!(time(&edited).is_none());
     }
 }

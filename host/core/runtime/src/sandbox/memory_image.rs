@@ -12,7 +12,8 @@ use super::Mark;
 use super::segments::constant_offset;
 
 /// The size of a page of linear memory.
-pub(super) const PAGE_BYTES: usize = 1 << 16;
+/// The size of a page of linear memory.
+pub const PAGE_BYTES: usize = 1 << 16;
 
 /// The custom section that ends every component that [`MemoryImage::replace`] writes.
 const MARK: Mark = Mark("glomers-snapshot");
@@ -24,7 +25,7 @@ const MAX_NESTING: usize = 1;
 const HEADER_BYTES: usize = 8;
 
 /// The first memory of a component, with its data segments.
-pub(super) struct MemoryImage<'a> {
+pub struct MemoryImage<'a> {
     /// The components around the module that defines the memory, innermost first. Each has the range of the
     /// section, with its header, that contains the module.
     parents: Vec<(&'a [u8], Range<usize>)>,

@@ -39,7 +39,7 @@ pub fn for_programs(tier: Tier, has_shared_memory: bool) -> Result<&'static Sand
 
 /// The baseline engine for the plugin of a real node. Baseline frames are larger, so it has twice the stack
 /// of the optimizing engine.
-pub(crate) fn for_real_plugins() -> Result<&'static Sandbox> {
+pub fn for_real_plugins() -> Result<&'static Sandbox> {
     REAL_PLUGINS.get_or_start(|| Sandbox::for_unoptimized_plugins(1 << 20))
 }
 

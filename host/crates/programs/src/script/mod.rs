@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-use glomers_runtime::sandbox::for_programs::{Tier, Tiers, cached_component};
+use glomers_runtime::sandbox::for_tools::{Tier, Tiers, cached_component};
 use glomers_runtime::sandbox::{Cache, Sandbox, shared_engines};
 use wasmtime::component::{InstancePre, Linker};
 use wasmtime::{Result, Store, StoreContextMut, Trap};

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-use glomers_protocol::segment::Kind;
+use glomers_traffic::segment::Kind;
 
 use super::connection::{Connection, Flow, State};
 use super::{DATAGRAM_OVERHEAD_BYTES, Datagrams, Socket, SocketId, Stack, covers};

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io::Read;
 use std::net::SocketAddrV4;
 
-use glomers_protocol::segment::{Kind, Segment};
+use glomers_traffic::segment::{Kind, Segment};
 
 use super::SocketError;
 use super::outbox::Outbox;

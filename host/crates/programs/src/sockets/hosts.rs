@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-use glomers_protocol::segment::client_of;
+use glomers_traffic::segment::client_of;
 
 /// Nodes have the addresses after the first of these, and their client programs those after the second.
 const NODES: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 0);

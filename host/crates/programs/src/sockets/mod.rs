@@ -20,7 +20,7 @@ use self::boundaries::Boundaries;
 pub(super) use self::calls::{Protocol, SocketError};
 use self::connection::{Connection, Flow, Reader, State};
 pub use self::hosts::Hosts;
-use glomers_protocol::segment::{Kind, Segment};
+use glomers_traffic::segment::{Kind, Segment};
 
 use self::outbox::Outbox;
 use self::timers::Options;

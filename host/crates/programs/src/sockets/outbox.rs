@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use glomers_protocol::segment::{Kind, Segment};
+use glomers_traffic::segment::{Kind, Segment};
 
 use super::boundaries::Boundaries;
 use super::connection::Flow;

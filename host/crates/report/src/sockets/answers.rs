@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use glomers_protocol::segment::{Segment, node_of_client};
 use glomers_simulator::journal::{Happening, Journal, MessageId, Moment};
+use glomers_traffic::segment::{Segment, node_of_client};
 use rustc_hash::FxHashMap;
 
 use crate::recording::Recording;

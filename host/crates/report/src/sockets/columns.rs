@@ -1,8 +1,8 @@
 //! Encodes TCP segments and UDP datagrams as columns of numbers for the HTML report's script
 //! `connections.js`. The report shows the text in a segment's payload as the message body.
 
-use glomers_protocol::segment::Segment;
 use glomers_simulator::journal::MessageId;
+use glomers_traffic::segment::Segment;
 
 use super::connections::Connections;
 use super::leading_text;

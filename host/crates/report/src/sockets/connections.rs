@@ -1,8 +1,8 @@
 //! Groups the socket segments of a journal by connection, and tracks each connection's stalls,
 //! retransmissions and end. The datagrams between two ports count as one connection.
 
-use glomers_protocol::segment::{Kind, Segment};
 use glomers_simulator::journal::{Happening, Journal, Message, MessageId, Moment};
+use glomers_traffic::segment::{Kind, Segment};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 

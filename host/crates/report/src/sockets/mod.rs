@@ -9,8 +9,8 @@ pub(super) mod connections;
 mod tests;
 
 use glomers_protocol::excerpt;
-use glomers_protocol::segment::{Kind, Segment};
 use glomers_simulator::journal::{Journal, MessageId};
+use glomers_traffic::segment::{Kind, Segment};
 
 /// The maximum number of payload characters quoted in the description of a segment.
 const MAX_LINE: usize = 100;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use glomers_checker::checker::verdict::seconds;
-use glomers_protocol::segment::Kind;
 use glomers_simulator::journal::MessageId;
+use glomers_traffic::segment::Kind;
 
 use super::Event;
 use crate::recording::Recording;

@@ -6,11 +6,11 @@
 use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher;
 
-use glomers_protocol::shape;
 use glomers_simulator::disks::Kept;
 use glomers_simulator::journal::Link;
 use glomers_simulator::schedule::{Entry, Message, MessageName, server};
 use glomers_simulator::{DiskCrash, Run, Test};
+use glomers_traffic::shape;
 use rustc_hash::FxBuildHasher;
 use smol_str::SmolStr;
 

@@ -5,7 +5,7 @@
 use std::hash::{Hash, Hasher};
 
 use glomers_checker::history::Op;
-use glomers_protocol::shape;
+use glomers_traffic::shape;
 use rustc_hash::{FxHashSet, FxHasher};
 
 use crate::inspection::turns::Cause;

@@ -12,8 +12,8 @@ use std::ops::{Deref, Range};
 
 use glomers_checker::history::pages::{Opened, Pages};
 use glomers_checker::history::write_natural;
-use glomers_protocol::segment::Segment;
 use glomers_protocol::{Names, is_client, json, kind};
+use glomers_traffic::segment::Segment;
 use smol_str::SmolStr;
 
 use crate::inspection::visits::Visit;

@@ -1,8 +1,8 @@
 //! Connects the network stacks and the client programs of a [`ProgramCluster`] to the event loop.
 
 use glomers_programs::{Damage, Process, SharedStack, properties};
-use glomers_protocol::segment::{Segment, client_of};
 use glomers_runtime::node::disk::Disk;
+use glomers_traffic::segment::{Segment, client_of};
 
 use super::{ProgramCluster, Slot};
 use crate::cluster::Delivery;

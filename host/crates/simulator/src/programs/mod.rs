@@ -28,10 +28,10 @@ use glomers_programs::{
     pending_upgrade, properties,
 };
 use glomers_protocol::interface::Origin;
-use glomers_protocol::segment::client_of;
 use glomers_runtime::guest::TrapCause;
 use glomers_runtime::node::disk::Disk;
 use glomers_runtime::sandbox::upgrade::thread_time;
+use glomers_traffic::segment::client_of;
 
 use self::streams::Streams;
 use super::Test;

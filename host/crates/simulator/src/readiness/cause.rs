@@ -5,9 +5,9 @@ use std::fmt;
 
 use glomers_checker::history::Value;
 use glomers_protocol::interface::Origin;
-use glomers_protocol::segment::Segment;
 use glomers_protocol::{Envelope, is_client, json, quote};
 use glomers_services as services;
+use glomers_traffic::segment::Segment;
 
 use crate::cluster::{Cluster, Partial, Written};
 use crate::journal::{Journal, MessageId};

@@ -1,6 +1,6 @@
 //! The part of the event loop that serves [`Machines`]: segments, client programs, and the faults of both.
 
-use glomers_protocol::segment::{is_probe, node_of_client};
+use glomers_traffic::segment::{is_probe, node_of_client};
 use rand::Rng;
 
 use super::{Event, Life, Loop, World};

@@ -1,9 +1,10 @@
 //! The environment of clients and nodes: the clock, the event queue, the network, the services and the
 //! journal. It refers to nodes and clients only by name.
 
-use glomers_protocol::segment::{Segment, node_of_client};
-use glomers_protocol::{Body, is_client, shape};
+use glomers_protocol::{Body, is_client};
 use glomers_services::Services;
+use glomers_traffic::segment::{Segment, node_of_client};
+use glomers_traffic::shape;
 use smol_str::SmolStr;
 
 use super::Event;

@@ -7,12 +7,12 @@ use std::fs;
 
 use anyhow::{Context, Result};
 use glomers_runtime::guest::Cache;
-use glomers_runtime::sandbox::snapshot::{self, Outcome};
 
 use super::{COMPONENTIZE, JS, engine, split_exports};
 use crate::compiler::{TOP_LEVEL_LIMIT, run_top_level};
 use crate::component::WHOLE_WORLD;
 use crate::files;
+use crate::snapshot::{self, Outcome};
 use crate::tool::Found;
 
 const LOADER: &str = include_str!("loader.js");

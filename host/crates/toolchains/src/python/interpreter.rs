@@ -7,13 +7,13 @@ use std::sync::mpsc::channel;
 
 use anyhow::{Context, Result};
 use glomers_runtime::guest::Cache;
-use glomers_runtime::sandbox::snapshot::{self, Outcome};
 
 use super::inputs::{Inputs, Reads, mounted, mounts};
 use super::{PYTHON, SOURCES, componentize, traceback};
 use crate::Profile;
 use crate::compiler::TOP_LEVEL_LIMIT;
 use crate::component::WHOLE_WORLD;
+use crate::snapshot::{self, Outcome};
 use crate::tool::Found;
 
 const LOADER: &str = include_str!("loader.py");

@@ -22,7 +22,6 @@ use anyhow::{Context, Result, bail};
 use glomers_protocol::{diagnostics, printable};
 use glomers_runtime::guest::Cache;
 use glomers_runtime::sandbox::cache::record;
-use glomers_runtime::sandbox::snapshot::{self, Outcome};
 
 use self::inputs::{Inputs, Reads};
 use super::Profile;
@@ -32,6 +31,7 @@ use super::files::{self, File};
 use super::language::{Compiled, Language, Packaging, Place, Source};
 use super::tool::{Found, Registry, SDK_RISK, Tool};
 use super::vendored_sdk::{self, CONVERSATION, SDK_DIR};
+use crate::snapshot::{self, Outcome};
 
 /// How the host detects, creates and builds Python plugins.
 pub(super) const PYTHON: Language = Language {

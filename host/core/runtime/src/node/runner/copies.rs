@@ -6,9 +6,8 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::CopyMethod;
-use super::Runner;
 use super::startup::{Startup, Step};
+use super::{CopyMethod, Runner};
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::Environment;
 use crate::node::core::{ScratchDisk, VirtualWorld};

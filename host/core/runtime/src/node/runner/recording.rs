@@ -3,10 +3,9 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::CopyMethod;
-use super::Runner;
 use super::standby::{Replica, Standby};
 use super::startup::Step;
+use super::{CopyMethod, Runner};
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::outbox::Mark;
 use crate::node::recorder::{MAX_BYTES, Recorder, Tape};

@@ -1,8 +1,7 @@
 //! Dispatches to the current swap code or to `compat`, according to the model's [`Procedure`]. Only this
 //! module and `hooks` call into `compat`.
 
-use super::handover;
-use super::handover::{Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
+use super::handover::{self, Criteria, Direction, InitialState, Installation, OnLoss, Refusal};
 use super::model::Procedure;
 use super::recovery::attribution::Attribution;
 use super::saving::{self, SaveOutcome};

@@ -1,7 +1,7 @@
 //! Diagnoses in one sentence why a server does not serve requests, using only the simulator's observations.
 
 use glomers_protocol::quote;
-use glomers_protocol::segment::client_of;
+use glomers_traffic::segment::client_of;
 
 use super::Facts;
 use super::evidence::{excerpt_of, listed};

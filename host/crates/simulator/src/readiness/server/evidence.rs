@@ -1,8 +1,8 @@
 //! Formats the evidence for a diagnosis: listening ports, connection attempts, raw replies and log tails.
 
 use glomers_checker::checker::verdict::plain_seconds;
-use glomers_protocol::segment::client_of;
 use glomers_protocol::{excerpt, quote, without_numbers};
+use glomers_traffic::segment::client_of;
 
 use super::diagnosis::start_of_usage;
 use super::routes::{Exchange, Route};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use glomers_protocol::segment::{Kind, Segment, node_of_client};
+use glomers_traffic::segment::{Kind, Segment, node_of_client};
 
 use crate::journal::Journal;
 

@@ -6,12 +6,11 @@ use super::{recovery, unfinished};
 use crate::guest::Trap;
 use crate::node::swap::attempt::Next;
 use crate::node::swap::handover::{Harm, Refusal};
-use crate::node::swap::hooks;
-use crate::node::swap::reports;
 use crate::node::swap::request::upgrade;
 use crate::node::swap::saving::SaveOutcome;
 use crate::node::swap::state::{Goal, Retry, SwapRequest};
 use crate::node::swap::wait::{hold, readiness};
+use crate::node::swap::{hooks, reports};
 use crate::node::{Environment, Node, Phase};
 
 /// Makes one attempt, if one is due.

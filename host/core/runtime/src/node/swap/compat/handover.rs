@@ -1,24 +1,20 @@
 //! The handover of swap models 1 to 3. It starts a new instance with `migrate.load`, even if the plugin
 //! exports `handover`.
 
-use super::probes;
-use super::probes::{Start, run_ahead};
+use super::probes::{self, Start, run_ahead};
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::runner::Runner;
 use crate::node::runner::copies::INIT_AHEAD_NS;
 use crate::node::runner::startup::Step;
-use crate::node::swap::handover;
 use crate::node::swap::handover::comparison::Loss;
-use crate::node::swap::handover::verification;
 use crate::node::swap::handover::verification::{
     Difference, Verification, change_message, difference, is_permutation, list, loss_message,
 };
 use crate::node::swap::handover::{
-    Criteria, Direction, Harm, InitialState, Installation, Refusal, Successor, save_again,
+    self, Criteria, Direction, Harm, InitialState, Installation, Refusal, Successor, save_again, verification,
 };
 use crate::node::swap::history::History;
-use crate::node::swap::model::Procedure;
-use crate::node::swap::model::Rules;
+use crate::node::swap::model::{Procedure, Rules};
 use crate::node::{Environment, Event, Recorder};
 
 pub(super) fn old_hand_over<E: Environment>(

@@ -14,13 +14,12 @@ use super::unfinished::Obstacle;
 use super::{attempt, unfinished};
 use crate::guest::Trap;
 use crate::node::calls::{CallKind, Wakeup};
-use crate::node::swap::dispatch;
 use crate::node::swap::handover::{Direction, InitialState, OnLoss};
-use crate::node::swap::hooks;
 use crate::node::swap::recovery::rollback::CurrentState;
 use crate::node::swap::recovery::{degraded, rollback};
 use crate::node::swap::saving::SaveOutcome;
 use crate::node::swap::state::Retry;
+use crate::node::swap::{dispatch, hooks};
 use crate::node::{Environment, Event, Node};
 
 /// The delay before redelivering a timer or a call's outcome on which the guest crashed. It doubles with each

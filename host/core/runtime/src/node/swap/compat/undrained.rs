@@ -8,12 +8,11 @@ use glomers_protocol::ErrorCode;
 use super::recovery;
 use crate::guest::Trap;
 use crate::node::swap::attempt::Next;
-use crate::node::swap::hooks;
 use crate::node::swap::recovery::rollback::{self, CurrentState};
-use crate::node::swap::reports;
 use crate::node::swap::request::upgrade;
 use crate::node::swap::saving::SaveOutcome;
 use crate::node::swap::wait::readiness;
+use crate::node::swap::{hooks, reports};
 use crate::node::{Environment, Event, Node, calls};
 
 /// How long a swap or a rollback waits for a busy guest.

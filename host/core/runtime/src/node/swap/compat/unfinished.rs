@@ -7,10 +7,8 @@ use std::fmt;
 
 use glomers_protocol::quote;
 
-use super::handover;
-use super::probes;
-use super::recovery;
 use super::schedule::{MAX_WAIT_NS, Occasion};
+use super::{handover, probes, recovery};
 use crate::guest::{Guest, Plugin, Saved, Task, Trap};
 use crate::node::calls::Identity;
 use crate::node::swap::saving;

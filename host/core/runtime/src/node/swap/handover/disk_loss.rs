@@ -3,8 +3,7 @@
 use glomers_protocol::quote;
 
 use super::start_checks::lost;
-use super::trial;
-use super::trial::{Purpose, Trial};
+use super::trial::{self, Purpose, Trial};
 use super::verification::{Departures, Difference, difference, list};
 use crate::guest::{Host, Plugin, Saved};
 use crate::node::environment::Environment;

@@ -4,18 +4,15 @@ use glomers_protocol::quote;
 use rustc_hash::FxHashSet;
 
 use super::comparison::{Loss, losses};
-use super::first_tick;
-use super::verification;
-use super::verification::{Verification, is_permutation};
-use super::{Criteria, Harm, OnLoss, REPEATED_WRITE, Refusal};
+use super::verification::{self, Verification, is_permutation};
+use super::{Criteria, Harm, OnLoss, REPEATED_WRITE, Refusal, first_tick};
 use crate::guest::{Plugin, Saved};
 use crate::node::core::VirtualWorld;
 use crate::node::environment::Environment;
 use crate::node::runner::Runner;
 use crate::node::runner::copies::snapshot;
 use crate::node::runner::startup::Startup;
-use crate::node::swap::lost_work::forecast;
-use crate::node::swap::lost_work::forecast::{Changes, Forecast, STEPS, container};
+use crate::node::swap::lost_work::forecast::{self, Changes, Forecast, STEPS, container};
 use crate::node::swap::model::Rules;
 
 /// A time so early that nothing in a state has expired yet. It is not zero, because Go treats zero as a

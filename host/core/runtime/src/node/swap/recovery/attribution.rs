@@ -3,8 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::crashed;
-use super::probation;
+use super::{crashed, probation};
 use crate::guest::{Plugin, Saved, Trap};
 use crate::node::runner::Runner;
 use crate::node::runner::copies::Instance;

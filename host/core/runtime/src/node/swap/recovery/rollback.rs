@@ -3,15 +3,12 @@
 
 use std::sync::Arc;
 
-use super::crashed;
-use super::crashed::Risk;
+use super::crashed::{self, Risk};
 use super::{degraded, probation};
 use crate::guest::{Saved, Trap};
 use crate::node::swap::attempt::Attempt;
-use crate::node::swap::handover;
-use crate::node::swap::handover::restart;
+use crate::node::swap::handover::{self, restart};
 use crate::node::swap::handover::{Direction, InitialState, OnLoss, hash};
-use crate::node::swap::hooks;
 use crate::node::swap::outcome::Otherwise;
 use crate::node::swap::request::upgrade;
 use crate::node::swap::saving::{self, SaveOutcome};
@@ -19,7 +16,7 @@ use crate::node::swap::state::Retry;
 use crate::node::swap::wait::obstacle::Obstacle;
 use crate::node::swap::wait::readiness::{self, Assessment};
 use crate::node::swap::wait::schedule::Occasion;
-use crate::node::swap::{dispatch, recovery, reports};
+use crate::node::swap::{dispatch, hooks, recovery, reports};
 use crate::node::{Environment, Event, Node};
 
 const UNFINISHED: &str =

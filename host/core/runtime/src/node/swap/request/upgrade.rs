@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use crate::guest::{Level, Plugin, Trap};
-use crate::node::swap::handover;
-use crate::node::swap::handover::restart;
+use crate::node::swap::handover::{self, restart};
 use crate::node::swap::handover::{Direction, Harm, InitialState, Installation, OnLoss, Refusal, migrated};
 use crate::node::swap::outcome::{Handover, Otherwise};
 use crate::node::swap::recovery::probation;

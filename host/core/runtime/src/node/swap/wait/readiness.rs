@@ -6,11 +6,10 @@ use super::schedule::Occasion;
 use super::{long_polls, polls};
 use crate::guest::{Guest, Level, Plugin, Saved, Trap, Work};
 use crate::node::runner::copies::Instance;
-use crate::node::swap::dispatch;
-use crate::node::swap::lost_work;
 use crate::node::swap::lost_work::finding::{Finding, Validity};
 use crate::node::swap::lost_work::forecast::{Forecast, STEPS};
 use crate::node::swap::saving::{self, SaveOutcome};
+use crate::node::swap::{dispatch, lost_work};
 use crate::node::task_names::{count_tasks, summarize};
 use crate::node::{Core, Environment, Event, Node, Phase};
 

@@ -4,9 +4,9 @@
 
 use std::hash::{Hash, Hasher};
 
+use glomers_protocol::json::{RawStr, Scanner, SyntaxError, decoded_bytes};
 use rustc_hash::FxHasher;
 
-use super::json::{RawStr, Scanner, SyntaxError};
 use super::segment::Segment;
 
 /// A longer string counts as data, so its content does not affect the shape.
@@ -82,7 +82,7 @@ fn member(
 }
 
 fn string(text: RawStr<'_>) -> u64 {
-    let text = text.bytes();
+    let text = decoded_bytes(text);
     if text.len() > MAX_NAME { DATA } else { hash_without_digits(&text) }
 }
 

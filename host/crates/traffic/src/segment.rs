@@ -157,8 +157,10 @@ impl Segment {
 
 #[cfg(test)]
 mod tests {
+    use glomers_protocol::kind;
+
     use super::*;
-    use crate::{kind, shape};
+    use crate::shape;
 
     fn data(bytes: &[u8]) -> Segment {
         Segment { kind: Kind::Data, from: 40_000, to: 4222, connection: 7, offset: 12, bytes: bytes.into() }

@@ -1,13 +1,13 @@
 //! Describes a component without compiling it: its imports, exports, memory and toolchain. This helps a user
-//! see why a plugin is rejected, or how much memory it needs. [`super::Plugin::load`] decides whether it is a
+//! see why a plugin is rejected, or how much memory it needs. `Plugin::load` decides whether it is a
 //! valid plugin.
 
+pub use glomers_runtime::guest::Producer;
+use glomers_runtime::guest::{module, producers};
+use glomers_runtime::sandbox::contract::split;
+use glomers_runtime::sandbox::wasi;
 use serde::Serialize;
-use wasi_preview1_component_adapter_provider::WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME;
-use wasmparser::{DataKind, KnownCustom, MemoryType, Operator, Parser, Payload, TypeRef, ValType};
-
-use crate::sandbox::contract::split;
-use crate::sandbox::wasi;
+use wasmparser::{DataKind, MemoryType, Operator, Parser, Payload, TypeRef, ValType};
 
 /// Pages of linear memory have 64 KiB.
 const PAGE_BYTES: u64 = 1 << 16;
@@ -52,36 +52,24 @@ pub struct Memory {
     pub stack: Option<u64>,
 }
 
-/// A language or a tool that was used to build a component.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Producer {
-    /// The field of the `producers` section: `language`, `processed-by` or `sdk`.
-    pub role: String,
-    /// The name of the language or tool.
-    pub name: String,
-    /// The version of the language or tool. It may be empty.
-    pub version: String,
-}
-
 impl Anatomy {
     /// Describes a component. For a damaged file, it describes the part before the damage. A core module is
     /// converted to a component first, if it is a plugin.
     pub fn of(wasm: &[u8]) -> Anatomy {
-        let mut anatomy = Anatomy { bytes: wasm.len() as u64, ..Anatomy::default() };
-        let _damage = anatomy.read(&super::module::to_component(wasm).unwrap_or(wasm.into()));
+        let component = module::to_component(wasm).unwrap_or(wasm.into());
+        let mut anatomy =
+            Anatomy { bytes: wasm.len() as u64, producers: producers(&component), ..Anatomy::default() };
+        let _damage = anatomy.read(&component);
         anatomy
     }
 
     fn read(&mut self, wasm: &[u8]) -> wasmparser::Result<()> {
         let mut depth = 0usize;
         let mut module = Module::default();
-        // The adapter is the module that exports what an earlier module imports from WASI preview 1.
-        let mut adapted = Vec::new();
         for payload in Parser::new(0).parse_all(wasm) {
             match payload? {
                 Payload::ModuleSection { .. } | Payload::ComponentSection { .. } => depth += 1,
                 Payload::End(_) => {
-                    adapted.append(&mut module.preview1_imports);
                     self.add(&std::mem::take(&mut module));
                     depth = depth.saturating_sub(1);
                 }
@@ -93,16 +81,6 @@ impl Anatomy {
                 Payload::ComponentExportSection(exports) if depth == 0 => {
                     for export in exports {
                         self.export(export?.name.name);
-                    }
-                }
-                Payload::ExportSection(exports) => {
-                    for export in exports {
-                        module.is_adapter |= adapted.contains(&export?.name.to_owned());
-                    }
-                }
-                Payload::CustomSection(section) => {
-                    if let KnownCustom::Producers(producers) = section.as_known() {
-                        module.producers.extend(producers_in(producers)?);
                     }
                 }
                 other => module.read(other)?,
@@ -133,12 +111,6 @@ impl Anatomy {
     }
 
     fn add(&mut self, module: &Module) {
-        // Skip the producers of the WASI adapter, which is written in Rust whatever the plugin's language.
-        for producer in module.producers.iter().filter(|_| !module.is_adapter) {
-            if !self.producers.contains(producer) {
-                self.producers.push(producer.clone());
-            }
-        }
         for memory in &module.memories {
             self.memory.initial += memory.initial * PAGE_BYTES;
             let maximum = memory.maximum.map(|pages| pages * PAGE_BYTES);
@@ -150,25 +122,9 @@ impl Anatomy {
     }
 }
 
-fn producers_in(fields: wasmparser::ProducersSectionReader<'_>) -> wasmparser::Result<Vec<Producer>> {
-    let mut producers = Vec::new();
-    for field in fields {
-        let field = field?;
-        for value in field.values {
-            let value = value?;
-            let (name, version) = (value.name.to_owned(), value.version.to_owned());
-            producers.push(Producer { role: field.name.to_owned(), name, version });
-        }
-    }
-    Ok(producers)
-}
-
 /// The facts about one core module that contribute to an [`Anatomy`].
 #[derive(Default)]
 struct Module {
-    producers: Vec<Producer>,
-    is_adapter: bool,
-    preview1_imports: Vec<String>,
     memories: Vec<MemoryType>,
     imported_globals: usize,
     /// The initial value of the first global, if that is a mutable `i32`. Compilers keep the stack pointer
@@ -185,9 +141,6 @@ impl Module {
                 for import in imports.into_imports() {
                     let import = import?;
                     self.imported_globals += usize::from(matches!(import.ty, TypeRef::Global(_)));
-                    if import.module == WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME {
-                        self.preview1_imports.push(import.name.to_owned());
-                    }
                 }
             }
             Payload::MemorySection(memories) => {
