@@ -8,6 +8,7 @@ mod capacity;
 mod cluster;
 mod contract;
 mod conversation;
+mod core_example;
 mod crowd;
 mod disk;
 mod embedding;
@@ -26,6 +27,8 @@ mod plugins;
 mod projects;
 mod real_swaps;
 mod recovery;
+#[cfg(target_os = "linux")]
+mod rehearsal;
 mod renewal;
 mod rollback;
 mod sandbox;

@@ -130,6 +130,13 @@ impl Process {
         peak_memory(self.child.id()).expect("the process runs")
     }
 
+    /// The IDs of the processes that its main thread has started, and has not waited for.
+    #[cfg(target_os = "linux")]
+    pub fn children(&self) -> Vec<u32> {
+        let list = std::fs::read_to_string(format!("/proc/{0}/task/{0}/children", self.child.id()));
+        list.expect("the process runs").split_whitespace().map(|id| id.parse().expect("it is an ID")).collect()
+    }
+
     /// Sends a signal.
     pub fn signal(&self, signal: Signal) {
         kill(self.child.id(), signal);

@@ -3,8 +3,9 @@
 //! state.
 
 use super::forecast::{Forecast, STEPS};
+use super::traffic::Fact;
 use super::{CONTROL_STEPS, RELOADED_STEPS, can_act};
-use crate::guest::{Plugin, Work};
+use crate::guest::{Plugin, Saved, Work};
 use crate::node::Environment;
 use crate::node::core::VirtualWorld;
 use crate::node::outbox::Mark;
@@ -35,14 +36,27 @@ impl Expected {
         Some(Expected { forecast, own_tasks, world })
     }
 
-    /// Whether a successor does all of that too. Its start has sent the messages since `mark`, and has staged
-    /// its disk writes. Only a copy of the process takes the instance out of `successor`.
+    /// The facts that `plugin` leaves out when it has loaded `saved`. They come from the edit, if the complete
+    /// search has found no lost work at this instant.
+    pub fn edits<E: Environment>(
+        &self,
+        runner: &mut Runner<E>,
+        plugin: &Plugin,
+        saved: &Saved,
+    ) -> Option<Vec<Fact>> {
+        let (own, mut new) = (Some(&self.forecast.traffic).filter(|it| it.bytes > 0)?, Forecast::new(plugin));
+        runner.with_reloaded(plugin, saved, self.world, |copy| new.run_until(copy, STEPS))?;
+        own.lacking_in(&new.traffic)
+    }
+
+    /// Whether a successor does all that the guest would, apart from the `edited` facts. Its start has sent the
+    /// messages since `mark`. Only a copy of the process takes the instance out of `successor`.
     pub fn is_met_by<E: Environment>(
         &self,
         runner: &mut Runner<E>,
         plugin: &Plugin,
         successor: &mut Option<Instance<E>>,
-        mark: Mark,
+        (mark, edited): (Mark, &[Fact]),
     ) -> bool {
         let traffic = &self.forecast.traffic;
         if traffic.bytes == 0 && self.own_tasks.is_empty() {
@@ -51,6 +65,7 @@ impl Expected {
         let mut run = |world, is_control: bool| {
             runner.in_subprocess(|runner, cpu_timer| {
                 let mut forecast = forecast_of_start(runner, plugin, mark);
+                forecast.traffic.edited = edited.to_vec();
                 runner.with_replica(successor.take()?, world, |copy| {
                     copy.cpu_timer = Some(cpu_timer);
                     forecast.has_trapped = copy.set_probation(false).is_err();

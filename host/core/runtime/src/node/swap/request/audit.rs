@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::task::{Poll, ready};
 
 use super::upgrade;
-use crate::guest::Saved;
+use crate::guest::{Level, Saved};
 use crate::node::swap::background::Background;
 use crate::node::swap::saving::SaveOutcome;
 use crate::node::swap::state::SwapRequest;
@@ -60,5 +60,8 @@ pub fn poll_audit<E: Environment>(node: &mut Node<E>) -> Poll<Option<FailedAudit
     let loss = loss.unwrap_or_else(|reason| Some(format!("a loss cannot be ruled out, because {reason}")));
     let failure = loss.map(|reason| FailedAudit { reason, saved: Arc::clone(saved) });
     node.history.audit = None;
+    if failure.is_none() {
+        node.log(Level::Debug, "the swap has passed its audit");
+    }
     Poll::Ready(failure)
 }

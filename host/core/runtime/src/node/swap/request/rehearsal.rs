@@ -4,13 +4,15 @@
 //! or a check ends there. Otherwise the node waits for its guest again, and swaps in a `short_pause`. It makes
 //! the complete attempt itself if that is quick, or if the rehearsal has shown that the short one is unsafe.
 
+use std::mem::take;
 use std::task::Poll;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::overdue::{self, Resolution};
-use super::{Response, choose_response, end, short_pause, upgrade, warn_of_variables};
+use super::short_pause::{self, Lessons};
+use super::{Response, choose_response, end, upgrade, warn_of_variables};
 use crate::guest::{Level, Trap};
 use crate::node::swap::attempt::{Attempt, Next};
 use crate::node::swap::background::Background;
@@ -18,8 +20,10 @@ use crate::node::swap::handover::restart::DiskChecks;
 use crate::node::swap::handover::{Installation, Refusal};
 use crate::node::swap::lost_work::Comparison;
 use crate::node::swap::lost_work::finding::Finding;
+use crate::node::swap::lost_work::successor::Expected;
 use crate::node::swap::outcome::{Handover, Otherwise};
 use crate::node::swap::reports;
+use crate::node::swap::saving::{self, SaveOutcome};
 use crate::node::swap::state::SwapRequest;
 use crate::node::swap::wait::hold;
 use crate::node::swap::wait::readiness::{self, Assessment, Survey};
@@ -46,8 +50,7 @@ pub(in crate::node::swap) struct Rehearsal {
 
 #[derive(Clone)]
 enum Pause {
-    /// The text explains why the successor must skip `init`, if it must.
-    Short(Option<String>),
+    Short(Lessons),
     Complete,
 }
 
@@ -67,10 +70,7 @@ enum Outcome {
         doubt: Option<String>,
         caveats: Vec<String>,
     },
-    Passed {
-        remark: Option<String>,
-        disk_checks: DiskChecks,
-    },
+    Passed(Lessons, DiskChecks),
     /// The node must make the complete attempt itself.
     Inconclusive,
 }
@@ -97,8 +97,8 @@ pub(super) fn attempt<E: Environment>(
         return Ok(None);
     }
     let is_idle = match (readiness::survey(node, &request.plugin, occasion)?, pause) {
-        (Survey::Idle(idle), Some(Pause::Short(remark))) => {
-            let attempt = short_pause::attempt(node, now_ns, request, &idle, remark)?;
+        (Survey::Idle(idle), Some(Pause::Short(lessons))) => {
+            let attempt = short_pause::attempt(node, now_ns, request, &idle, lessons)?;
             if attempt.is_none() {
                 node.swapper.rehearsal.pause = Some(Pause::Complete);
             }
@@ -181,9 +181,9 @@ fn conclude<E: Environment>(
             }
             return Ok(true);
         }
-        Ok(Outcome::Passed { remark, disk_checks }) => {
+        Ok(Outcome::Passed(lessons, disk_checks)) => {
             (node.swapper.rehearsal.pause, node.history.disk_checks) =
-                (Some(Pause::Short(remark)), disk_checks);
+                (Some(Pause::Short(lessons)), disk_checks);
             return Ok(false);
         }
         Ok(Outcome::Inconclusive) | Err(_) => {
@@ -225,7 +225,8 @@ fn rehearse<E: Environment>(
         Assessment::Obstructed(_) => return Ok(Outcome::Inconclusive),
     };
     warn_of_variables(node, request, &save)?;
-    let Installation { state, warning, remark, has_excused } =
+    let saved = if let SaveOutcome::Saved(saved) = &save { Some(saved.clone()) } else { None };
+    let Installation { warning, remark, has_excused, .. } =
         match upgrade::install(node, &request.as_check(), save) {
             Ok(installation) => installation,
             Err(refusal) if request.otherwise == Otherwise::Refuse || refusal.is_final => {
@@ -233,22 +234,22 @@ fn rehearse<E: Environment>(
             }
             Err(_) => return Ok(Outcome::Inconclusive),
         };
-    let Handover::Migrated { version, bytes } = state else { return Ok(Outcome::Inconclusive) };
+    let Some(saved) = saved else { return Ok(Outcome::Inconclusive) };
+    let (version, bytes) = (saved.version, saved.bytes.len());
     if request.options.is_check {
         let caveats = node.swapper.take_caveats().into_iter().map(|(_, text)| text).collect();
         return Ok(Outcome::Checked { version, bytes, doubt: warning.or(remark), caveats });
     }
     let lists_work = node.runner.plugin.has_handover() && request.plugin.has_handover();
-    if is_quick(node.environment().now_ns() - began_ns, bytes)
-        || has_excused
-        || warning.is_some()
-        || !lists_work
-    {
+    let quick_ns = if bytes < SMALL_BYTES { QUICK_IF_SMALL_NS } else { QUICK_NS };
+    let is_quick = node.environment().now_ns() - began_ns < quick_ns;
+    if is_quick || has_excused || warning.is_some() || !lists_work {
         return Ok(Outcome::Inconclusive);
     }
-    Ok(Outcome::Passed { remark, disk_checks: std::mem::take(&mut node.history.disk_checks) })
-}
-
-fn is_quick(duration_ns: u64, state_bytes: usize) -> bool {
-    duration_ns < if state_bytes < SMALL_BYTES { QUICK_IF_SMALL_NS } else { QUICK_NS }
+    let (work, runner) = (saving::list_work(node)?, &mut node.runner);
+    let edited = Expected::of(runner, &work).and_then(|it| it.edits(runner, &request.plugin, &saved));
+    Ok(Outcome::Passed(
+        Lessons { remark, edited: edited.unwrap_or_default() },
+        take(&mut node.history.disk_checks),
+    ))
 }

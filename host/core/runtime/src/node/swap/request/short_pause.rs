@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use super::audit::Audit;
 use super::end;
 use crate::guest::{Saved, Trap};
@@ -15,6 +17,7 @@ use crate::node::swap::dispatch;
 use crate::node::swap::handover::{self, Baseline, InitialState, Installation, Successor, start_checks};
 use crate::node::swap::lost_work::Comparison;
 use crate::node::swap::lost_work::successor::Expected;
+use crate::node::swap::lost_work::traffic::Fact;
 use crate::node::swap::recovery::probation;
 use crate::node::swap::saving::SaveOutcome;
 use crate::node::swap::state::SwapRequest;
@@ -22,22 +25,33 @@ use crate::node::swap::wait::polls::{self, Depth};
 use crate::node::swap::wait::readiness::{self, Idle};
 use crate::node::{Environment, Node};
 
+/// What a rehearsal has learned about the new version.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Lessons {
+    /// Why it must skip `init`, if it must.
+    pub remark: Option<String>,
+    /// What it no longer sends.
+    pub edited: Vec<Fact>,
+}
+
 /// Swaps, or returns an obstacle. At any doubt, it changes nothing and returns `None`, so that the complete
-/// attempt decides. `remark` explains why the successor skips `init`, if it does.
+/// attempt decides.
 pub(super) fn attempt<E: Environment>(
     node: &mut Node<E>,
     now_ns: u64,
     request: &SwapRequest,
     idle: &Idle,
-    remark: Option<String>,
+    lessons: Lessons,
 ) -> Result<Option<Attempt>, Trap> {
     if let Some(obstacle) = polls::confirm(node, Depth::Calls) {
         return Ok(Some(Attempt::Obstructed(obstacle)));
     }
     let SaveOutcome::Saved(saved) = dispatch::save(node)? else { return Ok(None) };
     let (saved, previous, before) = (Arc::new(saved), node.runner.plugin.clone(), node.core().outbox.mark());
-    let Some(audit) = Audit::fork(node, request, idle, &saved, remark.is_some()) else { return Ok(None) };
-    let Some(installation) = replace_guest(node, request, idle, saved, remark) else {
+    let Some(audit) = Audit::fork(node, request, idle, &saved, lessons.remark.is_some()) else {
+        return Ok(None);
+    };
+    let Some(installation) = replace_guest(node, request, idle, saved, lessons) else {
         node.swapper.take_caveats();
         return Ok(None);
     };
@@ -52,7 +66,7 @@ fn replace_guest<E: Environment>(
     SwapRequest { plugin, .. }: &SwapRequest,
     idle: &Idle,
     saved: Arc<Saved>,
-    remark: Option<String>,
+    Lessons { remark, edited }: Lessons,
 ) -> Option<Installation> {
     node.core().state_bytes = saved.bytes.len();
     let expected = Expected::of(&mut node.runner, &idle.work)?;
@@ -71,7 +85,7 @@ fn replace_guest<E: Environment>(
     let (mut instance, mut checkpoint) = (Some(instance.lend_host(&mut runner.guest)), Some(checkpoint));
     let has_started =
         variables.is_ok() && startup.loss.is_none() && !start_checks::repeats_write(runner, plugin, &startup);
-    // A difference may come from the edit. The complete search shows that, because it reloads the old version.
+    // A difference may still come from the edit. The complete search shows that, because it reloads the old version.
     let mut finds_no_loss = |node: &mut Node<E>| {
         let search = Background::fork(node, plugin, |node| {
             checkpoint.take().is_some_and(|it| handover::discard_instance(&mut node.runner, it).is_ok())
@@ -79,8 +93,8 @@ fn replace_guest<E: Environment>(
         });
         search.is_some_and(|mut search| search.wait(Duration::MAX) == Poll::Ready(Ok(true)))
     };
-    let is_safe =
-        has_started && (expected.is_met_by(runner, plugin, &mut instance, mark) || finds_no_loss(node));
+    let is_safe = has_started
+        && (expected.is_met_by(runner, plugin, &mut instance, (mark, &edited)) || finds_no_loss(node));
     let (Node { runner, history, .. }, instance, checkpoint) = (node, instance?, checkpoint?);
     if !is_safe {
         return handover::discard_instance(runner, checkpoint).ok().and(None);
