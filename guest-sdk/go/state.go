@@ -114,16 +114,3 @@ func revivedDefault(initial, saved []byte) string {
 
 // isObject reports whether compact JSON is an object.
 func isObject(text []byte) bool { return len(text) > 0 && text[0] == '{' }
-
-// borrowedJSON is a json.RawMessage without the copy, because a state can be large.
-type borrowedJSON []byte
-
-func (b *borrowedJSON) UnmarshalJSON(text []byte) error {
-	*b = text
-	return nil
-}
-
-func membersOf(object []byte) (members map[string]borrowedJSON) {
-	_ = json.Unmarshal(object, &members) // json.Marshal has written it.
-	return members
-}

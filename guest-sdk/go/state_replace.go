@@ -9,26 +9,24 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
-	"maps"
 	"reflect"
-	"slices"
 	"strconv"
-	"strings"
 	"unsafe"
 )
 
 // replaceState calls load, which decodes saved into the state or converts it.
 func replaceState(state any, initial defaults, saved []byte, isConversion bool, load func() error) error {
-	r := replacement{isConversion: isConversion, shared: map[reference][]byte{}}
-	return r.replace(reflect.ValueOf(state), bytes.TrimSpace(saved), initial.text, load)
+	r := replacement{isConversion: isConversion, shared: map[reference][]byte{}, layouts: layouts{}}
+	return r.replace(reflect.ValueOf(state), r.layouts.of(reflect.TypeOf(state)), bytes.TrimSpace(saved), initial.text, load)
 }
 
-// replacement is one walk through a state. Its methods take a value, its saved JSON, and its JSON as main left it. Either
-// text is nil if it lacks the value.
+// replacement is one walk through a state. Its methods take a value, its layout, its saved JSON, and its JSON as main left it.
+// Either text is nil if it lacks the value.
 type replacement struct {
 	isConversion bool
 	// The saved JSON of each pointer and map so far.
 	shared    map[reference][]byte
+	layouts   layouts
 	afterLoad []func() error
 }
 
@@ -37,9 +35,9 @@ type reference struct {
 	address unsafe.Pointer
 }
 
-func (r replacement) replace(v reflect.Value, saved, initial []byte, load func() error) error {
+func (r replacement) replace(v reflect.Value, l *layout, saved, initial []byte, load func() error) error {
 	r.afterLoad = nil
-	r.prune(v, saved, initial)
+	r.prune(v, l, saved, initial)
 	err := load()
 	for i := 0; err == nil && i < len(r.afterLoad); i++ {
 		err = r.afterLoad[i]()
@@ -48,21 +46,24 @@ func (r replacement) replace(v reflect.Value, saved, initial []byte, load func()
 }
 
 // prune removes what decoding would wrongly keep.
-func (r *replacement) prune(v reflect.Value, saved, initial []byte) {
-	if (saved == nil && !r.isConversion) || isBlank(v) || unmarshalsItself(v.Type()) || r.isRepeated(v, saved) {
+func (r *replacement) prune(v reflect.Value, l *layout, saved, initial []byte) {
+	if (saved == nil && !r.isConversion) || l.unmarshalsItself || isBlank(v, l) || r.isRepeated(v, saved) {
 		return
 	}
 	switch kind := v.Kind(); {
-	case kind == reflect.Pointer, kind == reflect.Interface && v.Elem().Kind() == reflect.Pointer:
-		r.prune(v.Elem(), saved, initial)
+	case kind == reflect.Pointer:
+		r.prune(v.Elem(), l.element, saved, initial)
+	case kind == reflect.Interface && v.Elem().Kind() == reflect.Pointer:
+		r.prune(v.Elem(), r.layouts.of(v.Elem().Type()), saved, initial)
 	case kind == reflect.Struct:
-		r.pruneFields(v, membersOf(saved), membersOf(initial))
+		const usualFields = 8
+		r.pruneFields(v, l, appendMembers(make([]member, 0, usualFields), saved), appendMembers(nil, initial))
 	case r.isConversion && (kind == reflect.Map || kind == reflect.Slice):
 		r.setAside(v, saved, initial)
 	case kind == reflect.Map:
-		r.pruneEntries(v, saved, membersOf(initial))
+		r.pruneEntries(v, l, saved, initial)
 	case kind == reflect.Slice, kind == reflect.Array:
-		r.pruneElements(v, saved, initial)
+		r.pruneElements(v, l, saved, initial)
 	}
 }
 
@@ -81,46 +82,54 @@ func (r *replacement) isRepeated(v reflect.Value, saved []byte) bool {
 	return isRepeated
 }
 
-func (r *replacement) pruneFields(v reflect.Value, saved, initial map[string]borrowedJSON) {
-	for field, value := range v.Fields() {
-		if !isSaved(field) {
+func (r *replacement) pruneFields(v reflect.Value, l *layout, saved, initial []member) {
+	for i := range l.fields {
+		field := &l.fields[i]
+		// Decoding overwrites such a field, or leaves it alone if it is new.
+		if field.isScalar && !field.canBeOmitted {
 			continue
 		}
-		name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if name == "" && isEmbeddedStruct(field) {
-			if inner := reflect.Indirect(value); inner.IsValid() {
-				r.pruneFields(inner, saved, initial)
+		value := v.Field(field.index)
+		if field.isInlined {
+			if value.Kind() != reflect.Pointer {
+				r.pruneFields(value, field.layout, saved, initial)
+			} else if !value.IsNil() {
+				r.pruneFields(value.Elem(), field.element, saved, initial)
 			}
 			continue
 		}
-		if name == "" {
-			name = field.Name
-		}
-		member := memberNamed(saved, name)
-		canBeOmitted := strings.Contains(options, "omitzero") ||
-			(strings.Contains(options, "omitempty") && value.Kind() != reflect.Struct && value.Kind() != reflect.Array)
+		member, ofMain := memberNamed(saved, field.name, true), memberNamed(initial, field.name, false)
 		// If main gives an absent field a value, the field is new: marshalState refuses to omit such a field.
-		if member == nil && canBeOmitted && isEmptyJSON(initial[name]) {
+		if member == nil && field.canBeOmitted && isEmptyJSON(ofMain) {
 			makeEmpty(value)
 		} else {
-			r.prune(value, member, initial[name])
+			r.prune(value, field.layout, member, ofMain)
 		}
 	}
 }
 
 // pruneEntries keeps the map itself, because variables outside the state may refer to it.
-func (r *replacement) pruneEntries(v reflect.Value, saved []byte, initial map[string]borrowedJSON) {
-	var members map[string]borrowedJSON
-	if v.Len() > 0 && isComposite(v.Type().Elem()) {
+func (r *replacement) pruneEntries(v reflect.Value, l *layout, saved, ofMain []byte) {
+	if v.Len() == 0 {
+		return
+	}
+	if isEmptyJSON(ofMain) && l.replacesElements(saved) {
+		v.Clear()
+		return
+	}
+	var members map[string][]byte
+	if l.element.isComposite {
 		members = membersOf(saved)
 	}
+	initial := membersOf(ofMain)
 	for _, key := range v.MapKeys() {
 		name := nameOfKey(key)
 		if member := members[name]; member != nil {
 			element := reflect.New(v.Type().Elem())
 			element.Elem().Set(v.MapIndex(key))
 			r.afterLoad = append(r.afterLoad, func() error {
-				err := r.replace(element, member, initial[name], func() error { return unmarshal(member, element.Interface()) })
+				load := func() error { return unmarshal(member, element.Interface()) }
+				err := r.replace(element.Elem(), l.element, member, initial[name], load)
 				v.SetMapIndex(key, element.Elem())
 				return err
 			})
@@ -132,9 +141,10 @@ func (r *replacement) pruneEntries(v reflect.Value, saved []byte, initial map[st
 }
 
 // pruneElements matches elements by their position.
-func (r *replacement) pruneElements(v reflect.Value, saved, initial []byte) {
-	isKept := isComposite(v.Type().Elem())
+func (r *replacement) pruneElements(v reflect.Value, l *layout, saved, initial []byte) {
+	isKept := l.element.isComposite && v.Len() > 0
 	if v.Kind() == reflect.Slice && v.CanSet() {
+		isKept = isKept && !(isEmptyJSON(initial) && l.replacesElements(saved))
 		// Decoding overwrites the elements, which may belong to another slice too, such as Node.NodeIDs.
 		own := reflect.MakeSlice(v.Type(), v.Len(), v.Len())
 		if isKept {
@@ -142,12 +152,9 @@ func (r *replacement) pruneElements(v reflect.Value, saved, initial []byte) {
 		}
 		v.Set(own)
 	}
-	if !isKept || v.Len() == 0 {
-		return
-	}
-	savedElements, initialElements := elementsOf(saved, v.Len()), elementsOf(initial, v.Len())
-	for i := range v.Len() {
-		r.prune(v.Index(i), savedElements[i], initialElements[i])
+	savedElements, initialElements := cursor{text: saved}, cursor{text: initial}
+	for i := 0; isKept && i < v.Len(); i++ {
+		r.prune(v.Index(i), l.element, savedElements.element(), initialElements.element())
 	}
 }
 
@@ -196,12 +203,12 @@ func makeEmpty(v reflect.Value) {
 }
 
 // isBlank reports whether a value has nothing to prune, so that its JSON need not be parsed.
-func isBlank(v reflect.Value) bool {
-	if v.Kind() != reflect.Struct || unmarshalsItself(v.Type()) {
+func isBlank(v reflect.Value, l *layout) bool {
+	if v.Kind() != reflect.Struct || l.unmarshalsItself {
 		return v.IsZero()
 	}
-	for field, value := range v.Fields() {
-		if isSaved(field) && !isBlank(value) && (value.Kind() != reflect.Map || value.Len() > 0) {
+	for i := range l.fields {
+		if value := v.Field(l.fields[i].index); !isBlank(value, l.fields[i].layout) && (value.Kind() != reflect.Map || value.Len() > 0) {
 			return false
 		}
 	}
@@ -212,41 +219,13 @@ func isSaved(field reflect.StructField) bool {
 	return (field.IsExported() || isEmbeddedStruct(field)) && !isSkipped(field)
 }
 
-// isComposite reports whether an element of this type can hold something that its JSON lacks.
-func isComposite(t reflect.Type) bool {
-	switch t.Kind() {
-	case reflect.Struct, reflect.Pointer, reflect.Interface, reflect.Map, reflect.Slice, reflect.Array:
-		return t.Size() > 0 && !unmarshalsItself(t)
-	}
-	return false
-}
-
 func unmarshalsItself(t reflect.Type) bool {
 	t = reflect.PointerTo(pointee(t))
 	return t.Implements(reflect.TypeFor[json.Unmarshaler]()) || t.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
 }
 
 func isEmptyJSON(text []byte) bool {
-	return slices.Contains([]string{"", "null", "{}", "[]"}, string(text))
-}
-
-// memberNamed falls back to another case, as json.Unmarshal does.
-func memberNamed(members map[string]borrowedJSON, name string) []byte {
-	if member, ok := members[name]; ok {
-		return member
-	}
-	for _, other := range slices.Sorted(maps.Keys(members)) {
-		if strings.EqualFold(other, name) {
-			return members[other]
-		}
-	}
-	return nil
-}
-
-// elementsOf returns at least count elements of a JSON array. The missing ones are nil.
-func elementsOf(array []byte, count int) (elements []borrowedJSON) {
-	_ = json.Unmarshal(array, &elements) // Loading reports a value of another type.
-	return append(elements, make([]borrowedJSON, count)...)
+	return len(text) == 0 || string(text) == "null" || string(text) == "{}" || string(text) == "[]"
 }
 
 // nameOfKey returns the member name that json.Marshal gives to a map key.

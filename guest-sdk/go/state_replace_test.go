@@ -2,8 +2,10 @@ package glomers
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"testing"
+	"time"
 )
 
 // expectRestored runs a successor's init, restores a saved state, and compares the result.
@@ -93,4 +95,86 @@ func TestAConversionDoesNotAddToWhatInitMade(t *testing.T) {
 		s.Appended, s.Assigned = append(s.Appended, 1), []int{}
 		return nil
 	}, `{"Appended":[1],"Assigned":[],"New":[3],"Emptied":{},"NewMap":{"5":5}}`)
+}
+
+type diskRecord struct {
+	Visible
+	Name    string
+	Score   float64 `json:"score,omitempty"`
+	Tags    []string
+	Parts   []struct{ At [2]int }
+	Created time.Time
+}
+
+func TestRecordsFromInitAddNoAllocations(t *testing.T) {
+	const count = 1000
+	type state struct {
+		List []diskRecord
+		ByID map[int]diskRecord
+	}
+	read := func() *state {
+		s := &state{ByID: map[int]diskRecord{}}
+		for id := range count {
+			record := diskRecord{Name: `a "]}`, Score: float64(id % 2), Tags: []string{"a"}, Parts: make([]struct{ At [2]int }, id%3)}
+			s.List, s.ByID[id] = append(s.List, record), record
+		}
+		return s
+	}
+	saved, _ := json.Marshal(read())
+	initial := defaultsOf(&state{})
+	allocations := func(first, second *state) float64 {
+		// AllocsPerRun makes one call to warm up.
+		return testing.AllocsPerRun(1, func() {
+			if err := replaceState(first, initial, saved, false, func() error { return unmarshal(saved, first) }); err != nil {
+				t.Fatal(err)
+			}
+			first = second
+		})
+	}
+	if without, with := allocations(&state{}, &state{}), allocations(read(), read()); with > without+count/10 {
+		t.Errorf("a load makes %v allocations, and %v after init has read the records", without, with)
+	}
+}
+
+func TestElementsArePairedUnlessTheirJSONIsComplete(t *testing.T) {
+	type record struct {
+		Old, New int
+		Left     int `json:",omitempty"`
+	}
+	for saved, expected := range map[string]string{
+		`{"Old":4,"New":5}`:            `{"Old":4,"New":5}`,
+		`{"Old":4}`:                    `{"Old":4,"New":2}`,
+		`{"Old":4,"New":null}`:         `{"Old":4,"New":2}`,
+		`{"Old":4,"Gone":{"New":5}}`:   `{"Old":4,"New":2}`,
+		`{ "left" : 6 , "\u004fld":4}`: `{"Old":4,"New":2,"Left":6}`,
+	} {
+		var s struct {
+			List []record
+			Map  map[string][]record
+		}
+		const form = `{"List":[{"Old":7,"New":8},%[1]s],"Map":{"a":[%[1]s]}}`
+		expectRestored(t, &s, func() {
+			s.List, s.Map = []record{{1, 2, 3}, {1, 2, 3}}, map[string][]record{"a": {{1, 2, 3}}, "b": nil}
+		}, fmt.Sprintf(form, saved), nil, fmt.Sprintf(form, expected))
+	}
+}
+
+func TestCompleteElementsKeepWhatJSONCannotHold(t *testing.T) {
+	type cached struct {
+		Count int
+		Cache int `json:"-"`
+	}
+	var s struct {
+		Cached   []cached
+		Pointers []*Visible
+		Maps     []map[string]int
+	}
+	pointer, inner := &Visible{}, map[string]int{"a": 1}
+	const saved = `{"Cached":[{"Count":2}],"Pointers":[{"Count":3}],"Maps":[{"b":4}]}`
+	expectRestored(t, &s, func() {
+		s.Cached, s.Pointers, s.Maps = []cached{{1, 5}}, []*Visible{pointer}, []map[string]int{inner}
+	}, saved, nil, saved)
+	if s.Cached[0].Cache != 5 || pointer.Count != 3 || inner["b"] != 4 {
+		t.Errorf("an element was rebuilt: %v", s)
+	}
 }
