@@ -63,6 +63,8 @@ type plan struct {
 	// Whether UnmarshalJSON decides what the interface values below become.
 	unmarshalsItself bool
 	fields           []reflect.StructField
+	// The plan of each field, or of the element, once the walk has met such a value.
+	members []*plan
 }
 
 func newValueCheck(prepared map[unsafe.Pointer]bool) *valueCheck {
@@ -76,20 +78,21 @@ func (c *valueCheck) planOf(v reflect.Value) *plan {
 	}
 	t := key.Type
 	made := &plan{
-		isOpaque:         holdsNoData(t) || marshalsItself(t, key.isAddressable),
+		isOpaque:         isExact(t) || holdsNoData(t) || marshalsItself(t, key.isAddressable),
 		unmarshalsItself: reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()),
 	}
 	switch t.Kind() {
 	case reflect.Struct:
 		made.fields = slices.DeleteFunc(slices.Collect(t.Fields()), func(field reflect.StructField) bool {
 			isVisible := field.IsExported() || isEmbeddedStruct(field) || field.Type.Kind() == reflect.Chan
-			return !isVisible || isSkipped(field)
+			return !isVisible || isSkipped(field) || isExact(field.Type)
 		})
 	case reflect.Slice, reflect.Array:
 		made.isOpaque = made.isOpaque || isExact(t.Elem())
 	case reflect.Map:
 		made.isOpaque = made.isOpaque || (isExact(t.Key()) && isExact(t.Elem()))
 	}
+	made.members = make([]*plan, max(1, len(made.fields)))
 	c.plans[key] = made
 	return made
 }
@@ -98,11 +101,17 @@ func (c *valueCheck) planOf(v reflect.Value) *plan {
 func isExact(t reflect.Type) bool { return t.Kind() <= reflect.Uintptr }
 
 // checkValue returns the problems below a value.
-func (c *valueCheck) checkValue(v reflect.Value, isConverted bool) (found valueErrors) {
-	if isExact(v.Type()) {
-		return nil
+func (c *valueCheck) checkValue(v reflect.Value, isConverted bool) valueErrors {
+	var unknown *plan
+	return c.checkMember(v, &unknown, isConverted)
+}
+
+// checkMember is checkValue with a place that caches the value's plan.
+func (c *valueCheck) checkMember(v reflect.Value, cached **plan, isConverted bool) (found valueErrors) {
+	if *cached == nil {
+		*cached = c.planOf(v)
 	}
-	plan := c.planOf(v)
+	plan := *cached
 	if plan.isOpaque || (c.entered != nil && !c.enter(v)) {
 		return nil
 	}
@@ -122,7 +131,7 @@ func (c *valueCheck) checkValue(v reflect.Value, isConverted bool) (found valueE
 		}
 	case reflect.Pointer:
 		if !v.IsNil() {
-			return c.checkValue(v.Elem(), isConverted)
+			return c.checkMember(v.Elem(), &plan.members[0], isConverted)
 		}
 	case reflect.Interface:
 		if !v.IsNil() {
@@ -130,7 +139,7 @@ func (c *valueCheck) checkValue(v reflect.Value, isConverted bool) (found valueE
 		}
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {
-			if inner := c.checkValue(v.Index(i), isConverted); inner != nil {
+			if inner := c.checkMember(v.Index(i), &plan.members[0], isConverted); inner != nil {
 				found = found.with(inner, "[%d]", i)
 			}
 		}
@@ -141,7 +150,7 @@ func (c *valueCheck) checkValue(v reflect.Value, isConverted bool) (found valueE
 			if key.Kind() == reflect.String && !utf8.ValidString(key.String()) {
 				hasInvalidKey = true
 			}
-			if inner := c.checkValue(entry.Value(), isConverted); inner != nil {
+			if inner := c.checkMember(entry.Value(), &plan.members[0], isConverted); inner != nil {
 				found = found.with(inner, "[%#v]", key)
 			}
 		}
@@ -151,7 +160,7 @@ func (c *valueCheck) checkValue(v reflect.Value, isConverted bool) (found valueE
 	case reflect.Struct:
 		for i := range plan.fields {
 			field := &plan.fields[i]
-			if inner := c.checkValue(v.Field(field.Index[0]), isConverted); inner != nil {
+			if inner := c.checkMember(v.Field(field.Index[0]), &plan.members[i], isConverted); inner != nil {
 				found = found.with(inner, ".%s", field.Name)
 			}
 		}
