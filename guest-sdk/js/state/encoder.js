@@ -30,6 +30,9 @@ const MAX_UNPACKED = 64;
 /** A container with more members first tries the faster path. */
 const MANY = 16;
 
+/** The faster path checks at most this many members at once. */
+const MAX_BATCH = 4096;
+
 /** A shared container with more members is written only once. */
 const MAX_COPIED = 256;
 
@@ -258,37 +261,36 @@ class Encoder {
   }
 
   /**
-   * Whether JSON keeps all these values as they are, and none is shared. Most of a large state is like that, and this loop is
-   * several times faster than a call for each value.
+   * Whether JSON keeps all these values as they are, and none is shared. Most of a large state is like that.
    * @param {any[]} values
    * @param {number} depth
    * @param {object} [outer] the prototype of the values themselves
    * @returns {boolean}
    */
   #arePlain(values, depth, outer = OBJECT) {
-    const [seen, { excluded }, { mayHaveUnusualProperties }] = [this.#seen, this.#context, pluginCode];
+    const [seen, { excluded }] = [this.#seen, this.#context];
+    /** @type {object[][]} */
     const added = [];
-    let { size } = seen;
-    /** @type {(members: any[], levels: number) => boolean} */
-    const visit = (members, levels) => {
-      for (let index = members.length; index--;) {
-        const member = members[index];
-        const type = typeof member;
-        if (type === 'string' || (type === 'number' ? member * 0 === 0 && 1 / member !== -Infinity : type === 'boolean' || member === null)) continue;
-        if (type !== 'object' || levels === 0 || seen.add(member).size !== ++size) return false;
-        added[added.length] = member;
-        const prototype = getPrototypeOf(member);
-        if (prototype === ARRAY) {
-          if (valuesOf(member).length !== member.length || !visit(member, levels - 1)) return false;
-        } else if (prototype !== (levels === depth ? outer : OBJECT) || (mayHaveUnusualProperties && !isOrdinary(member)) || !visit(valuesOf(member), levels - 1)) {
-          return false;
-        }
+    /** @type {(batch: any[]) => boolean} */
+    const visit = (batch) => {
+      let objects = objectsIn([batch], OBJECT);
+      for (let level = 0; objects?.length > 0; level++) {
+        if (level === depth || objects.some(seen.has, seen) || (excluded.size > 0 && objects.some(excluded.has, excluded))) return false;
+        const size = seen.size + objects.length;
+        added.push(objects);
+        objects.forEach(seen.add, seen);
+        if (seen.size !== size) return false;
+        objects = objectsIn(objects, level === 0 ? outer : OBJECT);
       }
-      return true;
+      return objects !== undefined;
     };
-    if (visit(values, depth) && !(excluded.size > 0 && added.some(excluded.has, excluded))) return true;
-    added.forEach(seen.delete, seen);
-    return false;
+    // The batches grow, so a value that is not plain wastes little work.
+    for (let start = 0, length = MANY; start < values.length; start += length, length = Math.min(4 * length, MAX_BATCH)) {
+      if (visit(values.slice(start, start + length))) continue;
+      for (const objects of added) objects.forEach(seen.delete, seen);
+      return false;
+    }
+    return true;
   }
 
   /** @type {(value: any) => unknown} */
@@ -350,6 +352,44 @@ class Encoder {
     });
     return `state${steps.join('')}`.toWellFormed();
   }
+}
+
+/**
+ * The objects among the members of plain containers, or `undefined` if a container or a member is not plain. One loop for a whole
+ * level is several times faster than a call for each value.
+ * @param {any[]} containers
+ * @param {object} expected the prototype of those that are not arrays
+ * @returns {object[] | undefined}
+ */
+function objectsIn(containers, expected) {
+  const { mayHaveUnusualProperties } = pluginCode;
+  const objects = [];
+  let count = 0;
+  for (let at = containers.length; at--;) {
+    let members = containers[at];
+    const prototype = getPrototypeOf(members);
+    if (prototype === ARRAY) {
+      if (valuesOf(members).length !== members.length) return undefined;
+    } else {
+      if (prototype !== expected || (mayHaveUnusualProperties && !isOrdinary(members))) return undefined;
+      members = valuesOf(members);
+    }
+    for (let index = members.length; index--;) {
+      const member = members[index];
+      const type = typeof member;
+      if (type === 'string') continue;
+      if (type === 'number') {
+        if (member ? member - member === 0 : 1 / member > 0) continue;
+        return undefined;
+      }
+      if (type === 'object') {
+        if (member !== null) objects[count++] = member;
+      } else if (type !== 'boolean') {
+        return undefined;
+      }
+    }
+  }
+  return objects;
 }
 
 /** @type {(object: object) => boolean} Whether an object has neither a getter nor a hidden property. */
