@@ -35,11 +35,17 @@ export function fieldsOf(state) {
       const names = Object.keys(objects[0]).filter((name) => objects.every((it) => Object.hasOwn(it, name)));
       return names.flatMap((name) => [[...parent, name], ...below(objects.map((it) => it[name]), [...parent, name])]);
     }
-    const membersOf = (/** @type {any} */ it) => (it instanceof Map ? [...it.values()] : isRecord(it) ? Object.values(it) : Array.isArray(it) ? it : []);
-    return below(objects.flatMap((it) => membersOf(it).slice(0, MAX_MEMBERS)).slice(0, MAX_MEMBERS), [...parent, null]);
+    const members = [];
+    for (const object of objects) {
+      for (const member of membersOf(object)) if (members.push(member) >= MAX_MEMBERS) return below(members, [...parent, null]);
+    }
+    return below(members, [...parent, null]);
   };
   return isRecord(state) ? below([state], []) : [];
 }
+
+/** @type {(container: any) => Iterable<any>} */
+const membersOf = (container) => (container instanceof Map ? container.values() : isRecord(container) ? Object.values(container) : Array.isArray(container) ? container : []);
 
 /**
  * A step to each member of an initial container. It also finds the corresponding member of a saved one.
@@ -127,10 +133,11 @@ export function withoutData(initFields, added, initial) {
  */
 export function renameCheck(inherited, own, initial, textOf) {
   const known = new Set(inherited.map(nameOf));
-  const removed = inherited.filter((field) => valueAt(initial, field) === undefined);
+  const unknown = own.filter((field) => !known.has(nameOf(field)));
+  const removed = unknown.length > 0 ? inherited.filter((field) => valueAt(initial, field) === undefined) : [];
   /** @type {(field: Field) => Step[][]} */
   const expanded = (field) => (field.includes(null) ? placesOf(initial, field).map((it) => it.field) : [field]);
-  const added = removed.length > 0 ? own.filter((field) => !known.has(nameOf(field))).flatMap(expanded) : [];
+  const added = removed.length > 0 ? unknown.flatMap(expanded) : [];
   if (added.length === 0) return undefined;
   const textAt = (/** @type {unknown} */ state, /** @type {Step[]} */ field) => textOf([valueAt(state, field)]);
   const defaults = added.map((field) => textAt(initial, field));
@@ -157,7 +164,14 @@ export function isRecord(value) {
  * @returns {any} for a field of a collection, its first value
  */
 export function valueAt(state, field) {
-  return field.includes(null) ? placesOf(state, /** @type {Field} */ (field))[0]?.value : field.reduce(memberAt, state);
+  const at = field.indexOf(null);
+  if (at < 0) return field.reduce(memberAt, state);
+  const rest = field.slice(at + 1);
+  for (const member of membersOf(valueAt(state, field.slice(0, at)))) {
+    const value = valueAt(member, rest);
+    if (value !== undefined) return value;
+  }
+  return undefined;
 }
 
 /** @type {(container: any, step: Step) => any} */

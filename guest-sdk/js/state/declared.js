@@ -172,7 +172,7 @@ export class DeclaredState {
       if (!hasSameInputs(valueAt(saved, parent), valueAt(this.root, parent), field.at(-1))) edits.lacksValue(nameOf(parent), field.at(-1), 'its object');
     }
     if (!convert) this.#checkScalars(saved, types?.kinds ?? {}, edits);
-    edits.apply(saved, this.root, added.filter(({ value }) => Object(value) === value).map(({ field }) => valueAt(saved, field.slice(0, -1))));
+    edits.apply(saved, this.root, added.filter(({ value }) => Object(value) === value).map(({ field, value }) => ({ holder: valueAt(saved, field.slice(0, -1)), value })));
     this.#refillDeclared(saved, reusable, convert ? undefined : types?.kinds, edits, new Set(decoder.anchors));
     if (saved !== this.root) refill(this.root, saved);
     edits.replacements.set(saved, this.root);

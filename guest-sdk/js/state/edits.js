@@ -17,13 +17,13 @@ const MAX_NUMBERED = 100;
 
 const CONVERT_ADVICE = 'increase the version and add `convert`';
 
-/** @type {(saved: any, initial: any) => Map<any, any>} */
-function counterpartsOf(saved, initial) {
+/** @type {(saved: any, initial: any, isWanted?: (member: any) => boolean) => Map<any, any>} */
+function counterpartsOf(saved, initial, isWanted = () => true) {
   const pairs = new Map([[saved, initial]]);
   for (const [value, counterpart] of pairs) {
     for (const step of stepsOf(counterpart)) {
       const [member, other] = [memberAt(value, step), memberAt(counterpart, step)];
-      if (member !== other && hasMembers(kindOf(member)) && hasMembers(kindOf(other)) && !pairs.has(member)) pairs.set(member, other);
+      if (member !== other && isWanted(member) && hasMembers(kindOf(member)) && hasMembers(kindOf(other)) && !pairs.has(member)) pairs.set(member, other);
     }
   }
   return pairs;
@@ -58,7 +58,7 @@ export class StateEdits {
   #types;
   #context;
   #isConverted;
-  #editOf;
+  #literalEdits;
 
   /**
    * @param {StateDecoder} decoder
@@ -69,25 +69,26 @@ export class StateEdits {
    */
   constructor(decoder, types, context, isConverted, text) {
     [this.#decoder, this.#types, this.#context, this.#isConverted] = [decoder, types, context, isConverted];
-    this.#editOf = literalEdits(types.literals ?? [], text);
+    this.#literalEdits = literalEdits(types.literals ?? [], text);
   }
 
   /**
    * @param {object} saved
    * @param {object} root
-   * @param {object[]} holders the objects that have new fields
+   * @param {{ holder: object, value: unknown }[]} added the objects and functions that new fields have taken from the initial state
    * @returns {void}
    */
-  apply(saved, root, holders) {
+  apply(saved, root, added) {
     const { markers, outdated, unfinished, names, anchors } = this.#decoder;
     const { excluded, handles } = this.#context;
     for (const [value, name] of names) this.#restoreConstant(value, name);
-    this.#holders = new Set(holders);
+    this.#holders = new Set(added.map(({ holder }) => holder));
     const open = markers.size + outdated.size;
-    if (open + excluded.size + holders.length === 0 && !this.#editOf) return;
-    this.#counterparts = counterpartsOf(saved, root);
+    if (open + excluded.size + added.length === 0 && !this.#literalEdits) return;
+    const editsMembers = this.#literalEdits && (this.#isConverted || !this.#literalEdits.areOnlyFor(saved));
+    this.#counterparts = (!editsMembers && this.#fewCounterparts(saved, root, added.map(({ value }) => value))) || counterpartsOf(saved, root);
     // Walking a large state takes longer than loading it.
-    const walksAll = this.#editOf || [...excluded.keys()].some((it) => it !== saved) || (open > 0 && (this.#isConverted || anchors.length > 0));
+    const walksAll = editsMembers || [...excluded.keys()].some((it) => it !== saved) || (open > 0 && (this.#isConverted || anchors.length > 0));
     const paths = new Map([[saved, 'state']]);
     for (const [value, path] of paths) {
       if (hasFields(kindOf(value))) this.#editRecord(value, path);
@@ -100,6 +101,41 @@ export class StateEdits {
         return member;
       });
     }
+  }
+
+  /**
+   * The counterparts of the objects that `apply` changes, or `undefined` if it may need others too. Pairing all the records that
+   * `init` has read takes much longer than loading them.
+   * @param {object} saved
+   * @param {object} root
+   * @param {unknown[]} added the values of the new fields
+   * @returns {Map<any, any> | undefined}
+   */
+  #fewCounterparts(saved, root, added) {
+    const { outdated, unfinished, names, anchors } = this.#decoder;
+    const { excluded, declared } = this.#context;
+    const isOpen = (/** @type {any} */ it) => it !== saved && (unfinished.has(it) || outdated.has(it));
+    if (this.#isConverted || names.size > 0 || anchors.some(isOpen)) return undefined;
+    // This finds the fields that only this version excludes, and those that are excluded by their class.
+    if ([...excluded.keys()].some((holder) => holder !== saved && !isOpen(holder))) return undefined;
+    const pairs = counterpartsOf(saved, root, isOpen);
+    // A value from the initial state may refer to any other part of it, and `relink` must then find the loaded one.
+    const taken = new Set(added);
+    for (const [value, counterpart] of pairs) {
+      const left = excludedFrom(value, this.#context);
+      for (const step of stepsOf(counterpart)) {
+        if (left?.has(/** @type {string} */ (step)) || !hasMembers(kindOf(memberAt(value, step)))) taken.add(memberAt(counterpart, step));
+      }
+    }
+    for (const value of taken) {
+      if (!hasMembers(kindOf(value))) continue;
+      if (!declared.has(value)) return undefined;
+      replaceMembers(value, (member) => {
+        taken.add(member);
+        return member;
+      });
+    }
+    return pairs;
   }
 
   /**
@@ -172,7 +208,7 @@ export class StateEdits {
   /** @type {(value: any, path: string) => void} */
   #editRecord(value, path) {
     const savedKind = this.#decoder.outdated.get(value);
-    const edit = !savedKind && kindOf(value) === 'Object' ? this.#editOf?.(value) : undefined;
+    const edit = !savedKind && kindOf(value) === 'Object' ? this.#literalEdits?.of(value) : undefined;
     if (savedKind) {
       this.#editInstance(value, savedKind, path);
     } else if (edit?.isCertain) {

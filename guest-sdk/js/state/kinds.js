@@ -158,15 +158,21 @@ export function refill(target, contents) {
     // `Object.assign` keeps holes and properties, but is slow.
     if (contents.includes(undefined) || Object.values(contents).length !== contents.length) Object.assign(target, contents).length = contents.length;
     else for (let index = 0; index < contents.length; index++) target[index] = contents[index];
-  } else if (Object.getPrototypeOf(target) === Object.prototype && Object.keys(target).length === 0 && !Object.hasOwn(contents, '__proto__')) {
-    Object.assign(target, contents);
   } else {
-    // A getter stays, and computes its value again.
-    for (const name of Object.keys(target)) Reflect.deleteProperty(isAccessor(target, name) ? contents : target, name);
-    // A sealed object accepts only the assignment.
-    for (const name of Object.keys(contents)) if (!setField(target, name, contents[name])) target[name] = contents[name];
+    refillFields(target, contents);
   }
   return target;
+}
+
+/** @type {(target: any, contents: any) => void} */
+function refillFields(target, contents) {
+  const [names, { mayHaveUnusualProperties }] = [Object.keys(target), pluginCode];
+  // A getter stays, and computes its value again.
+  for (const name of names) Reflect.deleteProperty(mayHaveUnusualProperties && isAccessor(target, name) ? contents : target, name);
+  const isEmpty = names.length === 0 || (!mayHaveUnusualProperties && Object.keys(target).length === 0);
+  if (isEmpty && Object.getPrototypeOf(target) === Object.prototype && !Object.hasOwn(contents, '__proto__')) Object.assign(target, contents);
+  // A sealed object accepts only the assignment.
+  else for (const name of Object.keys(contents)) if (!setField(target, name, contents[name])) target[name] = contents[name];
 }
 
 /** @type {(container: unknown, key: any) => string} The last step of a member's path. */

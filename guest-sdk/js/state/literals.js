@@ -23,10 +23,15 @@ const overlapOf = (one, other) => Object.keys(one).filter((name) => Object.hasOw
 const sizeOf = (outline) => Object.keys(outline).length;
 
 /**
- * Returns a function that finds the edit of an object's literal, or `undefined` if no literal has changed.
+ * `of` finds the edit of an object's literal. `areOnlyFor` tells whether no other saved object can have one.
+ * @typedef {{ of: (object: object) => LiteralEdit | undefined, areOnlyFor: (object: object) => boolean }} LiteralEdits
+ */
+
+/**
+ * Returns `undefined` if no literal has changed.
  * @param {Outline[]} inherited
  * @param {string} text the saved JSON, which shows quickly that no object belongs to a literal
- * @returns {((object: object) => LiteralEdit | undefined) | undefined}
+ * @returns {LiteralEdits | undefined}
  */
 export function literalEdits(inherited, text) {
   const own = pluginCode.outlines.map((outline, index) => ({ fields: pluginCode.literals[index], outline, signature: signatureOf(outline) }));
@@ -58,10 +63,14 @@ export function literalEdits(inherited, text) {
   if (edits.size === 0) return undefined;
   /** @type {Map<string, LiteralEdit | undefined>} */
   const byNames = new Map();
-  return (object) => {
-    const key = Object.keys(object).join();
-    if (!byNames.has(key)) byNames.set(key, creatorsOf(object, inherited).map((old) => edits.get(signatureOf(old))).find(Boolean));
-    return byNames.get(key);
+  const occursOnce = (/** @type {string} */ name) => text.split(`${name}":`, 3).length === 2;
+  return {
+    of(object) {
+      const key = Object.keys(object).join();
+      if (!byNames.has(key)) byNames.set(key, creatorsOf(object, inherited).map((old) => edits.get(signatureOf(old))).find(Boolean));
+      return byNames.get(key);
+    },
+    areOnlyFor: (object) => [...edits.values()].every(({ old }) => Object.keys(old).some((name) => Object.hasOwn(object, name) && occursOnce(name))),
   };
 }
 

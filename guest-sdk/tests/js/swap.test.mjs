@@ -1,0 +1,139 @@
+// Swaps of a declared state after `init` has read records, without a host. `node --test` runs this file.
+import assert from 'node:assert/strict';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import '../../js/harness/clock.js';
+import { decode, encode } from '../../js/state/text.js';
+
+// Node.js 20 has no raw JSON.
+JSON.isRawJSON ??= () => false;
+
+const CONTEXT = { nodeId: 'n1', nodeIds: ['n1'], settings: [] };
+const RECORD = "({ id, name: 'record ' + id, tags: ['a'] })";
+
+const scratch = mkdtempSync(join(tmpdir(), 'swap-'));
+after(() => rmSync(scratch, { recursive: true }));
+
+/** @typedef {{ fields?: string, options?: string, record?: string, each?: string, init?: string, count?: number }} Version */
+
+/** @type {(version: Version) => Promise<any>} Loads a plugin with its own copy of the SDK. Its `init` makes `count` records. */
+async function plugin({ fields = '', options = '', record = RECORD, each = 'state.list.push(it)', init = '', count = 50 }) {
+  const source = `
+export class Row { constructor(id) { this.id = id; this.tags = []; } }
+const make = (id) => ${record};
+export const state = node.state({ list: [], map: new Map(), ${fields} }, { classes: [Row], ${options} });
+node.on('init', () => { for (let id = 0; id < ${count}; id++) { const it = make(id); ${each}; } ${init} });
+node.onStart(() => {});
+`;
+  const directory = mkdtempSync(join(scratch, 'plugin-'));
+  cpSync(new URL('../../js', import.meta.url), directory, { recursive: true });
+  const file = join(directory, 'plugin.js');
+  writeFileSync(file, `import { node } from './index.js'; export * as sdk from './migrate.js'; export { connect } from './contract.js';${source}`);
+  const loaded = await import(pathToFileURL(file).href);
+  globalThis.glomersReadCode(source, true, { ...loaded });
+  loaded.connect({ host: { log() {} } });
+  return loaded;
+}
+
+/** @type {(work: () => void) => number} Counts the calls with which the SDK examines objects. */
+function callsOf(work) {
+  const originals = Object.fromEntries(['getPrototypeOf', 'hasOwn', 'keys', 'values'].map((name) => [name, Object[name]]));
+  let calls = 0;
+  for (const [name, original] of Object.entries(originals)) Object[name] = (...values) => ++calls && original(...values);
+  try {
+    work();
+  } finally {
+    Object.assign(Object, originals);
+  }
+  return calls;
+}
+
+/** @type {(before: Version, next: Version, change?: (state: any) => void) => Promise<{ state: any, calls: number }>} */
+async function swap(before, next, change = () => {}) {
+  const old = await plugin(before);
+  old.sdk.startFresh(CONTEXT);
+  change(old.state);
+  const [saved, { sdk, state }] = [old.sdk.snapshot(), await plugin(next)];
+  sdk.prepare(CONTEXT, true);
+  const calls = callsOf(() => sdk.restore(saved));
+  sdk.reportLoss();
+  return { state, calls };
+}
+
+/** @type {Record<string, [Version, Version?]>} */
+const LARGE_STATES = {
+  'a list': [{}],
+  'a map': [{ each: 'state.map.set(id, it)' }],
+  'instances': [{ record: 'new Row(id)' }],
+  'an excluded field': [{ fields: 'timer: null, cache: new Map()', options: "exclude: ['timer', 'cache']" }],
+  'a function': [{ fields: 'order: (a, b) => a - b' }],
+  'a new container': [{}, { fields: 'seen: new Set()' }],
+};
+
+for (const [name, [before, next = before]] of Object.entries(LARGE_STATES)) {
+  test(`the work of a load does not grow with the records of init: ${name}`, async () => {
+    const calls = async (count) => (await swap({ ...before, count: 6000 }, { ...next, count })).calls;
+    assert.ok(await calls(6000) <= await calls(3000) + 100);
+  });
+}
+
+test('a new index refers to the loaded records', async () => {
+  const next = { fields: 'index: new Map()', each: 'state.list.push(it); state.index.set(id, it)' };
+  const { state } = await swap({}, next, ({ list }) => Object.assign(list.reverse()[0], { name: 'changed' }));
+  assert.equal(state.index.get(49), state.list[0]);
+  assert.equal(state.list[0].name, 'changed');
+});
+
+test('an excluded field refers to the loaded record', async () => {
+  const version = { fields: 'last: null', options: "exclude: ['last']", init: 'state.last = state.list[7]' };
+  const { state } = await swap(version, version);
+  assert.equal(state.last, state.list[7]);
+});
+
+test('a new field of a record has the value that init gave it', async () => {
+  const { state } = await swap({}, { record: RECORD.replace('tags', 'limit: Math.max(5, 6), tags') }, ({ list }) => list.reverse());
+  assert.deepEqual(state.list[0], { id: 49, name: 'record 49', tags: ['a'], limit: 6 });
+});
+
+test('an excluded field of a record has the value that init gave it', async () => {
+  const before = { record: RECORD.replace('tags', 'cache: id * 2, tags') };
+  const next = { ...before, options: "exclude: ['list.*.cache']" };
+  for (const old of [before, next]) {
+    const { state } = await swap(old, next, ({ list }) => Object.assign(list.reverse()[0], { cache: -1 }));
+    assert.equal(state.list[0].cache, 98);
+  }
+});
+
+test('a value that JSON would change is found at any position of a large list', async () => {
+  for (const at of [0, 15, 16, 79, 80, 5999]) {
+    for (const make of [() => -0, () => Number.NaN, () => undefined, () => new Set([1]), (list) => list[40], (list) => list[at].tags]) {
+      const { state } = await swap({ count: 6000 }, { count: 0 }, ({ list }) => list[at].tags.push([make(list)]));
+      const [[loaded], expected] = [state.list[at].tags[1], make(state.list)];
+      (expected instanceof Set ? assert.deepEqual : assert.equal)(loaded, expected);
+    }
+  }
+});
+
+test('text is converted as UTF-8 wherever its letters are', () => {
+  for (const letters of ['', 'é', '%41ÿ', '€😀', 'é'.repeat(5000), 'aé%'.repeat(3000), `${'a'.repeat(33)}😀`.repeat(300)]) {
+    for (const position of [0, 1, 2, 3, 14, 15, 31, 4092, 4093, 4094, 4095, 4096]) {
+      for (const text of ['a'.repeat(position) + letters, `${'a'.repeat(position)}${letters}${'b'.repeat(40)}`]) {
+        assert.deepEqual(encode(text), new TextEncoder().encode(text));
+        assert.equal(decode(encode(text)), text);
+      }
+    }
+  }
+});
+
+test('bytes that are not UTF-8 are refused', () => {
+  for (const invalid of [[0x80], [0xc3], [0xc0, 0x80], [0xe2, 0x82], [0xed, 0xa0, 0x80], [0xff]]) {
+    for (const position of [0, 3, 15, 4095, 4096, 5000 - invalid.length]) {
+      const bytes = new Uint8Array(5000).fill(97);
+      bytes.set(invalid, position);
+      assert.throws(() => decode(bytes), URIError);
+    }
+  }
+});
