@@ -127,6 +127,8 @@ class DeclaredState(Migration):
         # The saved order decides which reference to a shared object comes first.
         attributes = getattr(self.root, "__dict__", {})
         added = {name: value for name, value in attributes.items() if name not in fields}
+        # The initial state must still be whole.
+        counterparts = self._counterparts(decoder, context, [*added.values(), *(it for _, it in defaults.values)], is_converted=is_converted)
         attributes.clear()
         kinds.set_attributes(self.root, fields | added)
         for (field, _), holder in zip(defaults.values, holders):
@@ -135,8 +137,7 @@ class DeclaredState(Migration):
         defaults.fill(self.root)
         literals.apply_edits(self.root, types.get("literals", []), decoder.coercion, decoder.lose, is_converted=is_converted)
         self._enums.update(decoder.coercion.enums)
-        has_new_objects = not kinds.SCALARS.issuperset(map(type, [*added.values(), *(it for _, it in defaults.values)]))
-        self._link(decoder, reusable, context, has_new_objects=has_new_objects, is_converted=is_converted)
+        self._link(decoder, reusable, context, counterparts, is_converted=is_converted)
 
         for name, path in encode(self.root, self._context()).unbuilt.items() if decoder.unbuilt else ():
             decoder.lose(path, f" was an instance of {name}, which this version lacks: annotate its field with the new class, or increase the version and add on_convert")
@@ -155,7 +156,7 @@ class DeclaredState(Migration):
         candidates = {path: it for path, it in self._declared.items() if path not in replaced and (knows_sharing or uses[id(it)] == 1)}
         return {path: it for path, it in candidates.items() if id(it) not in context.names and it is not self.root}
 
-    def _link(self, decoder: Decoder, reusable: dict[_Path, Any], context: Context, *, has_new_objects: bool, is_converted: bool) -> None:
+    def _link(self, decoder: Decoder, reusable: dict[_Path, Any], context: Context, counterparts: dict[int, Any], *, is_converted: bool) -> None:
         """Moves the loaded contents into the declared containers, and makes every reference lead to the object that is in the state."""
         # `emptied` keeps the replaced objects alive, so that no other gets their IDs.
         replacements, refilled, emptied = decoder.coercion.replacements, set(), []
@@ -179,22 +180,29 @@ class DeclaredState(Migration):
             object.__setattr__(_at(self.root, path[:-1]), path[-1], container)
         # Walking a large state takes longer than loading it.
         needs_walk = any(id(it) in decoder.coercion.shared or (is_converted and not isinstance(it, Iterable)) for it in emptied)
-        if has_new_objects or decoder.has_taken_objects:
-            counterparts = self._counterparts(decoder.counterparts, {*map(id, self._declared.values()), *context.names})
-            replacements, needs_walk = replacements | counterparts, needs_walk or bool(counterparts)
-        if needs_walk:
-            deque(graph.walk(self.root, replacements), 0)
+        if needs_walk or counterparts:
+            deque(graph.walk(self.root, replacements | counterparts), 0)
 
-    @staticmethod
-    def _counterparts(pairs: list[tuple[Any, Any]], independent: set[int]) -> dict[int, Any]:
-        """For each mutable object of the initial state, the loaded one at its place. `node.peers` stays what it is."""
+    def _counterparts(self, decoder: Decoder, context: Context, added: list[Any], *, is_converted: bool) -> dict[int, Any]:
+        """For each mutable object of the initial state, the loaded one at its place. `node.peers` stays what it is. The result is
+        empty if the loaded state cannot refer to such an object. `added` holds the values of the new fields."""
+        if kinds.SCALARS.issuperset(map(type, added)) and not decoder.has_taken_objects:
+            return {}
         node = sys.modules[f"{__package__}.node"].node
-        independent |= {id(it) for it in vars(node).values()} | {id(it) for own in sources.modules.values() for it in vars(own).values()}
+        independent = {*map(id, self._declared.values()), *context.names, *map(id, vars(node).values())}
+        independent |= {id(it) for own in sources.modules.values() for it in vars(own).values()}
+
+        def is_replaceable(value: Any) -> bool:
+            kind: Any = type(value)
+            is_mutable = isinstance(value, (list, set, dict, deque)) or (kinds.is_record(kind) and not kinds.is_frozen(kind))
+            return is_mutable and id(value) not in independent
+
+        taken = [*added, *decoder.taken]
+        if not is_converted and not any(it is not taken and is_replaceable(it) for it, _ in graph.walk(taken, {})):
+            return {}
         found: dict[int, Any] = {}
-        for initial, loaded in pairs:
-            kind: Any = type(initial)
-            is_mutable = isinstance(initial, (list, set, dict, deque)) or (kinds.is_record(kind) and not kinds.is_frozen(kind))
-            if is_mutable and initial is not loaded and id(initial) not in independent:
+        for initial, loaded in decoder.counterparts():
+            if initial is not loaded and is_replaceable(initial):
                 found.setdefault(id(initial), loaded)
         return found
 

@@ -56,10 +56,14 @@ def fields_of(state: Any) -> list[Field]:
     return [] if _named_members(state) is None else below([state], [])
 
 
+def _is_step(key: Any) -> bool:
+    return key is not None and not callable(key)
+
+
 def steps_of(container: Any) -> list[Any]:
     """A step to each member of an initial container. It also finds the corresponding member of a saved one."""
     if not isinstance(container, _ARRAYS):
-        return [key for key in _named_members(container) or () if key is not None and not callable(key)]
+        return [key for key in _named_members(container) or () if _is_step(key)]
     orders = {id(container): (container, list(container))}
 
     def element(index: int, other: Any) -> Any:
@@ -155,7 +159,13 @@ class RenameCheck:
 
 def value_at(state: Any, field: Field) -> Any:
     """The value of a field, or `MISSING`. For a field of a collection, it is the first value."""
-    return next((value for _, value in places_of(state, field)), MISSING)
+    if not field or state is MISSING:
+        return state
+    name, *rest = field
+    if name is not None:
+        return value_at(member_at(state, name), rest)
+    members = state if isinstance(state, _ARRAYS) else (it for key, it in (_named_members(state) or {}).items() if _is_step(key))
+    return next((value for it in members if (value := value_at(it, rest)) is not MISSING), MISSING)
 
 
 def path_of(field: Field) -> str:

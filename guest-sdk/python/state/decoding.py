@@ -4,7 +4,7 @@ supplies new fields, locks, and factories that have no name."""
 import json
 import re
 from collections import defaultdict, deque, namedtuple
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from copy import deepcopy
 from enum import Enum
 from functools import cache, cached_property
@@ -27,6 +27,14 @@ _RECORDS = ("dataclass", "instance")
 
 def _expanded(runs: Runs) -> Iterator[int]:
     return chain.from_iterable(repeat(number, count) if count else repeat(number) for number, count in runs or [(0, 0)])
+
+
+def _inner_types(row: Type) -> set[int]:
+    return {it for it, _ in row.members} | {it - 1 for it, _ in row.keys if it}
+
+
+def _is_counterpart(example: Any, value: Any) -> bool:
+    return type(example) is type(value) or (isinstance(example, dict) and type(value) is dict)
 
 
 def _without_indices(path: str) -> str:
@@ -64,12 +72,14 @@ class Decoder:
         self.losses: dict[str, str] = {}
         """The first loss of each kind."""
         self.anchors: list[Any] = []
-        self.counterparts: list[tuple[Any, Any]] = []
-        """Each example, and the object that was loaded at its place."""
         self.unbuilt = 0
         """The number of values whose classes are still open."""
         self.has_taken_objects = False
         """Whether a new field or a function may refer to further parts of the initial state."""
+        self.taken: list[Any] = []
+        """The values of this version that the loaded state may hold."""
+        self._pairs: list[tuple[Any, Any, int | None]] = []
+        """Each example, and the object that was loaded at its place. If their members are not paired yet, the type follows."""
         self._table = [Type(*map(_unpacked, row)) for row in types["rows"]]
         self._with_markers = _types_with_markers(self._table)
         self._references = accumulate(unpack(types.get("references", [])))
@@ -78,6 +88,7 @@ class Decoder:
         self._unset: set[str] = set()
         self._is_current = "format" in types
         self._is_simple = cache(self._check_simple)
+        self._is_complete = cache(self._check_complete)
         self._member = cache(self._find_member)
 
     def root_fields(self, form: dict[str, Any], number: int, root: Any) -> Unbuilt:
@@ -85,13 +96,53 @@ class Decoder:
         if row.kind == "anchor":
             self.anchors.append(root)
             row = self._table[row.members[0][0]]
-        return self._fields(Unbuilt(), form, row, type(root), root, "state")
+        fields = self._fields(Unbuilt(), form, row, type(root), root, "state")
+        if not self._builds_classes:
+            # `on_convert` may move the members.
+            self.counterparts()
+        return fields
 
     def lose(self, path: str, problem: str) -> None:
         self.losses.setdefault(problem, path[:200] + problem)
 
+    def counterparts(self) -> list[tuple[Any, Any]]:
+        """Each example, and the object that was loaded at its place. If `on_init` has read records, this takes longer than the load."""
+        found: list[tuple[Any, Any]] = []
+        for example, value, number in self._pairs:
+            found += [(example, value)] if number is None else self._pairs_in(example, value, number)
+        # This also keeps the examples alive, so that no other object gets their IDs.
+        self._pairs = [(example, value, None) for example, value in found]
+        return found
+
+    def _pairs_in(self, example: Any, value: Any, number: int) -> Iterator[tuple[Any, Any]]:
+        """The counterparts in a value that was restored without its example."""
+        row = self._table[number]
+        if row.kind == "anchor":
+            yield from self._pairs_in(example, value, next(_expanded(row.members)))
+        if example is MISSING or row.kind in ("anchor", "reference") or type(value) in kinds.SCALARS:
+            return
+        if _is_counterpart(example, value):
+            yield example, value
+            for step in steps_of(example) if number == 0 else ():
+                if type(initial := member_at(example, step)) is type(loaded := member_at(value, step)):
+                    yield from self._pairs_in(initial, loaded, 0)
+        members: Iterable[tuple[Any, Any]] = ()
+        if row.kind in (*_RECORDS, "namedtuple") and type(example) is type(value):
+            fields = value._asdict() if row.kind == "namedtuple" else kinds.attributes_of(value)
+            members = ((getattr(example, name, MISSING), it) for name, it in fields.items())
+        elif row.kind in MAPPINGS and isinstance(example, dict):
+            members = ((example.get(key, MISSING), it) for key, it in value.items())
+        elif row.kind in ("list", "tuple", "deque") and row.members and isinstance(example, (list, tuple, deque)):
+            members = zip(in_order_of(list(value), list(example)), value)
+        for (initial, loaded), inner in zip(members, _expanded(row.members)):
+            yield from self._pairs_in(initial, loaded, inner)
+
     def _decode(self, form: Any, number: int, example: Any, path: str, *, is_anchor: bool = False) -> Any:
         row = self._table[number]
+        if example is not MISSING and not is_anchor and self._ignores_example(number, path):
+            value = self._decode(form, number, MISSING, path)
+            self._pairs.append((example, value, number))
+            return value
         if row.kind == "reference":
             return self.anchors[next(self._references)]
         if row.kind == "anchor":
@@ -101,8 +152,8 @@ class Decoder:
         if is_anchor:
             self.anchors.append(value)
             self.coercion.shared.add(id(value))
-        if type(example) is type(value) or (isinstance(example, dict) and type(value) is dict):
-            self._pair(example, value, is_plain=number == 0)
+        if _is_counterpart(example, value):
+            self._pairs.append((example, value, None if number else 0))
         if row.kind in _RECORDS:
             self._fill_record(value, form, row, example, path)
         elif row.kind in MAPPINGS:
@@ -111,13 +162,10 @@ class Decoder:
             (value.update if row.kind == "set" else value.extend)(self._elements(form, row, example, path))
         return value
 
-    def _pair(self, example: Any, value: Any, *, is_plain: bool) -> None:
-        """Records a counterpart. The members of plain JSON are not decoded, so this descends to them."""
-        self.counterparts.append((example, value))
-        for step in steps_of(example) if is_plain else ():
-            initial, loaded = member_at(example, step), member_at(value, step)
-            if type(initial) is type(loaded) and type(loaded) in (list, dict):
-                self._pair(initial, loaded, is_plain=True)
+    def _ignores_example(self, number: int, path: str) -> bool:
+        """Whether a value is the same with any example. A field that only this version excludes gets its value from there."""
+        may_exclude = any(len(it) > 1 and (it[0] in ("*", "dict", "object") or path.startswith(f"state.{it[0]}")) for it in self._excluded)
+        return self._builds_classes and not may_exclude and self._is_complete(number)
 
     def _anchor(self, form: Any, row: Type, example: Any, path: str) -> Any:
         """A constant is restored by its name, which keeps a comparison such as `role is LEADER` true."""
@@ -130,7 +178,11 @@ class Decoder:
         if row.detail and self._table[number].kind != "marker" and (constant := find(row.detail)) is not None:
             own, saved = (json.loads(kinds.to_text(encode(it, self._context).form)) for it in (constant, value))
             if own == saved:
-                value = self.anchors[position] = constant
+                value = self.anchors[position] = self._take(constant)
+        return value
+
+    def _take(self, value: Any) -> Any:
+        self.taken.append(value)
         return value
 
     def _create(self, form: Any, row: Type, example: Any, path: str) -> Any:
@@ -169,9 +221,9 @@ class Decoder:
             return getattr(owner, row.detail, None)
         if row.kind == "marker":
             if (value := own_value(Marker(*row.detail), example)) is not MISSING:
-                return value
+                return self._take(value)
             self.lose(path, f" is {row.detail[0]}, which a swap cannot keep: {EXCLUDE_ADVICE}")
-        return None if example is MISSING else example
+        return None if example is MISSING else self._take(example)
 
     def _class_of(self, row: Type, example: Any) -> Any:
         """A plain class that was renamed has no annotation that leads to it, so it is found by its example."""
@@ -196,6 +248,7 @@ class Decoder:
     def _completed(self, fields: Unbuilt, kind: Any, example: Any, path: str) -> dict[str, Any]:
         added, missing = new_fields(kind, fields, example)
         self.has_taken_objects |= example is not MISSING and not kinds.SCALARS.issuperset(map(type, added.values()))
+        self.taken += added.values()
         for name in missing:
             if not self._is_excluded(kind, name, path):
                 self.lose(path, f".{name}{NO_DEFAULT}")
@@ -223,7 +276,7 @@ class Decoder:
             fields[name] = self._decode(member, number, inner, f"{path}.{name}")
             if kind and self._builds_classes and (is_changed or self.unbuilt > unbuilt):
                 try:
-                    fields[name] = self.coercion.field(fields, name, kind, inner, path)
+                    fields[name] = self.coercion.field(fields, name, kind, self._take(inner), path)
                 except Unsavable as error:
                     self.losses.setdefault(f"{row.detail}.{name}", str(error))
         return fields
@@ -242,7 +295,7 @@ class Decoder:
         if initial is MISSING and is_declared and (path := _without_indices(path)) not in self._unset:
             self._unset.add(path)
             logger.warning("%s is now None, because its initial value is not a constant; set it in the start hook", path)
-        return None if initial is MISSING else initial
+        return None if initial is MISSING else self._take(initial)
 
     def _skip(self, form: Any, number: int, path: str, *, is_excluded: bool) -> None:
         """Other fields may refer to the objects in a field that is not loaded. The host cannot see the loss of a marker's data."""
@@ -298,7 +351,7 @@ class Decoder:
         # A conversion may move this value to a field that has the factory.
         if row.detail and not factory and self._builds_classes:
             self.lose(path, " is a defaultdict whose factory is unknown; use a top-level function, or make it a field's default")
-        return factory
+        return self._take(factory)
 
     def _fill_mapping(self, mapping: Any, form: Any, row: Type, example: Any, path: str) -> None:
         keys, forms = map(list, (form, form.values()) if isinstance(form, dict) else zip(*form))
@@ -338,16 +391,29 @@ class Decoder:
     def _check_simple(self, number: int) -> bool:
         """Whether values of this type need no example, and can be restored in any order."""
         row = self._table[number]
-        if row.kind in ("anchor", "reference", "marker", "excluded", "method") or (isinstance(row.detail, str) and not find(row.detail)):
+        return row.kind not in ("anchor", "reference") and self._is_unchanged(row) and all(map(self._is_simple, _inner_types(row)))
+
+    def _check_complete(self, number: int) -> bool:
+        """Whether values of this type need no example, even to name the place of a loss. They may be shared."""
+        row = self._table[number]
+        if row.kind == "enum":
+            members = getattr(find(row.detail), "__members__", {})
+            if not members or not all(name in members for name in self._enums.get(row.detail, {}).values()) or not self._is_current:
+                return False
+        is_constant = row.kind == "anchor" and row.detail
+        return not is_constant and self._is_unchanged(row) and all(map(self._is_complete, _inner_types(row)))
+
+    def _is_unchanged(self, row: Type) -> bool:
+        """Whether such a value was saved, and this version has its class with the same fields."""
+        if row.kind in ("marker", "excluded", "method") or (isinstance(row.detail, str) and not find(row.detail)):
             return False
-        if row.kind in (*_RECORDS, "namedtuple"):
-            kind = find(row.detail)
-            is_same_family = kinds.is_named_tuple(kind) if row.kind == "namedtuple" else kinds.is_record(kind)
-            if not is_same_family or kinds.annotations_of(kind) != tuple(map(tuple, row.annotations)):
-                return False
-            if any(path[-1] == name for path in self._excluded for name, _ in row.annotations):
-                return False
-        return all(self._is_simple(it) for it in {it for it, _ in row.members} | {it - 1 for it, _ in row.keys if it})
+        if row.kind not in (*_RECORDS, "namedtuple"):
+            return True
+        kind = find(row.detail)
+        is_same_family = kinds.is_named_tuple(kind) if row.kind == "namedtuple" else kinds.is_record(kind)
+        if not is_same_family or kinds.annotations_of(kind) != tuple(map(tuple, row.annotations)):
+            return False
+        return not any(path[-1] == name for path in self._excluded for name, _ in row.annotations)
 
     def _uniform(self, forms: Any, number: int, path: str) -> Any:
         """Restores values of one simple type a column at a time, so that the loops run in C."""
