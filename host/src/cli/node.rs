@@ -5,6 +5,7 @@ mod deadline;
 mod load;
 mod program_driver;
 mod saves;
+mod trial_swap;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -23,7 +24,7 @@ use glomers_runtime::node::disk::DiskLimits;
 use glomers_runtime::node::{Otherwise, Timeouts};
 use glomers_runtime::sandbox::shortage;
 use glomers_stdio as stdio;
-use glomers_stdio::process::{Data, End, Log, LogFormat, Options, Reload, trial_swap};
+use glomers_stdio::process::{Data, End, Log, LogFormat, Options, Reload};
 use glomers_toolchains::program::{Program, Variant, is_program};
 use glomers_toolchains::{OLD_BUILD, Purpose, mark_watched, source_of};
 
@@ -244,7 +245,7 @@ impl Running {
             reload,
         };
         if tries_swap {
-            trial_swap(&plugin, &options)();
+            trial_swap::trial_swap(&plugin, &options)();
         }
         if self.watch {
             project.clone().or_else(|| source_of(&path)).iter().for_each(|source| mark_watched(source));
@@ -275,12 +276,13 @@ pub(super) fn run(node: Running, flags: &Stdio) -> Result<ExitCode> {
     let mode = stdio::Mode {
         ages_requests: caller.is_maelstrom || node.request_timeout.is_some(),
         reports_swaps: flags.report_swaps,
-        // A program that writes the input is waiting for `init_ok`.
-        tries_swap: node.watch && stdio::has_piped_input(),
     };
+    // A program that writes the input is waiting for `init_ok`.
+    let tries_swap = node.watch && stdio::has_piped_input();
     let Loaded { plugin, options, .. } =
         node.load_with(flags.cluster_wait, Some(deadline)).map_err(for_user)?;
-    exit_status(|| stdio::run_with(&plugin, options, mode).context("cannot read or write messages"))
+    let trial = tries_swap.then(|| trial_swap::trial_swap(&plugin, &options));
+    exit_status(|| stdio::run_with(&plugin, options, mode, trial).context("cannot read or write messages"))
 }
 
 /// What to do if Maelstrom has started this executable without arguments.

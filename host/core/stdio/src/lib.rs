@@ -40,7 +40,7 @@ pub use self::swap_reports::{Crash, SwapReport};
 /// Runs a node until its input ends, SIGTERM or SIGINT arrives, the reader closes standard output, or the
 /// plugin traps.
 pub fn run(plugin: &Plugin, options: Options) -> io::Result<End> {
-    run_with(plugin, options, Mode { ages_requests: true, reports_swaps: false, tries_swap: false })
+    run_with(plugin, options, Mode { ages_requests: true, reports_swaps: false }, None::<fn()>)
 }
 
 /// What the caller of a node needs.
@@ -50,19 +50,22 @@ pub struct Mode {
     pub ages_requests: bool,
     /// Whether to write a [`SwapReport`] for each outcome of a swap.
     pub reports_swaps: bool,
-    /// Whether to warn, after `init_ok`, if the plugin cannot be swapped.
-    pub tries_swap: bool,
 }
 
-/// Like [`run`], in any mode.
-pub fn run_with(plugin: &Plugin, options: Options, mode: Mode) -> io::Result<End> {
-    let trial_swap = mode.tries_swap.then(|| process::trial_swap(plugin, &options));
+/// Like [`run`], in any mode. `after_init` runs on another thread once the node has replied to `init`, or its
+/// input has ended.
+pub fn run_with(
+    plugin: &Plugin,
+    options: Options,
+    mode: Mode,
+    after_init: Option<impl FnOnce() + Send + 'static>,
+) -> io::Result<End> {
     let mut stop = Stop::on_signals()?;
     let request_timeout = if mode.ages_requests { options.timeouts.request_timeout } else { Duration::ZERO };
     let Some((mut node, reload)) = process::start(plugin, options) else { return Ok(End::Trapped) };
     let output = Output::new(node.environment(), request_timeout)?;
     let reporter = mode.reports_swaps.then(Reporter::default);
-    match serve(&mut node, &mut stop, &reload, output, reporter, trial_swap) {
+    match serve(&mut node, &mut stop, &reload, output, reporter, after_init) {
         Ok(end) => Ok(end),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(End::Finished),
         Err(error) => Err(error),
@@ -88,10 +91,10 @@ fn serve(
     reload: &Reload,
     mut output: Output,
     mut reporter: Option<Reporter>,
-    mut trial_swap: Option<impl FnOnce() + Send + 'static>,
+    mut after_init: Option<impl FnOnce() + Send + 'static>,
 ) -> io::Result<End> {
     let mut input = Input::default();
-    let (mut woken, mut trial) = (Woken::Alarm, None);
+    let (mut woken, mut thread_after_init) = (Woken::Alarm, None);
     let mut keyboard = Keyboard::detect();
     if keyboard.is_some() {
         node.log(Level::Info, keyboard::HINT);
@@ -120,12 +123,13 @@ fn serve(
             report_fatal(node, &id, &fatal);
             return Ok(End::Trapped);
         }
-        if let Some(run) = trial_swap.take_if(|_| !node.id().is_empty() || input.has_ended()) {
-            trial = std::thread::Builder::new().name("trial swap".into()).stack_size(8 << 20).spawn(run).ok();
+        if let Some(run) = after_init.take_if(|_| !node.id().is_empty() || input.has_ended()) {
+            thread_after_init =
+                std::thread::Builder::new().name("after-init".into()).stack_size(8 << 20).spawn(run).ok();
         }
         if input.has_ended() {
             warn_of_abandoned_requests(node);
-            let _ = trial.map(|thread| thread.join());
+            let _ = thread_after_init.map(|thread| thread.join());
             return Ok(End::Finished);
         }
         output.before_wait();

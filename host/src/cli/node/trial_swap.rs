@@ -10,13 +10,12 @@ use glomers_protocol::Envelope;
 use glomers_runtime::guest::{Level, Origin, Plugin};
 use glomers_runtime::node::disk::{Disk, Memory};
 use glomers_runtime::node::{Environment, Node, Otherwise, SwapEvent, Timeouts};
-
-use super::Options;
+use glomers_stdio::process::Options;
 
 const INIT: &str = r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#;
 
 /// Returns a function for any thread, which logs a warning if a swap would fail or lose the state.
-pub fn trial_swap(plugin: &Plugin, options: &Options) -> impl FnOnce() + Send + use<> {
+pub(super) fn trial_swap(plugin: &Plugin, options: &Options) -> impl FnOnce() + Send + use<> {
     let (&Options { limits, timeouts, log, .. }, otherwise) = (options, options.reload.otherwise);
     let (plugin, settings, disk) = (plugin.clone(), options.settings.clone(), options.data.limits);
     let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..timeouts };

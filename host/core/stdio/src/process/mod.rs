@@ -9,7 +9,6 @@ pub mod fallback;
 mod reload;
 mod stop;
 mod subprocess;
-mod trial_swap;
 mod turn;
 mod wake;
 mod watch;
@@ -23,7 +22,6 @@ pub use self::environment::{Data, Log, LogFormat, Process, file_disk};
 pub use self::reload::{Load, Reload, request_reload, version_ready};
 pub(crate) use self::stop::READER_CLOSED;
 pub use self::stop::Stop;
-pub use self::trial_swap::trial_swap;
 pub use self::turn::{Fatal, finish_syncs, fire, report_fatal, swap};
 pub use self::watch::anchored;
 
