@@ -49,8 +49,10 @@ def marker_for(value: Any, name: str = "") -> Marker:
 
 def _captured(function: Any) -> list[Any]:
     """Summarizes the data in a closure, which tells it from a new closure of the same function."""
+    # The class `FunctionType` has this attribute too, as a descriptor.
+    closure = getattr(function, "__closure__", None)
     try:
-        values = [cell.cell_contents for cell in getattr(function, "__closure__", None) or ()]
+        values = [cell.cell_contents for cell in closure] if isinstance(closure, tuple) else []
     except ValueError:
         return []
     data = [repr(it) for it in values if type(it) in SCALARS or isinstance(it, (float, list, dict, set, deque, Iterator))]

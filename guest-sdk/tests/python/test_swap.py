@@ -7,7 +7,7 @@ import unittest
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
-from types import ModuleType, SimpleNamespace
+from types import FunctionType, ModuleType, SimpleNamespace
 from typing import Any
 
 SDK = Path(__file__).resolve().parents[2] / "python"
@@ -91,6 +91,10 @@ def reverse(state: Any) -> None:
 
 
 class Swaps(unittest.TestCase):
+    def test_the_class_of_functions_is_not_taken_for_a_closure(self) -> None:
+        Version().load()
+        self.assertEqual(importlib.import_module("glomers.state.markers")._captured(FunctionType), [])
+
     def test_the_work_of_a_load_does_not_grow_with_the_records_of_init(self) -> None:
         lock = Version(fields="lock: asyncio.Lock = field(default_factory=asyncio.Lock)")
         unchanged = [
