@@ -60,6 +60,7 @@ mod script_swaps;
 mod sdk_update;
 mod starters;
 mod state_edits;
+mod state_loads;
 mod support;
 mod swap_docs;
 mod swap_sweep;

@@ -1,7 +1,9 @@
 //! A node's peak memory stays within the table in `SECURITY.md`.
 
-use std::fs;
+use std::time::{Duration, Instant};
+use std::{fs, thread};
 
+use glomers_test_support::process::{PATIENCE, peak_memory};
 use glomers_test_support::unstable;
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -62,7 +64,14 @@ fn stays_within_the_bound(memory_mib: u64, keys: u64, bytes: u64, rounds: u64) {
 
     fs::write(&file, unstable::version('I')).unwrap();
     node.signal(Signal::HUP);
-    node.expect_logged("swapped the plugin");
+    // A copy's resident memory includes the pages that it shares with the node.
+    let rows = ["a node", "its disk", "its rehearsal or audit"];
+    let (began, copy_limit) = (Instant::now(), rows.iter().map(|row| bound(row, &variables)).sum());
+    while !node.logged().contains("swapped the plugin") || !node.children().is_empty() {
+        assert!(began.elapsed() < PATIENCE, "{}", node.logged());
+        assert!(node.children().into_iter().filter_map(peak_memory).all(|peak| peak <= copy_limit));
+        thread::sleep(Duration::from_millis(10));
+    }
     // Almost fill the recording, and then exceed it in one event.
     let padded = json!({"type": "topology", "padding": "x".repeat(500_000)});
     (0..120).for_each(|_| ask(&mut node, &padded));

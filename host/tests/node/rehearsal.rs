@@ -88,7 +88,9 @@ impl Ledger {
     /// The node's processes, including copies that have outlived their node.
     fn processes(&self) -> usize {
         let directory = self.directory.path().to_str().unwrap();
-        let commands = fs::read_dir("/proc").unwrap().filter_map(|it| fs::read_to_string(it.ok()?.path().join("cmdline")).ok());
+        let commands = fs::read_dir("/proc")
+            .unwrap()
+            .filter_map(|it| fs::read_to_string(it.ok()?.path().join("cmdline")).ok());
         commands.filter(|command| command.contains(directory)).count()
     }
 
@@ -97,7 +99,8 @@ impl Ledger {
         self.process.expect_logged(FAILED_AUDIT);
         self.read();
         let log = self.process.logged();
-        let file = PathBuf::from(log.split_once("before the swap is in ").expect(&log).1.lines().next().unwrap());
+        let file =
+            PathBuf::from(log.split_once("before the swap is in ").expect(&log).1.lines().next().unwrap());
         assert_eq!(file.parent(), Some(&*self.directory.path().join("data/n1")));
         serde_json::from_slice(&fs::read(file).unwrap()).unwrap()
     }

@@ -1,5 +1,7 @@
 //! `host cluster upgrade` on three real nodes.
 
+#[cfg(target_os = "linux")]
+mod audits;
 mod whole_cluster;
 
 use std::fs;

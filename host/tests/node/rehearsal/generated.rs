@@ -71,7 +71,8 @@ fn swaps_lose_nothing(seed: u64, swaps: usize) {
     let events = [Event::None, Refusal, SecondSave, KillInRehearsal, KillAtRandom, KillInAudit];
     for round in 0..swaps {
         let event = events[if round < events.len() { round } else { random.random_range(0..events.len()) }];
-        let (letter, start, began) = (['B', 'A'][round % 2], load.ledger.process.logged().len(), Instant::now());
+        let (letter, start, began) =
+            (['B', 'A'][round % 2], load.ledger.process.logged().len(), Instant::now());
         let logs = |text| move |ledger: &Ledger| ledger.process.logged()[start..].contains(text);
         let is_rehearsing = |ledger: &Ledger| !ledger.process.children().is_empty() || logs(SWAPPED)(ledger);
         if event == SecondSave {

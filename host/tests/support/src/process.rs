@@ -134,7 +134,10 @@ impl Process {
     #[cfg(target_os = "linux")]
     pub fn children(&self) -> Vec<u32> {
         let list = std::fs::read_to_string(format!("/proc/{0}/task/{0}/children", self.child.id()));
-        list.expect("the process runs").split_whitespace().map(|id| id.parse().expect("it is an ID")).collect()
+        list.expect("the process runs")
+            .split_whitespace()
+            .map(|id| id.parse().expect("it is an ID"))
+            .collect()
     }
 
     /// Sends a signal.

@@ -67,12 +67,24 @@ fn lacks_pending<T>(_: &T) -> bool {
 #[serde(rename_all = "snake_case")]
 enum Request {
     /// Adds this many records to the state.
-    Grow { count: u64 },
-    Add { value: u64 },
-    Note { value: u64 },
-    Order { value: u64 },
-    Batch { value: u64 },
-    Count { value: u64 },
+    Grow {
+        count: u64,
+    },
+    Add {
+        value: u64,
+    },
+    Note {
+        value: u64,
+    },
+    Order {
+        value: u64,
+    },
+    Batch {
+        value: u64,
+    },
+    Count {
+        value: u64,
+    },
     Flush,
     Read,
     Crash,
@@ -123,7 +135,9 @@ impl Handler for Ledger {
 
     async fn handle(node: Node<Self>, request: Request, _: Origin) -> Result<Message> {
         match request {
-            Request::Grow { count } => node.state().ballast.extend((0..count).map(|id| (id, format!("record number {id}")))),
+            Request::Grow { count } => {
+                node.state().ballast.extend((0..count).map(|id| (id, format!("record number {id}"))))
+            }
             Request::Add { value } => {
                 node.state().entries.insert(value);
                 node.disk().write(format!("entry/{value}"), &value)?;
