@@ -1,115 +1,106 @@
-//! The pause of a hot swap: the longest time for which a node does not answer while its plugin is replaced.
+//! The pause of a hot swap: the longest gap between a node's replies while its plugin is replaced.
 //!
-//!     cargo bench --bench swap [PLUGIN...]
+//!     cargo bench --bench swap -- [PLUGIN...] [SIZE...]
 //!
-//! Each plugin in this directory holds 1 MB of records, and has a gossip loop. Its request `copy` encodes, decodes and
-//! encodes them with the language's own JSON library, which is the least that a verified swap can cost. Swaps and
-//! copies alternate. Each swap makes or undoes an edit, which replaces 1001 with 1002 and so makes `crash` fail.
+//! The default is every plugin in this directory, with states of `10KB` and `1MB`. Each plugin holds records
+//! and has a gossip loop. `js` and `python` use `node.state`, and `js-explicit` uses `save` and `load`.
 //!
-//! After the last swap, the node works for a little less time than starts its standby. That gives the longest rollback.
+//! The output is a Markdown table of wall-clock milliseconds. A row has the medians of the times and ratios
+//! of five rounds, or of three if they are slow. Each round measures all of the following:
 //!
-//! `js` and `python` use `node.state`, and `js-explicit` uses `save` and `load`.
+//! - **save + load:** one call of each of these exports, in this process and with an empty disk.
+//! - **swap:** the longest gap in a swap that makes or undoes an edit. The edit replaces 1001 with 1002,
+//!   which changes the gossip message and makes the request `crash` fail.
+//! - **refusal:** the longest gap in a swap to a version that loses a part of the state.
+//! - **disk swap:** the same as a swap, but with `--data`. The plugin reads its records from the disk in
+//!   `init`. Rust reads them in `open`, which a swap skips.
+//! - **restart:** the time from killing that node until its first reply to a client.
+//!
+//! A gap includes the client's 2 ms between requests, which inflate the ratios of a small state.
+//!
+//! **rollback** is measured once, after the last swap. The node first works for four times that swap's pause,
+//! which is too short to start its standby, so the rollback must replay all of that work.
 
-use std::path::Path;
-use std::process::Command;
+mod node;
+mod plugins;
+mod round_trip;
+mod table;
+
+use std::env;
+use std::process::ExitCode;
 use std::time::{Duration, Instant};
-use std::{env, fs, iter};
 
-use glomers_test_support::process::Process;
-use glomers_test_support::{host_executable, root};
-use rustix::process::Signal;
+use bytesize::ByteSize;
+use host::guest::Sandbox;
 
-const SWAPS: usize = 5;
-const COPY: &str = r#""type":"copy""#;
+use self::node::Node;
+use self::plugins::{SOURCES, Versions};
+use self::round_trip::RoundTrip;
+use self::table::{Round, Row};
 
-const PLUGINS: [(&str, &str); 5] = [
-    ("rust", "src/lib.rs"),
-    ("go", "plugin.go"),
-    ("js", "plugin.js"),
-    ("js-explicit", "plugin.js"),
-    ("python", "plugin.py"),
-];
+/// Both numbers are odd, so that the last swap installs the version that crashes.
+const MIN_ROUNDS: usize = 3;
+const MAX_ROUNDS: usize = 5;
 
-fn main() {
-    let chosen: Vec<String> = env::args().skip(1).filter(|argument| !argument.starts_with('-')).collect();
-    let is_chosen = |name: &str| chosen.is_empty() || chosen.iter().any(|word| word == name);
-    for (name, file) in PLUGINS.into_iter().filter(|(name, _)| is_chosen(name)) {
-        let language = name.trim_end_matches("-explicit");
-        let place = tempfile::tempdir().expect("a temporary directory");
-        let editions = build(place.path(), language, file, &read(&format!("benches/swap/{name}.txt")));
-        let plugin = place.path().join("running.wasm");
-        let install = |swap: usize| fs::write(&plugin, &editions[swap % 2]).expect("the file is writable");
-        install(0);
-        let flags = ["--request-timeout=0s", "--event-timeout=1m", "--plugin"];
-        let mut node = Process::start(Command::new(host_executable()).args(flags).arg(&plugin));
-        ask(&mut node, r#""type":"init","node_id":"n1","node_ids":["n1","n2"]"#);
-        ask(&mut node, r#""type":"grow","count":13500"#);
-        let (mut copies, mut pauses): (Vec<_>, Vec<_>) = (1..=SWAPS)
-            .map(|swap| {
-                install(swap);
-                (ask(&mut node, COPY), pause(&mut node, r#""type":"grow","count":0"#, swap))
-            })
-            .unzip();
-        let mut work = Duration::ZERO;
-        while work < 4 * pauses[SWAPS - 1] {
-            work += ask(&mut node, COPY);
-        }
-        let rollback = ask(&mut node, r#""type":"crash""#);
-        let [copy, pause] = [&mut copies, &mut pauses].map(|times| *times.select_nth_unstable(SWAPS / 2).1);
-        let log = node.logged();
-        let size = log
-            .split("swapped the plugin with ")
-            .nth(1)
-            .and_then(|rest| rest.split(',').next())
-            .unwrap_or_default();
-        println!(
-            "{name}, {size}: pause {pause:.2?}, copy {copy:.2?}, ratio {:.1}; rollback {rollback:.2?}, {:.1} pauses",
-            pause.div_duration_f64(copy),
-            rollback.div_duration_f64(pause)
-        );
-    }
-}
+/// A row ends after `MIN_ROUNDS` if those have taken longer than this.
+const SLOW_ROW: Duration = Duration::from_secs(20);
 
-fn read(path: &str) -> String {
-    fs::read_to_string(root().join("host").join(path)).expect("the file is there")
-}
+const DEFAULT_SIZES: [ByteSize; 2] = [ByteSize::kb(10), ByteSize::mb(1)];
 
-/// Builds the components of a plugin before and after the edit.
-fn build(place: &Path, language: &str, file: &str, source: &str) -> [Vec<u8>; 2] {
-    let host = |arguments: &[&str]| {
-        let output = Command::new(host_executable())
-            .args(arguments)
-            .current_dir(place)
-            .output()
-            .expect("the host runs");
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    };
-    host(&["new", "records", "--lang", language]);
-    [source, &source.replace("1001", "1002")].map(|source| {
-        fs::write(place.join("records").join(file), source).expect("the project is writable");
-        host(&["build", "--release", "records"]);
-        fs::read(place.join("records/plugins/records.wasm")).expect("the build has written it")
-    })
-}
+/// The approximate size of one record as JSON.
+const RECORD_BYTES: u64 = 74;
 
-/// Sends requests one after the other until the node has logged this many swaps. Returns the longest round trip.
-fn pause(node: &mut Process, request: &str, swaps: usize) -> Duration {
-    node.signal(Signal::HUP);
-    let mut longest = Duration::ZERO;
-    loop {
-        let log = node.logged();
-        assert!(!log.contains("hot swap failed"), "{log}");
-        longest = longest.max(ask(node, request));
-        if log.matches("swapped the plugin").count() == swaps {
-            return longest;
+fn main() -> ExitCode {
+    let (mut sources, mut sizes) = (Vec::new(), Vec::new());
+    for argument in env::args().skip(1).filter(|argument| !argument.starts_with('-')) {
+        if let Some(source) = SOURCES.iter().find(|source| source.name == argument) {
+            sources.push(source);
+        } else if let Ok(size) = argument.parse::<ByteSize>() {
+            sizes.push(size);
+        } else {
+            let names = SOURCES.map(|source| source.name).join(", ");
+            eprintln!("`{argument}` is neither a plugin ({names}) nor a size, such as 10MB");
+            return ExitCode::FAILURE;
         }
     }
+    if sources.is_empty() {
+        sources.extend(&SOURCES);
+    }
+    if sizes.is_empty() {
+        sizes.extend(DEFAULT_SIZES);
+    }
+    let sandbox = Sandbox::new().expect("the engine starts");
+    table::print_header();
+    for source in sources {
+        let versions = source.build();
+        for size in &sizes {
+            measure(&sandbox, &versions, size.as_u64().div_ceil(RECORD_BYTES).max(1)).print(source.name);
+        }
+    }
+    ExitCode::SUCCESS
 }
 
-fn ask(node: &mut Process, fields: &str) -> Duration {
-    let began = Instant::now();
-    node.say(&format!(r#"{{"src":"c1","dest":"n1","body":{{{fields},"msg_id":1}}}}"#));
-    let reply = iter::repeat_with(|| node.hear()).find(|line| !line.contains("gossip")).unwrap_or_default();
-    assert!(reply.contains("_ok"), "{reply}");
-    began.elapsed()
+fn measure(sandbox: &Sandbox, versions: &Versions, records: u64) -> Row {
+    let Versions { original, edited, lossy } = versions;
+    let mut round_trip = RoundTrip::new(sandbox, &original.wasm, records);
+    let mut in_memory = Node::in_memory(original, records);
+    let mut on_disk = Node::on_disk(original, records);
+    let (mut rounds, began) = (Vec::new(), Instant::now());
+    for next in [edited, original].into_iter().cycle().take(MAX_ROUNDS) {
+        let refusal = in_memory.refuse(lossy);
+        let save_and_load = round_trip.time();
+        let swap = in_memory.swap(next);
+        let disk_swap = on_disk.swap(next);
+        let restart;
+        (on_disk, restart) = on_disk.restart();
+        rounds.push(Round { save_and_load, swap, refusal, disk_swap, restart });
+        if rounds.len() == MIN_ROUNDS && began.elapsed() > SLOW_ROW {
+            break;
+        }
+    }
+    let mut work = Duration::ZERO;
+    while work < 4 * rounds[rounds.len() - 1].swap {
+        work += in_memory.work();
+    }
+    Row { state_bytes: round_trip.state_bytes(), rounds, rollback: in_memory.roll_back(original) }
 }
