@@ -49,8 +49,13 @@ impl<T: Serialize + DeserializeOwned> Background<T> {
         if now_ns < self.due_ns {
             return Poll::Pending;
         }
-        self.due_ns = now_ns + POLL_NS;
+        self.postpone(now_ns);
         self.wait(Duration::ZERO)
+    }
+
+    /// Makes the next poll due one interval from now.
+    pub fn postpone(&mut self, now_ns: u64) {
+        self.due_ns = now_ns + POLL_NS;
     }
 
     /// Stops the node until the check has ended, but for at most `patience`.

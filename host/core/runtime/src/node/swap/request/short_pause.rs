@@ -48,13 +48,15 @@ pub(super) fn attempt<E: Environment>(
     }
     let SaveOutcome::Saved(saved) = dispatch::save(node)? else { return Ok(None) };
     let (saved, previous, before) = (Arc::new(saved), node.runner.plugin.clone(), node.core().outbox.mark());
-    let Some(audit) = Audit::fork(node, request, idle, &saved, lessons.remark.is_some()) else {
+    let Some(mut audit) = Audit::fork(node, request, idle, &saved, lessons.remark.is_some()) else {
         return Ok(None);
     };
     let Some(installation) = replace_guest(node, request, idle, saved, lessons) else {
         node.swapper.take_caveats();
         return Ok(None);
     };
+    // The clients that have waited go first, because the audit may take the node's core.
+    audit.check.postpone(node.environment().now_ns());
     node.history.audit = Some(audit);
     probation::begin(node, previous);
     node.delay_since(before);
@@ -85,7 +87,7 @@ fn replace_guest<E: Environment>(
     let (mut instance, mut checkpoint) = (Some(instance.lend_host(&mut runner.guest)), Some(checkpoint));
     let has_started =
         variables.is_ok() && startup.loss.is_none() && !start_checks::repeats_write(runner, plugin, &startup);
-    // A difference may still come from the edit. The complete search shows that, because it reloads the old version.
+    // A difference may come from the edit. The complete search shows that, because it reloads the old version.
     let mut finds_no_loss = |node: &mut Node<E>| {
         let search = Background::fork(node, plugin, |node| {
             checkpoint.take().is_some_and(|it| handover::discard_instance(&mut node.runner, it).is_ok())
