@@ -46,9 +46,10 @@
 //! # Open calls
 //!
 //! Calls belong to the node, not to the guest. `wait/readiness` waits for their outcomes, unless they are
-//! overdue or polls. An overdue call stays open under its ID, and the new version gets its outcome, which an
-//! SDK ignores. A withheld poll is dropped unsent. A refusal leaves every call with the old version, and a swap
-//! without the state closes them all (`handover::begin_instance`).
+//! polls or **overdue**: unanswered for a second, or for two round trips (`calls/links`). An overdue call
+//! stays open under its ID, and the new version gets its outcome, which an SDK ignores. A withheld poll is
+//! dropped unsent. A refusal leaves every call with the old version, and a swap without the state closes them
+//! all (`handover::begin_instance`).
 //!
 //! # Code
 //!
