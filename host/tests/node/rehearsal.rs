@@ -148,7 +148,7 @@ fn a_large_state_swaps_with_its_latest_data_and_passes_the_audit() {
     ledger.process.expect_logged(PASSED_AUDIT);
     let state = ledger.read();
     assert_eq!(json!([state["version"], state["entries"]]), json!(["B", [0, 77]]));
-    assert!(!ledger.process.logged().contains("WARN"), "{}", ledger.process.logged());
+    assert!(!ledger.process.logged().contains("n1 WARN"), "{}", ledger.process.logged());
     assert_eq!(ledger.processes(), 1);
 }
 

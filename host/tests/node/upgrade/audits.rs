@@ -10,6 +10,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use super::{Cluster, NODES, assert_fails};
+use crate::cluster::Hosts;
 use crate::rehearsal::{LARGE, await_copy};
 
 fn large_cluster(program: Found, data: &TempDir) -> (Cluster, Client) {
