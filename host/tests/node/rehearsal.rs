@@ -196,6 +196,15 @@ fn the_audit_names_a_late_kind_of_record_that_the_new_version_drops_or_cannot_re
 }
 
 #[test]
+fn a_node_that_stops_during_its_audit_says_so() {
+    let mut ledger = swap_with_late("note", 'W');
+    ledger.process.expect_logged(SWAPPED);
+    ledger.process.signal(Signal::TERM);
+    ledger.process.expect_logged("stops before the audit of its last swap has ended");
+    eventually("the node and its copy to end", || ledger.processes() == 0);
+}
+
+#[test]
 fn a_node_serves_during_an_endless_rehearsal_and_a_newer_file_replaces_it() {
     let mut ledger = Ledger::large();
     ledger.swap('L');

@@ -65,7 +65,9 @@ pub fn run_with(
     let Some((mut node, reload)) = process::start(plugin, options) else { return Ok(End::Trapped) };
     let output = Output::new(node.environment(), request_timeout)?;
     let reporter = mode.reports_swaps.then(Reporter::default);
-    match serve(&mut node, &mut stop, &reload, output, reporter, after_init) {
+    let end = serve(&mut node, &mut stop, &reload, output, reporter, after_init);
+    process::warn_of_open_audit(&mut node);
+    match end {
         Ok(end) => Ok(end),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(End::Finished),
         Err(error) => Err(error),

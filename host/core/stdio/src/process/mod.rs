@@ -16,7 +16,7 @@ mod watch;
 use glomers_runtime::guest::{Limits, Plugin};
 use glomers_runtime::node::{CopyMethod, Node, SwapModel, Timeouts, new_node, require_restartable};
 
-pub use self::audit::audit;
+pub use self::audit::{audit, warn_of_open_audit};
 pub use self::disk::{FileDisk, has_disk};
 pub use self::environment::{Data, Log, LogFormat, Process, file_disk};
 pub use self::reload::{Load, Reload, request_reload, version_ready};
