@@ -190,7 +190,8 @@ fn the_page_shows_the_tested_example() {
 
 #[test]
 fn the_listed_refusals_are_messages_of_the_host() {
-    let files = fs::read_dir(root().join("host/core/runtime/src/node/swap")).unwrap();
+    let node = root().join("host/core/runtime/src/node");
+    let files = ["swap", "runner"].into_iter().flat_map(|name| fs::read_dir(node.join(name)).unwrap());
     let paths = files.map(|file| file.unwrap().path()).filter(|path| !path.ends_with("compat"));
     let paths = paths.flat_map(|path| {
         fs::read_dir(&path).into_iter().flatten().map(|file| file.unwrap().path()).chain([path])
