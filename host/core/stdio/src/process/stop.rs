@@ -67,7 +67,7 @@ impl Stop {
         self.signals.as_fd()
     }
 
-    /// An entry for `poll` that reports [`READER_CLOSED`] when the reader closes standard output.
+    /// An entry for `poll` that reports an event when the reader closes standard output.
     pub fn output(&self) -> PollFd<'static> {
         PollFd::from_borrowed_fd(rustix::stdio::stdout(), self.output_events)
     }
