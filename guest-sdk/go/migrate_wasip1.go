@@ -80,12 +80,20 @@ func (n *Node) load(version int, saved []byte) error {
 		createLocks(n.state)
 		return nil
 	case !errors.Is(err, ErrUnknownVersion):
-		return fmt.Errorf("its state cannot be read: %w", err)
+		return fmt.Errorf("its state cannot be read: %w%s", err, n.conversionAdvice(version))
 	case version > n.version:
 		return fmt.Errorf("its state has version %d; this plugin knows versions up to %d", version, n.version)
 	default:
-		return fmt.Errorf("its state has version %d, which this plugin does not know", version)
+		return fmt.Errorf("its state has version %d, which this plugin does not know; read it in the state's method Convert", version)
 	}
+}
+
+// conversionAdvice is the remedy for a state that does not load, unless a conversion has failed.
+func (n *Node) conversionAdvice(version int) string {
+	if version != n.version {
+		return ""
+	}
+	return "; keep the old type, or increase the version and give the state a method Convert"
 }
 
 func (n *Node) read(version int, saved []byte) error {

@@ -55,6 +55,30 @@ func isHandleValue(value reflect.Value) bool {
 	return slices.Contains(handlePackages, path) || strings.HasPrefix(path, "golang.org/x/") || strings.HasSuffix(name, "Logger")
 }
 
+// stateContainers holds the maps and pointers in the fields of the state. A swap refills them, so a variable that refers to one
+// is summarized by that fact, and not by the contents.
+var stateContainers = map[reference]bool{}
+
+// listContainers adds those of a part of the state to stateContainers.
+func listContainers(value reflect.Value) {
+	switch value.Kind() {
+	case reflect.Struct:
+		for i := range value.NumField() {
+			if field := value.Type().Field(i); (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" {
+				listContainers(value.Field(i))
+			}
+		}
+	case reflect.Map, reflect.Pointer:
+		if value.IsNil() || stateContainers[reference{value.Type(), value.UnsafePointer()}] {
+			return
+		}
+		stateContainers[reference{value.Type(), value.UnsafePointer()}] = true
+		if value.Kind() == reflect.Pointer && len(stateContainers) < summaryBudget {
+			listContainers(value.Elem())
+		}
+	}
+}
+
 // summarize returns an empty string if the value holds no data.
 func summarize(value reflect.Value, budget int) string {
 	if !value.IsValid() || budget < 0 {
@@ -71,6 +95,9 @@ func summarize(value reflect.Value, budget int) string {
 	}
 	if isHandleValue(value) {
 		return ""
+	}
+	if kind := value.Kind(); (kind == reflect.Map || kind == reflect.Pointer) && stateContainers[reference{value.Type(), value.UnsafePointer()}] {
+		return "@state"
 	}
 	switch value.Kind() {
 	case reflect.Pointer, reflect.Interface:

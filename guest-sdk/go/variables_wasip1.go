@@ -13,6 +13,8 @@ func recordVariables(store func(*watchedVariable, *string)) {
 		return
 	}
 	quietly(func() {
+		clear(stateContainers)
+		listContainers(reflect.Indirect(reflect.ValueOf(running.state)))
 		for _, variable := range watchedVariables {
 			store(variable, new(variable.summary()))
 		}

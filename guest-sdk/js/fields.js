@@ -134,7 +134,9 @@ export function withoutData(initFields, added, initial) {
 export function renameCheck(inherited, own, initial, textOf) {
   const known = new Set(inherited.map(nameOf));
   const unknown = own.filter((field) => !known.has(nameOf(field)));
-  const removed = unknown.length > 0 ? inherited.filter((field) => valueAt(initial, field) === undefined) : [];
+  // An optional field may start as `undefined`.
+  const isUnset = (/** @type {Field} */ field) => placesOf(initial, field.slice(0, -1)).some(({ value }) => Object.hasOwn(Object(value), field.at(-1)));
+  const removed = unknown.length > 0 ? inherited.filter((field) => valueAt(initial, field) === undefined && !isUnset(field)) : [];
   /** @type {(field: Field) => Step[][]} */
   const expanded = (field) => (field.includes(null) ? placesOf(initial, field).map((it) => it.field) : [field]);
   const added = removed.length > 0 ? unknown.flatMap(expanded) : [];

@@ -197,7 +197,9 @@ function load(saved, initial, withDefaults) {
  */
 function loadDeclared(text, version) {
   const { root } = migration.declared;
-  const [notes, inheritedFields, hasOnlyDoubles, inheritedInitFields, types] = attachedTo(text);
+  const [notes, allFields, hasOnlyDoubles, allInitFields, types] = attachedTo(text);
+  // A field that is reset counts as new.
+  const [inheritedFields, inheritedInitFields] = [allFields, allInitFields].map((list) => list?.filter((field) => !types?.reset?.includes(field[0])));
   const convert = version === migration.version ? undefined : (state) => current(state, version);
   const topLevel = (state) => Object.keys(state).map((name) => [name]);
   const isTopLevel = (field) => field.length === 1;

@@ -11,6 +11,10 @@ const BUDGET = 400;
 /** @type {Record<string, string>[]} For each variable, its summaries by the moment of the start. */
 const summaries = [];
 
+/** The declared containers that variables referred to before `restore`, which may put others in their places. */
+const loadingAliases = new Set();
+let isLoading = false;
+
 /** @returns {[object, () => unknown][]} */
 function variables() {
   return (migration && Reflect.get(globalThis, 'glomersVariables')) ?? [];
@@ -27,6 +31,11 @@ const isHandle = (value) => typeof value === 'function' || value === node || val
  */
 function summarize(value, budget) {
   if (value === null || value === undefined || isHandle(value)) return '';
+  // A swap refills this container, so only a reassignment of the variable is lost.
+  if (typeof value === 'object' && (loadingAliases.has(value) || migration.declared?.holds(value))) {
+    if (isLoading) loadingAliases.add(value);
+    return '@state';
+  }
   if (typeof value === 'string') return value.length > 40 ? `${value.length}${value.slice(0, 20)}${value.slice(-20)}` : `"${value}`;
   if (typeof value !== 'object') return String(value);
   if (value instanceof Date) return String(value.getTime());
@@ -59,9 +68,11 @@ function summaryOf(read) {
 
 /** @type {(moment: 'prepared' | 'restored' | 'started') => void} */
 export function recordVariables(moment) {
+  isLoading = moment === 'prepared';
   variables().forEach(([, read], index) => {
     summaries[index] = { ...summaries[index], [moment]: summaryOf(read) };
   });
+  if (!isLoading) loadingAliases.clear();
 }
 
 /** @returns {string} */

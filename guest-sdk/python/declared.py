@@ -13,7 +13,7 @@ from .fields import fields_of, path_of, places_of, value_at
 from .log import logger
 from .migration import Migration, Refused
 from .state import graph, kinds, literals, sources, trailer
-from .state.coercion import NO_DEFAULT, Coercion
+from .state.coercion import Coercion
 from .state.decoding import Decoder
 from .state.encoding import Context, encode
 from .state.markers import marker_for
@@ -96,12 +96,17 @@ class DeclaredState(Migration):
             "fields": self.fields,
             "initFields": self.init_fields if with_init_fields else None,
             "literals": list(map(literals.outline_of, sources.literals)),
+            "reset": [],
         }
         return (kinds.to_text(encoder.form) + trailer.write(encoder, self._replaced(), details, follows_format_1=self._follows_format_1)).encode()
 
     def _replaced(self) -> list[_Path]:
         """The fields that no longer hold their declared containers."""
         return [path for path, value in self._declared.items() if _at(self.root, path) is not value]
+
+    def containers(self) -> set[int]:
+        """The IDs of the declared containers that are still at their places. A swap refills those."""
+        return {id(value) for path, value in self._declared.items() if _at(self.root, path) is value}
 
     def prepare(self) -> Any:
         return self.record_fields()
@@ -116,7 +121,10 @@ class DeclaredState(Migration):
     def _take_over(self, saved: bytes, version: int) -> list[str]:
         types, context, is_converted = trailer.read(saved), self._context(), version != self.version
         notes, old_fields, old_init_fields = fidelity.attached_to(saved)
-        inherited = types.get("fields", old_fields), types.get("initFields", old_init_fields)
+        old_fields, old_init_fields = types.get("fields", old_fields), types.get("initFields", old_init_fields)
+        # A field that is reset counts as new.
+        reset = types.get("reset", [])
+        inherited = [it for it in old_fields if it[0] not in reset], old_init_fields and [it for it in old_init_fields if it[0] not in reset]
         defaults, renames = compare_fields(inherited, (self.fields, self.init_fields), self.root, self._declared_fields if "format" in types else [])
         self._follows_format_1, self.has_loaded_plain_json = "format" not in types, not types["rows"]
         reusable = self._reusable(types, context, is_converted=is_converted)
@@ -129,13 +137,20 @@ class DeclaredState(Migration):
         added = {name: value for name, value in attributes.items() if name not in fields}
         # The initial state must still be whole.
         counterparts = self._counterparts(decoder, context, [*added.values(), *(it for _, it in defaults.values)], is_converted=is_converted)
+        outlines = types.get("literals", [])
+        initial = {id(loaded): it for it, loaded in decoder.counterparts() if isinstance(it, dict)} if literals.edits_of(outlines) else {}
         attributes.clear()
         kinds.set_attributes(self.root, fields | added)
-        for (field, _), holder in zip(defaults.values, holders):
-            if not literals.fits(value_at(self.root, field[:-1]), holder, field[-1]):
-                decoder.lose(path_of(field), NO_DEFAULT)
+        for default, holder in zip([*defaults.values], holders):
+            *parent, name = default[0]
+            loaded = value_at(self.root, parent)
+            # The decoder has completed the instances of classes.
+            if (parent and kinds.is_record(type(loaded)) and name in dict(kinds.annotations_of(type(loaded)))) or not literals.fits(loaded, holder, name):
+                defaults.values = [it for it in defaults.values if it is not default]
+                if isinstance(loaded, dict):
+                    logger.warning("%s%s", path_of(parent), literals.lack_of(name))
         defaults.fill(self.root)
-        literals.apply_edits(self.root, types.get("literals", []), decoder.coercion, decoder.lose, is_converted=is_converted)
+        literals.apply_edits(self.root, outlines, initial, decoder, is_converted=is_converted)
         self._enums.update(decoder.coercion.enums)
         self._link(decoder, reusable, context, counterparts, is_converted=is_converted)
 

@@ -26,6 +26,9 @@ _LISTS = (list, tuple, set, frozenset, deque)
 
 _variables: list[tuple[ModuleType, dict[str, Any]]] = []
 
+_containers: set[int] = set()
+"""The IDs of the declared containers. A swap refills them, so only a reassignment of a variable that refers to one is lost."""
+
 
 def _assigned(tree: ast.AST) -> Iterator[tuple[str, int]]:
     """The names that the top level assigns, and its classes, whose attributes can hold data too."""
@@ -74,6 +77,8 @@ def _summary(value: Any, budget: float) -> str:
         return f"{len(value)}{value[:20]!r}{value[-20:]!r}"
     if isinstance(value, _LEAVES):
         return repr(value)
+    if id(value) in _containers:
+        return "@state"
     members = _contents(value)
     if not members:
         return ""
@@ -90,6 +95,10 @@ def _summary(value: Any, budget: float) -> str:
 
 def record(moment: str) -> None:
     """Stores a summary of each variable under this name."""
+    # Loading may put other containers in the places of those that variables refer to.
+    if moment != "restored":
+        _containers.clear()
+        _containers.update(getattr(node._migration, "containers", set)())
     for module, entry in _variables:
         value = vars(module).get(entry["name"])
         try:

@@ -1,5 +1,5 @@
 /* What the build tells the SDK about the plugin's code: its top-level names and its object literals. A unit test has no build. */
-import { literalsOf, outlineOf } from './syntax.js';
+import { literalsOf, membersOfClass, outlineOf } from './syntax.js';
 
 /** A top-level object with more members is data, and not a group of constants. */
 const MAX_CONSTANTS = 64;
@@ -67,11 +67,41 @@ const constantScope = new Proxy({}, {
   },
 });
 
-/** @type {Map<string, Function>} */
+/** @type {Map<string, Function | undefined>} */
 const compiledCode = new Map();
 
+const CLOCK_OR_CHANCE = /\b(?:Date|performance)\.now\b|\bDate\(\)|\bMath\.random\b|\bcrypto\./;
+
 /**
- * Evaluates a field's initializer, unless it depends on an argument, on the object or on a variable.
+ * Whether code reads a clock or a random number, itself or through the plugin's top-level functions and classes.
+ * @param {string} code
+ * @param {Set<string>} [seen]
+ * @returns {boolean}
+ */
+export function isChanging(code, seen = new Set()) {
+  const sourceOf = (/** @type {string} */ name) => {
+    const called = pluginCode.constants.get(name);
+    if (typeof called !== 'function') return '';
+    return classInitializers(called) ?? Function.prototype.toString.call(called);
+  };
+  const names = Array.from(code.matchAll(/([\w$.]+)\(/g), (it) => it[1]).filter((name) => !seen.has(name) && seen.add(name));
+  return CLOCK_OR_CHANCE.test(code) || names.some((name) => isChanging(sourceOf(name), seen));
+}
+
+/** @type {(type: Function) => string | undefined} The code that gives the fields of a class their values. */
+function classInitializers(type) {
+  const source = Function.prototype.toString.call(type);
+  return source.startsWith('class') ? Array.from(membersOfClass(source).fields.values(), (it) => (it.fallback ?? it).code).join(';') : undefined;
+}
+
+/** @type {(value: any) => boolean} Whether a value is zero, false, null or empty. */
+export function isBlank(value) {
+  const isContainer = [Object, Array, Set, Map].includes(value?.constructor);
+  return isContainer ? (value.size ?? Object.keys(value).length) === 0 : !value && !Number.isNaN(value);
+}
+
+/**
+ * Evaluates a field's initializer, unless it depends on an argument, the object, a variable, a clock or a random number.
  * @param {import('./syntax.js').Initializer | undefined} initializer
  * @returns {{ value: unknown } | undefined}
  */
@@ -80,9 +110,9 @@ export function constantValue(initializer) {
   try {
     if (!compiledCode.has(code)) {
       if (code === undefined || /\b(?:this|function)\b|=>|\) \{|\+\+|--/.test(code)) return undefined;
-      compiledCode.set(code, new Function('scope', `with (scope) return (${code});`));
+      compiledCode.set(code, isChanging(code) ? undefined : new Function('scope', `with (scope) return (${code});`));
     }
-    return { value: compiledCode.get(code)(constantScope) };
+    return compiledCode.get(code) && { value: compiledCode.get(code)(constantScope) };
   } catch {
     return undefined;
   }

@@ -10,9 +10,9 @@ import { pluginCode, readCode } from './code.js';
 import { StateDecoder } from './decoder.js';
 import { StateEdits, hasSameInputs } from './edits.js';
 import { EXCLUDE_ADVICE, encodeState, haveSameJson } from './encoder.js';
-import { LEAVES, classOf, classes, findClass, hasElements, hasFields, hasMembers, kindOf, refill, replaceMembers, stepTo, withKind } from './kinds.js';
+import { LEAVES, classOf, classes, findClass, hasElements, hasFields, hasMembers, isScalar, kindOf, refill, replaceMembers, stepTo } from './kinds.js';
 import { pack } from './packing.js';
-import { outlineOf } from './syntax.js';
+import { outlineOf, scalarsOf } from './syntax.js';
 
 /** @typedef {import('../fields.js').Field} Field */
 /** @typedef {import('./encoder.js').Type} Type */
@@ -21,7 +21,8 @@ import { outlineOf } from './syntax.js';
  * What travels behind the JSON. wit/state.md describes each member.
  * @typedef {{ type: number, table: Type[], kinds: Record<string, string>, replaced: string[], format?: number, rows?: Type[],
  *   root?: number, references?: import('./packing.js').Packed, classes?: Record<string, Record<string, string>>,
- *   literals?: Record<string, string>[], checksums?: Record<string, number>, losses?: string[], caveat?: string }} Types
+ *   literals?: Record<string, string>[], checksums?: Record<string, number>, losses?: string[], caveat?: string,
+ *   scalars?: Record<string, string>, classScalars?: Record<string, Record<string, string>>, reset?: string[] }} Types
  */
 
 /** A reader of format 1 refuses this table, and quotes its kind. */
@@ -38,6 +39,8 @@ export class DeclaredState {
   hasLoadedPlainJson = false;
   /** @type {{ field: Field, name: string, value: any, kind: string }[]} The declared values that need a type, innermost first. */
   #declared;
+  /** @type {{ field: Field, name: string, kind: string }[]} The declared numbers, strings and booleans. */
+  #scalars;
   /** @type {Map<unknown, string>} */
   #origins = new Map();
   /** @type {string[][]} */
@@ -58,9 +61,9 @@ export class DeclaredState {
     /** The fields of the declaration, without those that `init` adds. */
     this.fields = fieldsOf(root).filter((field) => !field.includes(null));
     this.#excluded = excluded.map((path) => path.replace(/(\.\*)+$/, '').split('.'));
-    this.#declared = this.fields.toReversed()
-      .map((field) => ({ field, name: nameOf(field), value: valueAt(root, field), kind: kindOf(valueAt(root, field)) }))
-      .filter(({ kind }) => hasFields(kind) || hasElements(kind) || (kind in LEAVES && kind !== 'number' && kind !== 'undefined'));
+    const all = this.fields.toReversed().map((field) => ({ field, name: nameOf(field), value: valueAt(root, field), kind: kindOf(valueAt(root, field)) }));
+    this.#scalars = all.filter(({ kind }) => isScalar(kind));
+    this.#declared = all.filter(({ kind }) => hasFields(kind) || hasElements(kind) || (kind in LEAVES && kind !== 'number' && kind !== 'undefined'));
     this.recordOrigins();
     Reflect.set(globalThis, 'glomersReadCode', this.#readCode.bind(this));
   }
@@ -69,6 +72,11 @@ export class DeclaredState {
   #readCode(source, isWhole, values) {
     readCode(source, isWhole, values, (value) => value === this.root || this.#declared.some((it) => it.value === value));
     for (const [name, value] of Object.entries(values)) if (typeof value === 'function' && /^[A-Z]/.test(name)) listClass(value.prototype);
+  }
+
+  /** @type {(value: unknown) => boolean} Whether this is a declared container that is still at its place, and so is refilled. */
+  holds(value) {
+    return this.#declared.some((it) => it.value === value && !(it.kind in LEAVES) && valueAt(this.root, it.field) === value);
   }
 
   /** @returns {void} Records where the functions and objects of the initial state are. */
@@ -124,6 +132,9 @@ export class DeclaredState {
       classes: Object.fromEntries(used.map((kind) => [kind, outlineOf(classes.get(kind).fields)])),
       checksums: Object.fromEntries(used.map((kind) => [kind, classes.get(kind).checksum])),
       literals: pluginCode.outlines,
+      scalars: Object.fromEntries(this.#scalars.map(({ name, kind }) => [name, kind])),
+      classScalars: Object.fromEntries(used.map((kind) => [kind, scalarsOf(classes.get(kind).fields)])),
+      reset: [],
     };
     return { json, types };
   }
@@ -146,7 +157,9 @@ export class DeclaredState {
   load(text, json, types, convert, compareFields) {
     this.recordOrigins();
     this.hasLoadedPlainJson = !types;
+    const reset = types?.reset ?? [];
     const reusable = this.#declared.filter(({ field, name, value, kind }) => {
+      if (reset.includes(field[0])) return false;
       // Without types, it is unknown whether two fields still share their declared container.
       const isDoubtful = (!types || convert) && this.#declared.some((other) => other.value === value && other.name !== name);
       return !(kind in LEAVES) && !isDoubtful && !Object.isFrozen(value) && valueAt(this.root, field) === value && !types?.replaced.includes(name);
@@ -158,6 +171,7 @@ export class DeclaredState {
     });
     const decoder = new StateDecoder(types ?? {});
     const decoded = decoder.decode(json, types?.root ?? types?.type ?? 0, Object.fromEntries(direct.map((it) => [it.field[0], it.value])));
+    for (const name of reset) delete decoded[name];
     const saved = convert ? this.#converted(decoded, convert) : this.#withFields(decoded);
     const edits = new StateEdits(decoder, types ?? {}, this.#context(saved), convert !== undefined, text);
     const { removed, defaults } = compareFields(saved);
@@ -166,12 +180,14 @@ export class DeclaredState {
       if (marker?.role === 'data' && !convert) edits.lose(nameOf(field), ` is ${marker.description}, which a swap cannot keep: ${EXCLUDE_ADVICE}`);
       Reflect.deleteProperty(Object(valueAt(saved, field.slice(0, -1))), field.at(-1));
     }
-    const added = fill(saved, defaults);
-    for (const { field } of added.filter((it) => it.field.length > 1)) {
-      const parent = field.slice(0, -1);
-      if (!hasSameInputs(valueAt(saved, parent), valueAt(this.root, parent), field.at(-1))) edits.lacksValue(nameOf(parent), field.at(-1), 'its object');
-    }
-    if (!convert) this.#checkScalars(saved, types?.kinds ?? {}, edits);
+    if (!convert && types) this.#retypeScalars(saved, types, edits);
+    const added = fill(saved, defaults).filter(({ field }) => {
+      const [parent, name] = [field.slice(0, -1), field.at(-1)];
+      if (parent.length === 0 || hasSameInputs(valueAt(saved, parent), valueAt(this.root, parent), name)) return true;
+      delete valueAt(saved, parent)[name];
+      if (!classes.has(kindOf(valueAt(saved, parent)))) edits.lacksValue(nameOf(parent), name, 'its object literal');
+      return false;
+    });
     edits.apply(saved, this.root, added.filter(({ value }) => Object(value) === value).map(({ field, value }) => ({ holder: valueAt(saved, field.slice(0, -1)), value })));
     this.#refillDeclared(saved, reusable, convert ? undefined : types?.kinds, edits, new Set(decoder.anchors));
     if (saved !== this.root) refill(this.root, saved);
@@ -183,7 +199,8 @@ export class DeclaredState {
     for (const { field, value, kind } of types || convert ? [] : reusable) {
       if (field.length === 1 && valueAt(this.root, field) === null) Reflect.set(this.root, field[0], refill(value, hasFields(kind) ? {} : []));
     }
-    return [...(types?.losses ?? []), ...edits.losses.values()].slice(0, MAX_LOSSES);
+    const isKept = (/** @type {string} */ loss) => !reset.some((name) => loss.startsWith(nameOf([name])) && !/[\w$]/.test(loss[nameOf([name]).length]));
+    return [...(types?.losses ?? []).filter(isKept), ...edits.losses.values()].slice(0, MAX_LOSSES);
   }
 
   /** @type {(decoded: any, convert: (saved: any) => any) => any} */
@@ -197,13 +214,15 @@ export class DeclaredState {
     return saved;
   }
 
-  /** @type {(saved: object, kinds: Record<string, string>, edits: StateEdits) => void} Finds the fields that have become scalars. */
-  #checkScalars(saved, kinds, edits) {
-    for (const field of this.fields) {
-      const [name, value, kind] = [nameOf(field), valueAt(saved, field), typeof valueAt(this.root, field)];
-      if (!kinds[name] || kinds[name] !== kindOf(value) || !['number', 'string', 'boolean'].includes(kind) || this.#declared.some((it) => it.name === name)) continue;
-      if (kind === 'number' && typeof value === 'bigint' && Number.isSafeInteger(Number(value))) valueAt(saved, field.slice(0, -1))[field.at(-1)] = Number(value);
-      else edits.lose(name, ` was saved as ${kinds[name]}, and is now declared as ${kind}: increase the version, and add \`convert\``);
+  /** @type {(saved: object, types: Types, edits: StateEdits) => void} Converts the fields that are now declared as another scalar. */
+  #retypeScalars(saved, { kinds, scalars }, edits) {
+    for (const { field, name, kind } of this.#scalars) {
+      const [value, before] = [valueAt(saved, field), kinds[name] ?? scalars?.[name]];
+      const own = kindOf(value) === 'raw' ? 'number' : kindOf(value);
+      // A field may hold other types than it starts with, so only an edit counts.
+      if (before === kind || own === kind || value === null || value === undefined || own === 'symbol' || own === kindOf(valueAt(this.root, field))) continue;
+      if (before) valueAt(saved, field.slice(0, -1))[field.at(-1)] = edits.retyped(value, kind, name, () => valueAt(this.root, field));
+      else edits.warn(name, ` was saved as ${own}, but is declared as ${kind}; to change its value, increase the version and add \`convert\``);
     }
   }
 
@@ -229,8 +248,8 @@ export class DeclaredState {
       if (!isSeparated && shared.has(loaded) && kindOf(edits.replacements.get(loaded)) === kind) continue;
       // Format 1 lists three levels.
       const isRetyped = kinds?.[name] !== kind && !(kinds && !isNearRoot(field) && !kinds[name]);
-      let value = isRetyped ? withKind(loaded, kind, name) : loaded;
-      if (kindOf(value) === kind && reusable.includes(declared)) {
+      let value = isRetyped ? edits.retyped(loaded, kind, name, () => valueAt(this.root, field)) : loaded;
+      if (value !== declared.value && kindOf(value) === kind && reusable.includes(declared)) {
         if (!refilled.has(declared.value)) value = refill(declared.value, value);
         else if (haveSameJson(value, declared.value, this.#context(saved))) value = declared.value;
         else edits.lose(name, ' now shares its container with another field, whose contents differ: increase the version, and add `convert`');

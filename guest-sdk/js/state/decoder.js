@@ -2,7 +2,7 @@
 import { Message } from '../node.js';
 import { LEAVES, create, findClass, kindOf, refill, setField } from './kinds.js';
 import { unpack } from './packing.js';
-import { outlineOf } from './syntax.js';
+import { outlineOf, scalarsOf } from './syntax.js';
 
 /** @typedef {import('./declared.js').Types} Types */
 
@@ -25,13 +25,14 @@ export class StateDecoder {
   #lastReference = 0;
 
   /** @param {Partial<Types>} types */
-  constructor({ table = [], rows = table, references = [], classes = {}, checksums = {} }) {
+  constructor({ table = [], rows = table, references = [], classes = {}, checksums = {}, classScalars = {} }) {
     this.#references = unpack(references).values();
     this.#rows = rows.map(([kind, ...rest]) => {
       const details = rest.some(Array.isArray) ? unpack(rest) : rest;
       if (!kind.startsWith('class ')) return { kind, details };
       const own = findClass(kind, checksums[kind]);
-      const isSame = own && !own.privateField && !own.privateMethod && JSON.stringify(outlineOf(own.fields)) === JSON.stringify(classes[kind]);
+      const isSame = own && !own.privateField && !own.privateMethod && JSON.stringify(outlineOf(own.fields)) === JSON.stringify(classes[kind])
+        && JSON.stringify(scalarsOf(own.fields)) === JSON.stringify(classScalars[kind] ?? scalarsOf(own.fields));
       return { kind, details, prototype: own?.prototype ?? Object.prototype, isOutdated: !isSame };
     });
   }

@@ -1,16 +1,19 @@
 /*
  * Fits a decoded state to this version: it adds the new fields of classes and literals, and replaces the markers. An object's
- * *counterpart* is the object at the same place in this version's initial state.
+ * *counterpart* is the object at the same place in this version's initial state. Without one, a literal is only a guess, because
+ * a client's data can have the same keys, and old records need not resemble new ones.
  */
 import { log, picture } from '../console.js';
 import { memberAt, stepsOf } from '../fields.js';
-import { constantValue, pluginCode } from './code.js';
+import { constantValue, isBlank, isChanging, pluginCode } from './code.js';
 import { StateDecoder } from './decoder.js';
 import { EXCLUDE_ADVICE, encodeState, excludedFrom, haveSameJson } from './encoder.js';
-import { classes, create, hasFields, hasMembers, isAccessor, kindOf, refill, replaceMembers, setField, stepTo, withKind } from './kinds.js';
+import { classes, create, hasFields, hasMembers, isAccessor, isScalar, kindOf, refill, replaceMembers, setField, stepTo, withKind } from './kinds.js';
 import { literalEdits, literalFor } from './literals.js';
+import { scalarOf } from './syntax.js';
 
 /** @typedef {import('./syntax.js').Template} Template */
+/** @typedef {import('./literals.js').LiteralEdit} LiteralEdit */
 
 /** The elements of a longer array share one path. */
 const MAX_NUMBERED = 100;
@@ -29,6 +32,16 @@ function counterpartsOf(saved, initial, isWanted = () => true) {
   return pairs;
 }
 
+/** @type {Map<string, boolean>} */
+const changingCode = new Map();
+
+/** @type {(initializer: import('./syntax.js').Initializer | undefined) => boolean} Whether it gives a time or a random number. */
+function isFromClock(initializer) {
+  const code = (initializer?.fallback ?? initializer)?.code ?? '';
+  if (!changingCode.has(code)) changingCode.set(code, isChanging(code));
+  return changingCode.get(code);
+}
+
 /**
  * Whether a new field of an object would get the value that it has in the counterpart. Its initializer may use arguments, and the
  * plugin may have replaced the initial object. The fields that hold those arguments show that.
@@ -36,6 +49,7 @@ function counterpartsOf(saved, initial, isWanted = () => true) {
  */
 export function hasSameInputs(value, counterpart, name) {
   const fields = classes.get(kindOf(counterpart))?.fields ?? literalFor(counterpart) ?? new Map();
+  if (classes.has(kindOf(counterpart)) && typeof counterpart[name] !== 'function' && isFromClock(fields.get(name))) return false;
   const words = new Set(fields.get(name)?.code?.match(/(?<![.\w$"'])(?:this\.)?[a-z_$][\w$]*/g));
   const inputs = [...fields].filter(([field, { code }]) => words.has(`this.${field}`) || (words.has(code) && !constantValue({ kind: '', code })));
   return typeof counterpart[name] === 'function' || inputs.every(([field]) => !Object.hasOwn(value, field) || picture(value[field]) === picture(counterpart[field]));
@@ -180,17 +194,34 @@ export class StateEdits {
 
   /** @type {(path: string, problem: string) => void} */
   lose(path, problem) {
-    if (!this.losses.has(problem)) this.losses.set(problem, `${path}${problem}`);
+    // Two fields may have the same problem, but the members of a collection count as one.
+    const key = /^state(?:\.[^.[(]+)$/.test(path) ? path + problem : problem;
+    if (!this.losses.has(key)) this.losses.set(key, `${path}${problem}`);
   }
 
   /** @type {(path: string, name: string, owner: string) => void} */
   lacksValue(path, name, owner) {
-    const example = classes.has(owner) ? 'put an example instance into the option `classes`, ' : '';
-    this.lose(path, `.${name} is new in ${owner}, and its initial value is not one known constant: assign one, ${example}or increase the version and set it in \`convert\``);
+    this.warn(path, ` lacks the new field \`${name}\` of ${owner}, which has no constant default; if it needs that, ${CONVERT_ADVICE}`);
+  }
+
+  /**
+   * Gives a value the kind that its field is now declared with. If it cannot be converted, a forced swap uses `initial` instead.
+   * @param {unknown} value
+   * @param {string} kind
+   * @param {string} path
+   * @param {() => unknown} initial
+   * @returns {unknown}
+   */
+  retyped(value, kind, path, initial) {
+    const [own, converted] = [kindOf(value), withKind(value, kind)];
+    const change = ` was saved as ${own === 'raw' ? 'number' : own}, and is now declared as ${kind}`;
+    if (!converted) this.lose(path, `${change}: increase the version, and add \`convert\``);
+    else if (own === 'Map' && kind === 'Array' && !isBlank(value)) this.warn(path, `${change}, so it holds the pairs of that map`);
+    return converted ? converted.value : initial();
   }
 
   /** @type {(path: string, text: string) => void} */
-  #logOnce(path, text) {
+  warn(path, text) {
     if (!this.#logged.has(text)) log('warn', `${path}${text}`);
     this.#logged.add(text);
   }
@@ -211,12 +242,38 @@ export class StateEdits {
     const edit = !savedKind && kindOf(value) === 'Object' ? this.#literalEdits?.of(value) : undefined;
     if (savedKind) {
       this.#editInstance(value, savedKind, path);
-    } else if (edit?.isCertain) {
+    } else if (edit?.isCertain && this.#isDeclaredBy(edit, value)) {
       if (edit.kind) create(edit.kind, value);
       this.#editFields(value, edit.old, edit.fields, path, edit.kind ?? 'its object literal');
     } else if (edit) {
-      const name = [...edit.fields.keys()].find((field) => !Object.hasOwn(value, field));
-      if (name) this.#logOnce(path, ` lacks the field \`${name}\`, which a similar object literal has gained; if it needs that, ${CONVERT_ADVICE}`);
+      this.#extendRecord(value, edit, path);
+    }
+  }
+
+  /** @type {(edit: LiteralEdit, value: object) => boolean} Whether the object's counterpart comes from the new literal. */
+  #isDeclaredBy({ fields, kind = 'Object' }, value) {
+    const counterpart = this.#counterparts.get(value);
+    return kindOf(counterpart) === kind && [...fields.keys()].every((name) => Object.hasOwn(counterpart, name));
+  }
+
+  /** @type {(value: any, edit: LiteralEdit, path: string) => void} Adds the new fields that start blank, and warns of all other edits. */
+  #extendRecord(value, { old, fields, isCertain, kind }, path) {
+    const advice = `; if it needs that, ${CONVERT_ADVICE}`;
+    if (kind) return this.warn(path, ` is no instance of ${kind}, which has replaced a similar object literal${advice}`);
+    const mayGain = isCertain && Object.keys(old).every((name) => fields.has(name));
+    for (const [name, initializer] of fields) {
+      if (Object.hasOwn(value, name)) {
+        const isRetyped = initializer.kind && Object.hasOwn(old, name) && ![old[name], kindOf(value[name])].includes(initializer.kind);
+        if (isRetyped) this.warn(path, ` has no ${initializer.kind} in \`${name}\`, as a similar object literal now has${advice}`);
+        continue;
+      }
+      const initial = mayGain ? constantValue(initializer) : undefined;
+      if (initial && isBlank(initial.value)) {
+        setField(value, name, initial.value);
+        this.warn(path, ` has the keys of an object literal that gained \`${name}\`, so all such objects get that field`);
+      } else {
+        this.warn(path, ` lacks the field \`${name}\`, which a similar object literal has gained${advice}`);
+      }
     }
   }
 
@@ -232,7 +289,7 @@ export class StateEdits {
     const { fields, privateField, privateMethod, prototype } = classes.get(kind);
     // Format 1 does not list the fields of a class.
     const old = this.#types.classes?.[savedKind] ?? Object.fromEntries(Object.keys(value).filter((name) => !pluginCode.assigned.has(name)).map((name) => [name, '']));
-    this.#editFields(value, old, fields, path, kind);
+    this.#editFields(value, old, fields, path, kind, this.#types.classScalars?.[savedKind]);
     if (!(privateField ?? privateMethod) || this.#moveToCounterpart(value)) return;
     this.lose(path, ` cannot get the private member ${privateField ?? privateMethod} of ${kind} without its constructor: remove the \`#\``);
     try {
@@ -251,8 +308,8 @@ export class StateEdits {
     return isPossible;
   }
 
-  /** @type {(value: any, old: Record<string, string>, fields: Template, path: string, owner: string) => void} */
-  #editFields(value, old, fields, path, owner) {
+  /** @type {(value: any, old: Record<string, string>, fields: Template, path: string, owner: string, scalars?: Record<string, string>) => void} */
+  #editFields(value, old, fields, path, owner, scalars = {}) {
     const removed = Object.keys(old).filter((name) => !fields.has(name) && Object.hasOwn(value, name));
     // A former field must not hide a new getter or method. The host then reports its loss.
     for (const name of removed) {
@@ -261,30 +318,27 @@ export class StateEdits {
     const stray = !this.#isConverted && removed.find((name) => Object.hasOwn(value, name));
     for (const [name, initializer] of fields) {
       if (Object.hasOwn(old, name)) {
-        const isOldKind = [old[name], 'number', 'string', 'boolean'].includes(kindOf(value[name]));
-        if (initializer.kind && initializer.kind !== old[name] && isOldKind && this.#types.format) this.#retype(value, name, initializer.kind, path);
+        const [before, own] = [old[name] || scalars[name], kindOf(value[name])];
+        const kind = initializer.kind || (before && scalarOf(initializer));
+        const isOldKind = own === before || (initializer.kind && isScalar(own));
+        if (kind && kind !== before && isOldKind && this.#types.format) this.#retype(value, name, kind, path, initializer);
         continue;
       }
       if (Object.hasOwn(value, name)) continue;
-      const initial = this.#initialValue(value, name, initializer);
+      // Format 1 does not show whether a field is new, or was deleted.
+      const initial = this.#types.format || this.#counterparts.has(value) ? this.#initialValue(value, name, initializer) : undefined;
       if (stray && picture(value[stray]) !== picture(initial?.value)) this.lose(path, `.${stray} is no longer a field of ${owner}, and \`${name}\` is new: keep the old field, or ${CONVERT_ADVICE}`);
-      if (initial) {
-        setField(value, name, initial.value);
-        // Other data may have the same keys by chance.
-        if (!stray && !classes.has(owner)) this.#logOnce(path, ` has the keys of an object literal that gained \`${name}\`, so all such objects get that field`);
-      } else if (this.#types.format === undefined && initializer.code === undefined) {
-        this.#logOnce(path, ` lacks the field \`${name}\` of ${owner}; if it needs that, ${CONVERT_ADVICE}`);
-      } else if (!excludedFrom(value, this.#context)?.has(name)) {
-        this.lacksValue(path, name, owner);
-      }
+      if (initial) setField(value, name, initial.value);
+      else if (!this.#types.format) this.warn(path, ` lacks the field \`${name}\` of ${owner}; if it needs that, ${CONVERT_ADVICE}`);
+      else if (!excludedFrom(value, this.#context)?.has(name)) this.lacksValue(path, name, owner);
     }
   }
 
-  /** @type {(holder: any, name: string, kind: string, path: string) => void} */
-  #retype(holder, name, kind, path) {
+  /** @type {(holder: any, name: string, kind: string, path: string, initializer: import('./syntax.js').Initializer) => void} */
+  #retype(holder, name, kind, path, initializer) {
     const value = holder[name];
-    if (!this.replacements.has(value)) this.replacements.set(value, withKind(value, kind, `${path}.${name}`));
-    holder[name] = this.replacements.get(value);
+    holder[name] = this.replacements.get(value) ?? this.retyped(value, kind, `${path}.${name}`, () => constantValue(initializer)?.value);
+    if (typeof value === 'object' && typeof holder[name] === 'object') this.replacements.set(value, holder[name]);
   }
 
   /** @type {(holder: object, name: string, initializer: import('./syntax.js').Initializer | undefined) => { value: unknown } | undefined} */
@@ -296,7 +350,7 @@ export class StateEdits {
       return { value: counterpart[name] };
     }
     const example = classes.get(kindOf(holder))?.example;
-    if (!example || !Object.hasOwn(example, name)) return constantValue(initializer);
+    if (!example || !Object.hasOwn(example, name) || isFromClock(initializer)) return constantValue(initializer) ?? constantValue(initializer?.fallback);
     const { json, type, table, references } = encodeState([example[name]], this.#context);
     const decoder = new StateDecoder({ table, references });
     const [value] = decoder.decode(JSON.parse(JSON.stringify(json)), type);
@@ -320,7 +374,7 @@ export class StateEdits {
     if (!hasFields(kindOf(holder))) return initial;
     const initializer = (classes.get(kindOf(holder))?.fields ?? literalFor(holder))?.get(key);
     const own = this.#initialValue(holder, key, initializer);
-    if (initializer && !own) this.#logOnce(path, ` is now undefined, because the initial value of \`${key}\` is not a constant; set it in the start hook`);
+    if (initializer && !own) this.warn(path, ` is now undefined, because the initial value of \`${key}\` is not a constant; set it in the start hook`);
     return own?.value;
   }
 }

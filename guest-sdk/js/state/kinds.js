@@ -1,7 +1,7 @@
 /* The kinds of values that a declared state can hold, and the operations that all containers share. */
 import { isRawJson } from '../fidelity.js';
 import { Message } from '../node.js';
-import { pluginCode } from './code.js';
+import { isBlank, pluginCode } from './code.js';
 import { membersOfClass } from './syntax.js';
 
 /**
@@ -117,20 +117,39 @@ export function create(kind, contents) {
   return Object.setPrototypeOf(contents, kind === 'Dictionary' ? null : (classes.get(kind)?.prototype ?? Object.prototype));
 }
 
+/** @type {(kind: string) => boolean} */
+export const isScalar = (kind) => kind === 'number' || kind === 'string' || kind === 'boolean';
+
 /**
- * Converts a value to the kind that its field is declared with.
+ * Converts a value to the kind that its field is declared with, unless that would lose or invent data.
  * @param {any} value
  * @param {string} kind
- * @param {string} path
- * @returns {unknown}
+ * @returns {{ value: unknown } | undefined}
  */
-export function withKind(value, kind, path) {
+export function withKind(value, kind) {
   const own = kindOf(value);
-  if (own === kind) return value;
-  if (kind in LEAVES) return LEAVES[kind][1](own === 'raw' ? value.rawJSON : value);
-  const isList = hasElements(own) && (kind !== 'Map' || [...value].every((pair) => Array.isArray(pair) && pair.length === 2));
-  if (hasFields(kind) ? hasFields(own) : isList) return create(kind, value);
-  throw new Error(`${path} was saved as ${own}, and is now declared as ${kind}; increase the version, and add \`convert\``);
+  if (own === kind || (own === 'raw' && kind === 'number')) return { value };
+  if (isScalar(kind)) {
+    const converted = kind === 'number' ? Number(value) : String(value);
+    const isExact = ['number', 'string', 'bigint'].includes(own) && String(converted) === String(value) && !Number.isNaN(converted);
+    return kind !== 'boolean' && isExact ? { value: converted } : undefined;
+  }
+  if (kind in LEAVES) return leafOf(own === 'raw' ? value.rawJSON : value, kind);
+  if (hasFields(kind) && hasFields(own)) return { value: create(kind, value) };
+  if (hasMembers(own) && isBlank(value) && (hasElements(kind) || kind === 'Object')) return { value: create(kind, hasElements(kind) ? [] : {}) };
+  // A set of a map's pairs could find none of them.
+  const isList = hasElements(own) && hasElements(kind) && !(own === 'Map' && kind === 'Set');
+  const isPair = (/** @type {unknown} */ it) => Array.isArray(it) && it.length === 2;
+  return isList && (kind !== 'Map' || [...value].every(isPair)) ? { value: create(kind, value) } : undefined;
+}
+
+/** @type {(json: unknown, kind: string) => { value: unknown } | undefined} */
+function leafOf(json, kind) {
+  try {
+    return { value: LEAVES[kind][1](json) };
+  } catch {
+    return undefined;
+  }
 }
 
 /** @type {(object: object, name: string, value: unknown) => boolean} An assignment could call a setter, or change the prototype. */

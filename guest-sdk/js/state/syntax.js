@@ -5,12 +5,21 @@
 
 /** @typedef {{ text: string, start: number, end: number, inner?: Token[] }} Token A bracket holds the tokens inside it. */
 
-/** @typedef {{ kind: string, code?: string }} Initializer `kind` is empty unless the code plainly creates a container. */
+/**
+ * `kind` is empty unless the code plainly creates a container. If the code is a constructor's argument, `fallback` is its default.
+ * @typedef {{ kind: string, code?: string, fallback?: Initializer }} Initializer
+ */
 
 /** @typedef {Map<string, Initializer>} Template The fields that a class or a literal gives each new object. */
 
 /** @type {(template: Template) => Record<string, string>} The saved form of a class's or a literal's fields. */
 export const outlineOf = (template) => Object.fromEntries(Array.from(template, ([name, { kind }]) => [name, kind]));
+
+/** @type {(initializer: Initializer) => string | undefined} The type of a literal number, string or boolean. */
+export const scalarOf = ({ code = '' }) => (/^-?[\d.]+(?:e\d+)?$/.test(code) ? 'number' : /^(?:"[^"]*"|'[^']*')$/.test(code) ? 'string' : /^(?:true|false)$/.test(code) ? 'boolean' : undefined);
+
+/** @type {(template: Template) => Record<string, string>} The saved types of the fields that start as such literals. */
+export const scalarsOf = (template) => Object.fromEntries(Array.from(template, ([name, it]) => [name, scalarOf(it)]).filter(([, type]) => type));
 
 const TOKEN = /\s*(\/\/.*|\/\*[\s\S]*?\*\/|"(?:[^"\\\n]+|\\[\s\S])*"?|'(?:[^'\\\n]+|\\[\s\S])*'?|[\w$#\u0080-\uffff]+|=>|\.\.\.|[=!<>]=+|\S)/y;
 const PATTERN = /(?:[^\\/[\n]|\\.|\[(?:[^\\\]\n]|\\.)*\])+\//y;
@@ -109,13 +118,14 @@ function literalOf(tokens, source) {
  * @returns {{ fields: Template, methods: string[] }} both include the private ones
  */
 export function membersOfClass(source) {
-  const body = tokensOf(source).at(-1)?.inner ?? [];
+  const outer = tokensOf(source);
+  const body = outer.at(-1)?.inner ?? [];
   const isClass = source.startsWith('class');
   /** @type {Map<string, Token[]>} */
   const methods = new Map(isClass ? [] : [['constructor', body]]);
   /** @type {Template} */
   const fields = new Map();
-  let member = [];
+  let [member, parameters] = [[], isClass ? [] : (outer.at(-2)?.inner ?? [])];
   for (const token of isClass ? body : []) {
     const endsMethod = token.text === '{' && !member.some(({ text }) => text === '=');
     if (!endsMethod && token.text !== ';') {
@@ -123,6 +133,7 @@ export function membersOfClass(source) {
       continue;
     }
     if (member.length > 0 && member[0].text !== 'static' && !member[0].inner) {
+      if (endsMethod && member[0].text === 'constructor') parameters = member[1]?.inner ?? [];
       if (endsMethod) methods.set(member.at(-2)?.text ?? '', token.inner);
       else fields.set(propertyName(member[0]), initializerOf(member.slice(2), source));
     }
@@ -130,6 +141,9 @@ export function membersOfClass(source) {
   }
   const names = [...methods.keys()];
   addAssignments(fields, methods.get('constructor') ?? [], true, methods, source);
+  for (const [name, equals, ...value] of splitTokens(parameters, ',')) {
+    for (const it of fields.values()) if (equals?.text === '=' && it.code === name.text) it.fallback = initializerOf(value, source);
+  }
   return { fields, methods: names };
 }
 

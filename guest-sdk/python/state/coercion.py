@@ -4,17 +4,22 @@
 import dataclasses
 import json
 import re
+import sys
 import typing
 from collections import Counter, defaultdict, deque
+from collections.abc import Callable
 from enum import Enum
 from functools import cache, reduce
 from operator import or_
 from types import UnionType
 from typing import Any
 
+from ..log import logger
 from . import kinds
 from .kinds import LEAVES, LISTS, MAPPINGS, Unbuilt, Unsavable, find, name_of
-from .sources import MISSING, has_same_inputs, template_of
+from .sources import MISSING, has_same_inputs, is_changing, template_of
+
+CONVERT_ADVICE = "increase the version and add on_convert"
 
 NO_DEFAULT = " is new and has no default that is one known constant; give it one, or increase the version and set it in on_convert"
 
@@ -27,8 +32,27 @@ def _hints_of(kind: Any) -> dict[str, Any]:
     try:
         return typing.get_type_hints(kind)
     except NameError:
-        # A name may exist only for the type checker.
-        return {name: field.type for name, field in getattr(kind, "__dataclass_fields__", {}).items()}
+        return {name: _resolved(it, base) for base in reversed(kind.__mro__) for name, it in kinds.own_annotations(base).items()}
+
+
+class _Unknown(type):
+    """Stands for a name that exists only for the type checker."""
+
+    def __getitem__(cls, _: Any) -> Any:
+        return cls
+
+
+def _resolved(annotation: Any, owner: type) -> Any:
+    holder, scope = type("Holder", (), {"__annotations__": {"field": annotation}}), dict(vars(sys.modules[owner.__module__]))
+    while True:
+        try:
+            return typing.get_type_hints(holder, scope, scope)["field"]
+        except NameError as error:
+            if not error.name or error.name in scope:
+                return None
+            scope[error.name] = _Unknown(error.name, (), {})
+        except (AttributeError, TypeError):
+            return None
 
 
 @cache
@@ -38,18 +62,45 @@ def _replaced_words(old: str, new: str) -> frozenset[str]:
     return frozenset([one for one, other in zip(before, after) if one != other] if len(before) == len(after) else Counter(before) - Counter(after))
 
 
-def new_fields(kind: Any, fields: dict[str, Any], example: Any) -> tuple[dict[str, Any], list[str]]:
-    """The initial values of the fields that a saved record did not have, and the names of those without one."""
+@cache
+def _is_from_clock(kind: Any, name: str) -> bool:
+    return is_changing(lambda: kinds.initial_value(kind, name, MISSING))
+
+
+def _is_required(kind: Any, name: str) -> bool:
+    """Whether a field is declared without a default, and cannot be `None`."""
+    field = getattr(kind, "__dataclass_fields__", {}).get(name)
+    has_no_default = field and field.init and field.default is field.default_factory is dataclasses.MISSING
+    is_declared = has_no_default or (kinds.is_named_tuple(kind) and name not in kind._field_defaults)
+    return bool(is_declared) and type(None) not in typing.get_args(_hints_of(kind).get(name))
+
+
+@cache
+def _warn_of_unset(kind: Any, name: str) -> None:
+    logger.warning("the saved instances of %s lack the new field %s, which has no constant default; if they need it, %s", kind.__name__, name, CONVERT_ADVICE)
+
+
+def new_fields(kind: Any, fields: dict[str, Any], example: Any, is_excluded: Callable[[str], bool]) -> tuple[dict[str, Any], list[str]]:
+    """The values of the fields that a saved record did not have, and the names of the required ones that have none. A declared field
+    without a default is `None`, and any other stays unset."""
     names = [name for name, _ in kinds.annotations_of(kind) if name not in fields and name not in getattr(fields, "annotations", ())]
+    if not names:
+        return {}, []
     # An immutable value that differs from the initial one is another object.
-    if names and kinds.is_frozen(kind) and any(getattr(example, name, MISSING) != value for name, value in fields.items()):
+    if kinds.is_frozen(kind) and any(getattr(example, name, MISSING) != value for name, value in fields.items()):
         example = MISSING
-    initial = kinds.attributes_of(example) if names and type(example) is kind else {}
+    initial = kinds.attributes_of(example) if type(example) is kind else {}
     fitting = [name for name in names if not initial or has_same_inputs(template_of(kind), name, fields, initial)]
-    values = {name: kinds.initial_value(kind, name, example if name in fitting else MISSING) for name in names}
-    optional = {it.name for it in getattr(kind, "__dataclass_fields__", {}).values() if not it.init} - template_of(kind).keys() if names else set()
-    missing = [name for name in names if values[name] is MISSING and name not in optional]
-    return {name: value for name, value in values.items() if value is not MISSING}, missing
+    known = [name for name in names if is_excluded(name) or not _is_from_clock(kind, name)]
+    values = {name: value for name in known if (value := kinds.initial_value(kind, name, example if name in fitting else MISSING)) is not MISSING}
+    declared = getattr(kind, "__dataclass_fields__", getattr(kind, "_fields", ()))
+    set_later = {it.name for it in getattr(kind, "__dataclass_fields__", {}).values() if not it.init and it.name in known} - template_of(kind).keys()
+    unset = [name for name in names if name not in values and name not in set_later]
+    required = [name for name in unset if not is_excluded(name) and _is_required(kind, name)]
+    for name in unset:
+        if name not in required and not is_excluded(name):
+            _warn_of_unset(kind, name)
+    return values | {name: None for name in unset if name in declared or is_excluded(name)}, required
 
 
 def enum_member(kind: Any, name: str | None, value: Any) -> Any:
@@ -135,7 +186,7 @@ class Coercion:
         kind, arguments = typing.get_origin(hint) or hint, typing.get_args(hint)
         if isinstance(kind, type) and issubclass(kind, Enum):
             return self._member(value, kind, path)
-        if kind in _SCALARS and (type(value).__name__ in self._retyped or type(value) in kinds.stand_ins) and type(value) is not kind:
+        if kind in _SCALARS and (self._is_retyped(value) or type(value) in kinds.stand_ins) and type(value) is not kind:
             return self._scalar(value.value if isinstance(value, Enum) else value, kind, path)
         if name_of(kind) in LEAVES and value is not None and (kind is not float or value in ("inf", "-inf", "nan")):
             return self._leaf(value, kind, path)
@@ -153,6 +204,12 @@ class Coercion:
         if issubclass(kind, dict):
             return self._mapping(value, kind, arguments, example, path)
         return self._list(value, kind, arguments, example, path)
+
+    def _is_retyped(self, value: Any) -> bool:
+        """Whether an edit has removed this value's type from its annotation. That may have named a container's base class."""
+        if type(value) is int and "float" in self._retyped:
+            return True
+        return type(value).__name__ in self._retyped or (bool(self._retyped) and isinstance(value, (dict, *LISTS.values())))
 
     def _member(self, value: Any, kind: Any, path: str) -> Any:
         if isinstance(value, kind):
@@ -214,8 +271,8 @@ class Coercion:
         if not isinstance(value, dict):
             raise _mismatch(value, kind, path)
         fields = self.fields(value, kind, example, path)
-        added, missing = new_fields(kind, fields, example)
-        if missing := [name for name in missing if name not in getattr(value, "annotations", ())]:
+        added, missing = new_fields(kind, fields, example, getattr(value, "annotations", ()).__contains__)
+        if missing:
             raise Unsavable(f"{path}.{missing[0]}{NO_DEFAULT}")
         if kinds.is_named_tuple(kind):
             return tuple.__new__(kind, map((fields | added).get, kind._fields))

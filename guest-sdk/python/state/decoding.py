@@ -86,6 +86,7 @@ class Decoder:
         self._enums = {kind: {kinds.to_text(form): name for name, form in it.items()} for kind, it in types.get("enums", {}).items()}
         self._context, self._excluded, self._builds_classes = context, excluded, builds_classes
         self._unset: set[str] = set()
+        self._reset_fields: list[str] = types.get("reset", [])
         self._is_current = "format" in types
         self._is_simple = cache(self._check_simple)
         self._is_complete = cache(self._check_complete)
@@ -246,13 +247,12 @@ class Decoder:
         kinds.set_attributes(record, self._completed(self._fields(Unbuilt(), form, row, kind, example, path), kind, example, path))
 
     def _completed(self, fields: Unbuilt, kind: Any, example: Any, path: str) -> dict[str, Any]:
-        added, missing = new_fields(kind, fields, example)
+        added, missing = new_fields(kind, fields, example, lambda name: self._is_excluded(kind, name, path))
         self.has_taken_objects |= example is not MISSING and not kinds.SCALARS.issuperset(map(type, added.values()))
         self.taken += added.values()
         for name in missing:
-            if not self._is_excluded(kind, name, path):
-                self.lose(path, f".{name}{NO_DEFAULT}")
-        return fields | added | dict.fromkeys(missing)
+            self.lose(path, f".{name}{NO_DEFAULT}")
+        return fields | added
 
     def _fields(self, fields: Unbuilt, form: dict[str, Any], row: Type, kind: Any, example: Any, path: str) -> Unbuilt:
         """Restores the fields of a record for `kind`. It converts those whose annotations have changed, and drops those that the
@@ -262,6 +262,9 @@ class Decoder:
         own = dict(kinds.annotations_of(kind)) if kind and self._builds_classes else saved
         for (key, member), number in zip(form.items(), _expanded(row.members)):
             name = key[1:] if self._table[number].kind == "excluded" else key
+            if path == "state" and name in self._reset_fields:
+                self._skip(member, number, f"{path}.{name}", is_excluded=True)
+                continue
             is_changed, is_excluded = saved.get(name) != own.get(name), self._is_excluded(kind, name, path)
             if not is_changed and not is_excluded and self._is_simple(number) and example is MISSING:
                 fields[name] = self._decode(member, number, MISSING, f"{path}.{name}") if number else member
@@ -279,6 +282,9 @@ class Decoder:
                     fields[name] = self.coercion.field(fields, name, kind, self._take(inner), path)
                 except Unsavable as error:
                     self.losses.setdefault(f"{row.detail}.{name}", str(error))
+                    # A forced swap must not keep a value of the wrong type.
+                    fields[name] = None if inner is MISSING else inner
+                    self.has_taken_objects = True
         return fields
 
     def _is_excluded(self, kind: Any, name: Any, path: str) -> bool:

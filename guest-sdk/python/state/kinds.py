@@ -3,6 +3,7 @@
 import ast
 import base64
 import dataclasses
+import importlib
 import json
 import sys
 from collections import Counter, OrderedDict, defaultdict, deque
@@ -138,12 +139,22 @@ def blank_record(kind: Any) -> Any:
     return next(base for base in kind.__mro__ if base is object or name_of(base) == "types:SimpleNamespace").__new__(kind)
 
 
+def own_annotations(kind: Any) -> dict[str, Any]:
+    """Those of a class without its bases. They are strings if one has a name that exists only for the type checker."""
+    try:
+        return dict(getattr(kind, "__annotations__", {}))
+    except NameError:
+        # Only from Python 3.14 on are annotations evaluated this late.
+        library = importlib.import_module("annotationlib")
+        return dict(library.get_annotations(kind, format=library.Format.STRING))
+
+
 @cache
 def annotations_of(kind: Any) -> tuple[tuple[str, str], ...]:
     """The name and the annotation of each field. An attribute that a constructor sets has `=` and its kind instead."""
     if is_named_tuple(kind):
         declaration = next(base for base in kind.__mro__ if "_fields" in vars(base))
-        return tuple((name, str(declaration.__annotations__.get(name, ""))) for name in kind._fields)
+        return tuple((name, str(own_annotations(declaration).get(name, ""))) for name in kind._fields)
     declared = {field.name: str(field.type) for field in dataclasses.fields(kind)} if dataclasses.is_dataclass(kind) else {}
     return (*declared.items(), *((name, f"={it.kind}") for name, it in template_of(kind).items() if name not in declared))
 
@@ -155,8 +166,9 @@ def initial_value(kind: Any, name: str, example: Any) -> Any:
     if is_named_tuple(kind):
         return kind._field_defaults.get(name, MISSING)
     # `__post_init__` may only normalize the default.
-    if name in template_of(kind) and template_of(kind)[name].inputs != {"self", f".{name}"}:
-        return constant_value(template_of(kind)[name])
+    if (it := template_of(kind).get(name)) and it.inputs != {"self", f".{name}"}:
+        if (value := constant_value(it._replace(code=it.code or it.fallback))) is not MISSING:
+            return value
     field = getattr(kind, "__dataclass_fields__", {}).get(name)
     if field and callable(field.default_factory):
         return field.default_factory()

@@ -1,21 +1,20 @@
-"""Gives saved dicts the keys that an edit has added to their literal. A dict that a handler creates has no counterpart in the initial
-state, so its literal is its only declaration. A saved dict belongs to the literal that has its keys."""
+"""Applies the edit of a dict literal to the saved dicts that have its keys. That is only a guess, unless the initial state has such a
+dict at the same place: a client's data can have the same keys, and old records need not resemble new ones."""
 
-from collections.abc import Callable
+from collections.abc import Iterator
 from functools import cache
 from typing import Any, NamedTuple
 
 from ..log import logger
 from . import sources
-from .coercion import NO_DEFAULT, Coercion
+from .coercion import CONVERT_ADVICE
+from .decoding import Decoder
 from .graph import walk
-from .kinds import LISTS, MAPPINGS
-from .sources import MISSING, Template, constant_value
+from .kinds import LISTS, MAPPINGS, Unsavable
+from .sources import MISSING, Initializer, Template, constant_value
 
 Outline = dict[str, str]
 """The saved form of a literal: the kind of each value."""
-
-_ADVICE = "increase the version and add on_convert"
 
 
 class _Edit(NamedTuple):
@@ -36,7 +35,7 @@ def fits(loaded: Any, initial: Any, key: str) -> bool:
     return all(sources.has_same_inputs(it, key, loaded, initial) for it in sources.literals if it.keys() == initial.keys())
 
 
-def _edits(inherited: list[Outline]) -> list[_Edit]:
+def edits_of(inherited: list[Outline]) -> list[_Edit]:
     gone, added, kept = list(inherited), [], []
     for literal in sources.literals:
         if (outline := outline_of(literal)) in gone:
@@ -54,8 +53,51 @@ def _edits(inherited: list[Outline]) -> list[_Edit]:
     return edits
 
 
-def apply_edits(root: Any, inherited: list[Outline], coercion: Coercion, lose: Callable[[str, str], None], *, is_converted: bool) -> None:
-    edits = _edits(inherited)
+def lack_of(key: str) -> str:
+    return f" lacks {key!r}, which a similar dict literal has gained; if it needs that, {CONVERT_ADVICE}"
+
+
+@cache
+def _starts_blank(initializer: Initializer) -> bool:
+    """Whether its value is zero, false, `None` or empty."""
+    value = constant_value(initializer)
+    return isinstance(value, (int, float, str, bytes, type(None), dict, *LISTS.values())) and not value
+
+
+def _extend(value: dict[str, Any], edit: _Edit) -> Iterator[str]:
+    """Adds the new keys that start blank, and yields warnings about these and all other edits."""
+    for key, initializer in edit.fields.items():
+        if key in value:
+            if initializer.kind and key in edit.old and initializer.kind not in (edit.old[key], type(value[key]).__name__):
+                yield f" has no {initializer.kind} in {key!r}, as a similar dict literal now has; if it needs that, {CONVERT_ADVICE}"
+        elif edit.is_certain and edit.old.keys() <= edit.fields.keys() and _starts_blank(initializer):
+            value[key] = constant_value(initializer)
+            yield f" has the keys of a dict literal that gained {key!r}, so all such dicts get that key"
+        else:
+            yield lack_of(key)
+
+
+def _edit_declared(value: dict[str, Any], edit: _Edit, initial: dict[str, Any], decoder: Decoder, path: str, *, is_converted: bool) -> Iterator[str]:
+    """Edits a dict whose counterpart in the initial state comes from the new literal, and yields warnings."""
+    for key, initializer in edit.fields.items():
+        if key in value:
+            if initializer.kind and initializer.kind != edit.old.get(key) == type(value[key]).__name__:
+                try:
+                    value[key] = decoder.coercion.coerce(value[key], (LISTS | MAPPINGS)[initializer.kind], initial[key], f"{path}[{key!r}]")
+                except Unsavable as error:
+                    decoder.losses.setdefault(key, str(error))
+                    value[key] = initial[key]
+        elif (default := constant_value(initializer)) is MISSING:
+            yield lack_of(key)
+        else:
+            value[key] = default
+            if not is_converted and (strays := sorted(edit.old.keys() - edit.fields)):
+                decoder.lose(path, f"[{strays[0]!r}] is no longer a key of its dict literal, and {key!r} is new: keep the old key, or {CONVERT_ADVICE}")
+
+
+def apply_edits(root: Any, inherited: list[Outline], initial: dict[int, Any], decoder: Decoder, *, is_converted: bool) -> None:
+    """`initial` has the counterparts of the loaded objects, by the IDs of those."""
+    edits = edits_of(inherited)
 
     @cache
     def edit_of(keys: frozenset[Any]) -> _Edit | None:
@@ -67,20 +109,8 @@ def apply_edits(root: Any, inherited: list[Outline], coercion: Coercion, lose: C
     for value, path in walk(root, {}) if edits else ():
         if type(value) is not dict or (edit := edit_of(frozenset(value))) is None:
             continue
-        for key, initializer in edit.fields.items():
-            if key in value:
-                if edit.is_certain and initializer.kind and initializer.kind != edit.old.get(key) == type(value[key]).__name__:
-                    value[key] = coercion.coerce(value[key], (LISTS | MAPPINGS)[initializer.kind], constant_value(initializer), f"{path}[{key!r}]")
-            elif not edit.is_certain:
-                warnings.setdefault(f" lacks {key!r}, which a similar dict literal has gained; if it needs that, {_ADVICE}", path)
-            elif (initial := constant_value(initializer)) is MISSING:
-                lose(path, f"[{key!r}]{NO_DEFAULT}")
-            else:
-                value[key] = initial
-                if not is_converted and (strays := sorted(edit.old.keys() - edit.fields)):
-                    lose(path, f"[{strays[0]!r}] is no longer a key of its dict literal, and {key!r} is new: keep the old key, or {_ADVICE}")
-                else:
-                    # Other data may have the same keys by chance.
-                    warnings.setdefault(f" has the keys of a dict literal that gained {key!r}, so all such dicts get that key", path)
+        is_declared = edit.is_certain and edit.fields.keys() <= initial.get(id(value), {}).keys()
+        for text in _edit_declared(value, edit, initial[id(value)], decoder, path, is_converted=is_converted) if is_declared else _extend(value, edit):
+            warnings.setdefault(text, path)
     for text, path in warnings.items():
         logger.warning("%s", path + text)

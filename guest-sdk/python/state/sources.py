@@ -6,7 +6,7 @@ import builtins
 import linecache
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import cache
 from types import ModuleType
 from typing import Any, NamedTuple
@@ -15,6 +15,9 @@ MISSING: Any = object()
 
 _OUTPUT = re.compile(r"(json|disk|logging|logger|\w+_kv)\.\w+|.*\.(send|call|reply|debug|info|warning|error)|print|always|unreachable")
 """The calls whose arguments leave the node."""
+
+_CLOCK_OR_CHANCE = re.compile(r"(time|monotonic|perf_counter)(_ns)?|now|utcnow|today|localtime|gmtime|random|getrandbits|urandom")
+"""The names of the built-in functions behind all times and random numbers."""
 
 _DISPLAYS: dict[type, str] = {ast.List: "list", ast.Dict: "dict", ast.Set: "set"}
 
@@ -29,6 +32,8 @@ class Initializer(NamedTuple):
     """The local variables that it reads, and the attributes of `self`, each with a leading dot."""
     copies: str = ""
     """The variable that it consists of."""
+    fallback: str | None = None
+    """The default of that variable, if it is an argument."""
 
 
 Template = dict[str, Initializer]
@@ -85,6 +90,18 @@ def constant_value(initializer: Initializer) -> Any:
         return MISSING
 
 
+def is_changing(make: Callable[[], Any]) -> bool:
+    """Calls a function, and returns whether that has read a clock or a random number."""
+    names: set[str] = set()
+    profiler = sys.getprofile()
+    sys.setprofile(lambda _, event, called: names.add(called.__name__) if event == "c_call" else None)
+    try:
+        make()
+    finally:
+        sys.setprofile(profiler)
+    return any(map(_CLOCK_OR_CHANCE.fullmatch, names))
+
+
 @cache
 def _compiled(initializer: Initializer) -> Any:
     if initializer.code is None:
@@ -97,9 +114,12 @@ def _compiled(initializer: Initializer) -> Any:
     return compile(tree, "<initial value>", "eval")
 
 
+def _stored_names(scope: ast.AST) -> set[str]:
+    return {it.id for it in ast.walk(scope) if isinstance(it, ast.Name) and isinstance(it.ctx, ast.Store)}
+
+
 def _local_names(scope: ast.AST) -> set[str]:
-    stored = {it.id for it in ast.walk(scope) if isinstance(it, ast.Name) and isinstance(it.ctx, ast.Store)}
-    return stored | {it.arg for it in ast.walk(scope) if isinstance(it, ast.arg)}
+    return _stored_names(scope) | {it.arg for it in ast.walk(scope) if isinstance(it, ast.arg)}
 
 
 def _initializer(value: ast.expr, module: str, local_names: set[str]) -> Initializer:
@@ -155,6 +175,9 @@ def _classes_in(tree: ast.AST, module: str) -> dict[str, Template]:
 
 def _add_assignments(fields: Template, method: ast.FunctionDef, unread: dict[str, ast.FunctionDef], module: str, *, is_unconditional: bool) -> None:
     """Follows the calls of further methods. A field has no code if the constructor goes on to use it."""
+    arguments = method.args
+    defaults = [*zip(reversed(arguments.args), reversed(arguments.defaults)), *zip(arguments.kwonlyargs, arguments.kw_defaults)]
+    fallbacks = {it.arg: ast.unparse(default) for it, default in defaults if default and method.name == "__init__" and it.arg not in _stored_names(method)}
     for statement in method.body:
         value = getattr(statement, "value", None) if is_unconditional else None
         targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target] if isinstance(statement, ast.AnnAssign) else []
@@ -164,9 +187,9 @@ def _add_assignments(fields: Template, method: ast.FunctionDef, unread: dict[str
             if not (isinstance(it, ast.Attribute) and getattr(it.value, "id", "") == method.args.args[0].arg):
                 continue
             if value and targets == [it]:
-                fields[it.attr] = _initializer(value, module, _local_names(method))
+                fields[it.attr] = _initializer(value, module, _local_names(method))._replace(fallback=fallbacks.get(getattr(value, "id", "")))
             elif it.attr in unread:
                 if any(isinstance(call, ast.Call) and call.func is it for call in ast.walk(statement)) or isinstance(it.ctx, ast.Store):
                     _add_assignments(fields, unread.pop(it.attr), unread, module, is_unconditional=value is not None)
             elif isinstance(it.ctx, ast.Store) or it.attr in fields:
-                fields[it.attr] = fields.get(it.attr, Initializer("", None, module))._replace(code=None)
+                fields[it.attr] = fields.get(it.attr, Initializer("", None, module))._replace(code=None, fallback=None)

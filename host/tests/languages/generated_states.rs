@@ -22,6 +22,12 @@ struct Edit {
     label: String,
     sources: [String; 2],
     must_swap: bool,
+    /// Whether the node may differ from one that never swapped, if it warns.
+    #[serde(default)]
+    may_warn: bool,
+    /// Whether it must equal that node even if force overrules a refusal.
+    #[serde(default)]
+    checks_force: bool,
 }
 
 fn run(dir: &Path, script: &str, arguments: &[&str]) -> String {
@@ -87,16 +93,17 @@ fn check_edits(language: &Language) {
     assert_eq!(outcomes.lines().count(), edits.len());
     for (edit, line) in edits.iter().zip(outcomes.lines()) {
         let outcome: Value = serde_json::from_str(line).unwrap();
+        assert!(!edit.checks_force || outcome["shown"] == outcome["expected"], "{}: {line}", edit.label);
         if let Some(refusal) = outcome["refusal"].as_str() {
             assert!(!edit.must_swap && refusal.starts_with("loss: state"), "{}: {refusal}", edit.label);
         } else if would_host_refuse(&outcome["states"]) {
             assert!(!edit.must_swap, "{}: {line}", edit.label);
-        } else {
+        } else if !edit.may_warn || outcome["warnings"][0].is_null() {
             assert_eq!(outcome["shown"], outcome["expected"], "{}", edit.label);
         }
     }
 
-    for edit in &edits[..REAL_EDITS] {
+    for edit in edits.iter().filter(|edit| !edit.may_warn).take(REAL_EDITS) {
         let [old, new] = edit.sources.each_ref().map(|source| load_text(language, source));
         let mut node = node_after(&old, "fill");
         let outcome = node.try_swap(&new, false);

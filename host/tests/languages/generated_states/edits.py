@@ -1,10 +1,11 @@
 """Prints seeded edits of a record's declaration as JSON: `edits.py LANGUAGE COUNT`. Each has two sources, and says whether its swap must
-succeed. `fill` changes the records, and `show` changes and reads every field of its version."""
+succeed, and whether it may differ from a node that never swapped if it warns. `fill` changes the records, and `show` changes and reads every field of its version."""
 
 import json
 import random
 import re
 import sys
+from itertools import permutations, product
 from pathlib import Path
 
 # For each kind of field: its initial value, the statement that changes `X` by `k`, and the expression that shows it.
@@ -16,6 +17,7 @@ JS_KINDS = {
     "set": ("new Set()", "X.add(k);", "[...X]"),
     "nested": ("{ depth: 1 }", "X.depth += k;", "X.depth"),
     "argument": ("key * 10", "X += k;", "X"),
+    "optional": ("notes.get(key)", "X ??= k;", "X"),
 }
 # These also have an annotation.
 PYTHON_KINDS = {
@@ -28,6 +30,7 @@ PYTHON_KINDS = {
     "int keys": ("{}", "X[k] = 1", "X", "dict[int, int]"),
     "text keys": ("{}", "X[str(k)] = 1", "X", "dict[str, int]"),
     "argument": ("key * 10", "X += k", "X", "int"),
+    "optional": ("notes.get(key)", "X = k", "X", "int | None"),
 }
 IMPORTS = {"js": "import { node } from 'glomers';\n", "python": "from collections import *\nfrom dataclasses import *\nfrom glomers import node\n"}
 FORMS = {"js": ["literal", "class", "fields"], "python": ["literal", "class", "dataclass", "slots", "tuple"]}
@@ -44,6 +47,7 @@ def js_source(fields, form, place, holder, depth, name, **_):
     path = "state" + ".inner" * depth
     return f"""import {{ node }} from 'glomers';
 export const LIMIT = 4;
+const notes = new Map();
 {declaration}
 const make = (key) => {record};
 const state = node.state({"{ inner: " * depth}{records if place == "declaration" else "null"}{" }" * depth}, {{ classes: [{name}] }});
@@ -83,7 +87,7 @@ def python_source(fields, form, place, holder, depth, name, members):
     member = ("it[{!r}]" if form == "literal" else "it.{}").format
 
     def changes(offset, skipped):
-        mutable = [it for it in fields if it != skipped and (form != "tuple" or hints[it] not in ("int", "Role"))]
+        mutable = [it for it in fields if it != skipped and (form != "tuple" or hints[it] not in ("int", "Role", "int | None"))]
         return "; ".join([f"k = {member('id')} + {offset}", *(PYTHON_KINDS[fields[it]][1].replace("X", member(it)) for it in mutable)])
 
     return f"""from dataclasses import dataclass, field
@@ -91,6 +95,7 @@ from enum import Enum
 from typing import NamedTuple
 from glomers import node
 LIMIT = 4
+notes = {{}}
 Role = Enum("Role", "{members}")
 {declaration}
 def make(key): return {record}
@@ -134,9 +139,75 @@ def edit(language, seed):
         "renumber": {"members": "C D A B"},
     }[change]
     has_initial_value = added in ("number", "limit", "enum") if old["form"] == "tuple" else added != "argument" or old["place"] != "handler"
-    must_swap = has_initial_value if change == "add" else change in ("reorder", "retype", "renumber")
+    is_required = old["form"] in ("dataclass", "slots", "tuple") and not has_initial_value and added != "optional"
+    must_swap = not is_required if change == "add" else change in ("reorder", "retype", "renumber")
+    # Only the initial state can vouch for a literal.
+    is_guess = old["form"] == "literal" and old["place"] == "handler"
+    is_blank = change == "add" and added in ("number", "list", "set", "int keys", "text keys", "optional")
+    may_warn = (is_guess and not is_blank) or (change == "add" and not has_initial_value)
     source = js_source if language == "js" else python_source
-    return {"label": f"seed {seed}: {change} ({added}) in {old}", "sources": [source(**old), source(**new)], "must_swap": must_swap}
+    label = f"seed {seed}: {change} ({added}) in {old}"
+    return {"label": label, "sources": [source(**old), source(**new)], "must_swap": must_swap or is_guess, "may_warn": may_warn}
+
+
+CLIENT_DATA = {
+    "js": """const state = node.state({{ all: [], last: {{}} }});
+export const summary = (key) => ({{ {literal} }});
+export const fill = () => {{ state.all.push(JSON.parse('{data}')); state.last = JSON.parse('{data}'); }};
+export const show = () => [...state.all, state.last].map((it) => Object.entries(it).filter(([, value]) => value?.size ?? value?.length ?? value));""",
+    "python": """import json
+LIMIT = 4
+@dataclass
+class State:
+    all: list = field(default_factory=list)
+    last: dict = field(default_factory=dict)
+state = node.state(State())
+def summary(key): return {{ {literal} }}
+def fill(): state.all.append(json.loads('{data}')); state.last = json.loads('{data}')
+def show(): return repr([{{key: value for key, value in it.items() if value}} for it in [*state.all, state.last]])""",
+}
+
+
+def client_data_edit(language, seed):
+    """Edits a literal that is never stored, but has the keys of a client's value."""
+    draw = random.Random(seed)
+    kinds = {name: it[0] for name, it in (JS_KINDS if language == "js" else PYTHON_KINDS).items() if name not in ("enum", "optional")}
+    old = {name: draw.choice(list(kinds)) for name in "abc"[: draw.randint(2, 3)]}
+    data = json.dumps({name: [1, 1] if kind in ("list", "set") else draw.choice([7, "x", {"depth": 2}]) for name, kind in old.items()})
+    new = draw.choice([old, old, dict(list(old.items())[1:])]) | {draw.choice(["a", "added"]): draw.choice(list(kinds))}
+    literals = [", ".join(f'"{name}": {kinds[kind]}' for name, kind in it.items()) for it in (old, new)]
+    sources = [IMPORTS[language] + CLIENT_DATA[language].format(literal=it, data=data) for it in literals]
+    return {"label": f"client data {data}: {literals}", "sources": sources, "must_swap": True}
+
+
+# For each kind of a declared field: its initial value, a later one, and its annotation.
+DECLARED_KINDS = {
+    "js": [("0", "7"), ("''", "'x'"), ("''", "'7'"), ("false", "true"), ("[]", "[1]"), ("new Set()", "new Set([1])"), ("new Map()", "new Map([[1, 2]])"), ("{}", "{ a: 1 }")],
+    "python": [("0", "7", "int"), ("''", "'x'", "str"), ("False", "True", "bool"), ("[]", "[1]", "list"), ("set()", "{1}", "set"), ("{}", "{1: 2}", "dict"), ("{}", "Counter('a')", "dict")],
+}
+CHANGED_KIND = {
+    "js": """export class Entry {{ it = {0}; }}
+const state = node.state({{ it: {0}, all: [], kept: 0 }});
+export const fill = () => {{ state.kept = 5; state.all.push(new Entry()); {place}.it = {1}; }};
+export const show = () => [state.it?.constructor.name, state.all[0].it?.constructor.name, state.kept];""",
+    "python": """@dataclass
+class Entry: it: {2} = field(default_factory=lambda: {0})
+@dataclass
+class State:
+    it: {2} = field(default_factory=lambda: {0})
+    all: list = field(default_factory=list)
+    kept: int = 0
+state = node.state(State())
+def fill(): state.kept = 5; state.all.append(Entry()); {place}.it = {1}
+def show(): return [isinstance(state.it, {2}), isinstance(state.all[0].it, {2}), state.kept]""",
+}
+
+
+def changed_kinds(language):
+    """Every change of a declared field's kind. Even after force, the field must have its new kind."""
+    for pair, place in product(permutations(DECLARED_KINDS[language], 2), ["state", "state.all[0]"]):
+        sources = [IMPORTS[language] + CHANGED_KIND[language].format(*it, place=place) for it in pair]
+        yield {"label": f"{place}.it: {pair}", "sources": sources, "must_swap": False, "checks_force": True}
 
 
 def written_edits(language):
@@ -145,7 +216,9 @@ def written_edits(language):
         label, text = block.split("\n", 1)
         if label.startswith(language):
             sources = [IMPORTS[language] + re.sub("«(.*?)¦(.*?)»", side, text, flags=re.DOTALL) for side in (r"\1", r"\2")]
-            yield {"label": label, "sources": sources, "must_swap": "swaps:" in label}
+            yield {"label": label, "sources": sources, "must_swap": "swaps:" in label or "warns:" in label, "may_warn": "warns:" in label}
 
 
-print(json.dumps([*(edit(sys.argv[1], seed) for seed in range(int(sys.argv[2]))), *written_edits(sys.argv[1])]))
+language, seeds = sys.argv[1], range(int(sys.argv[2]))
+generated = [*(edit(language, seed) for seed in seeds), *(client_data_edit(language, seed) for seed in seeds[::5]), *changed_kinds(language)]
+print(json.dumps([*generated, *written_edits(language)]))

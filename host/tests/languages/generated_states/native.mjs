@@ -6,6 +6,7 @@ import { SourceTextModule } from 'node:vm';
 
 await import(resolve('glomers/harness/clock.js'));
 const CONTEXT = { nodeId: 'n1', nodeIds: ['n1', 'n2', 'n3'], settings: [] };
+const warnings = [];
 
 /** Loads a plugin with its own copy of the SDK. */
 async function load(source) {
@@ -18,7 +19,7 @@ async function load(source) {
   });
   await plugin.evaluate();
   globalThis.glomersReadCode?.(source, true, { ...plugin.namespace });
-  modules.get(resolve('glomers/contract.js')).namespace.connect({ host: { log() {} } });
+  modules.get(resolve('glomers/contract.js')).namespace.connect({ host: { log: (...line) => warnings.push(line.join()) } });
   return plugin.namespace;
 }
 
@@ -61,12 +62,14 @@ async function runEdit([before, after]) {
     plugin.sdk.startFresh(CONTEXT);
     plugin.fill();
   }
+  const [saved, expected] = [old.sdk.snapshot(), unswapped.show()];
+  const show = () => Promise.resolve().then(next.show).catch(String);
+  warnings.length = 0;
   try {
-    const saved = old.sdk.snapshot();
     const states = [saved, takeOver(next, saved)].map((it) => JSON.parse(textOf(it)));
-    return { states, expected: unswapped.show(), shown: await Promise.resolve().then(next.show).catch(String) };
+    return { states, expected, shown: await show(), warnings };
   } catch (error) {
-    return { refusal: error.message };
+    return { refusal: error.message, expected, shown: await show() };
   }
 }
 

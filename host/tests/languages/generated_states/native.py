@@ -71,19 +71,20 @@ def filled(source):
 
 
 def run_edit(before, after):
-    expected = filled(after).show()
+    outcome = {"expected": filled(after).show()}
+    saved = filled(before).node.snapshot()[1]
+    plugin, warnings = load(after), []
+    sys.modules["glomers.log"].logger.warning = lambda text, *values: warnings.append(text % values)
     try:
-        saved = filled(before).node.snapshot()[1]
-        plugin = load(after)
-        states = [json.loads(it) for it in (saved, take_over(plugin, saved))]
+        outcome |= {"states": [json.loads(it) for it in (saved, take_over(plugin, saved))], "warnings": warnings}
     except Exception as error:
         if type(error).__name__ != "Refused":
             raise
-        return {"refusal": str(error)}
+        outcome["refusal"] = str(error)
     try:
-        return {"states": states, "expected": expected, "shown": plugin.show()}
+        return outcome | {"shown": plugin.show()}
     except (AttributeError, KeyError, TypeError) as error:
-        return {"states": states, "expected": expected, "shown": repr(error)}
+        return outcome | {"shown": repr(error)}
 
 
 sys.path.insert(0, ".")
@@ -93,4 +94,4 @@ if sys.argv[1] == "graphs":
     check_graphs(int(sys.argv[2]))
 else:
     for edit in json.loads(Path(sys.argv[2]).read_text()):
-        print(json.dumps(run_edit(*edit["sources"])))
+        print(json.dumps(run_edit(*edit["sources"]), default=repr))

@@ -176,7 +176,8 @@ fn emptied_by_conversion<E: Environment>(
 ) -> Option<String> {
     let outgoing = Some(runner.plugin.clone()).filter(|_| converted.version != saved.version)?;
     let kept = losses(&converted.bytes, &runner.with_fresh(incoming, snapshot)?.bytes, true)?;
-    if kept.iter().any(|value| !value.was_blank) {
+    // A key that the initial state lacks is data, as in Go's `map[K]struct{}`.
+    if kept.iter().any(|it| it.is_dropped || !it.was_blank) {
         return None;
     }
     // Find out whether the old state had data, by comparing it with an initial state. If an idle node's
@@ -188,7 +189,7 @@ fn emptied_by_conversion<E: Environment>(
     })?;
     let is_static = later.is_none_or(|later| later == initial);
     let had_data =
-        lost(saved, &initial).iter().any(|it| !it.was_blank && (is_static || it.is_dropped || it.was_list));
+        lost(saved, &initial).iter().any(|it| it.is_dropped || !it.was_blank && (is_static || it.was_list));
     had_data.then(|| {
         let old = quote(String::from_utf8_lossy(&saved.bytes).trim_end());
         format!(
