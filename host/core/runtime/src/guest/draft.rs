@@ -56,7 +56,7 @@ pub fn load_for_node(sandbox: &Sandbox, cache: &Cache, wasm: &[u8]) -> Result<Pl
     baseline.flatten().map_or_else(|| Plugin::load(sandbox, cache, wasm), Ok)
 }
 
-/// Like [`load_for_node`], for a short check, which is no reason to optimize an interpreter.
+/// Like [`load_for_node`], for a short check or a shell, which are no reason to optimize an interpreter.
 pub fn load_for_check(sandbox: &Sandbox, cache: &Cache, wasm: &[u8]) -> Result<Plugin, Rejected> {
     let baseline = interpreter_time(sandbox, cache, wasm).and_then(|_| load_unoptimized(cache, wasm));
     baseline.map_or_else(|| load_for_node(sandbox, cache, wasm), Ok)

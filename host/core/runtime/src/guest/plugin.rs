@@ -31,7 +31,10 @@ impl Plugin {
     /// Compiles a component or a core module, or takes it from the cache, and checks that it fits the
     /// contract.
     pub fn load(sandbox: &Sandbox, cache: &Cache, wasm: &[u8]) -> Result<Plugin, Rejected> {
-        let (engine, bytes) = (sandbox.engine(), module::to_component(wasm)?);
+        let bytes = module::to_component(wasm)?;
+        let deeper = toolchain::has_interpreter(&bytes).then(|| sandbox.for_interpreters().ok()).flatten();
+        let sandbox = deeper.unwrap_or(sandbox);
+        let engine = sandbox.engine();
         let component = CONTRACT.compile(sandbox, cache, &bytes)?;
         let exports = Arc::new(Exports::from(CONTRACT.exports(engine, &component, "node")?));
         let mut linker = Linker::new(engine);

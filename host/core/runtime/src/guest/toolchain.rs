@@ -23,6 +23,11 @@ pub fn is_interpreted(plugin: &Plugin) -> bool {
     plugin.toolchain == Toolchain::Interpreter
 }
 
+/// componentize-py and componentize-qjs bind their interpreters through wit-dylib.
+pub(super) fn has_interpreter(component: &[u8]) -> bool {
+    has_inner_import(component, |import| import.name.starts_with("wit_dylib_"))
+}
+
 pub(super) fn of(component: &[u8], has_wasi: bool) -> Toolchain {
     let producers = producers(component);
     // Clang or a C label alone does not identify C: Rust and other languages link a C library, and Zig labels
@@ -35,8 +40,7 @@ pub(super) fn of(component: &[u8], has_wasi: bool) -> Toolchain {
         Toolchain::Go
     } else if has_clang && languages.all(|language| language.name.starts_with('C')) {
         Toolchain::C
-    } else if has_inner_import(component, |import| import.name.starts_with("wit_dylib_")) {
-        // componentize-py and componentize-qjs bind their interpreters through wit-dylib.
+    } else if has_interpreter(component) {
         Toolchain::Interpreter
     } else {
         Toolchain::Other

@@ -3,11 +3,13 @@
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
 
 use wasmtime::{CacheStore, Config, Engine, EngineWeak, Strategy};
+
+use super::stack::DEEP_FACTOR;
 
 /// How often running guests are checked against their event timeout. Coarse, because it costs a wake-up each
 /// time.
@@ -25,6 +27,7 @@ pub enum Tier {
 /// An engine that compiles and runs plugins. One per process is enough.
 pub struct Sandbox {
     engine: Engine,
+    for_interpreters: OnceLock<Box<Sandbox>>,
     /// Dropping this sender stops the thread that advances the epoch.
     _ticker: Sender<()>,
 }
@@ -71,6 +74,17 @@ impl Sandbox {
         Sandbox::with(config().strategy(Strategy::Winch).max_wasm_stack(stack_bytes))
     }
 
+    /// An engine with the same settings and a deeper stack.
+    pub(crate) fn for_interpreters(&self) -> wasmtime::Result<&Sandbox> {
+        if let Some(sandbox) = self.for_interpreters.get() {
+            return Ok(sandbox);
+        }
+        let bytes = DEEP_FACTOR * self.engine.get_max_wasm_stack();
+        let sandbox =
+            Sandbox::with(self.engine.config().clone().max_wasm_stack(bytes).async_stack_size(bytes))?;
+        Ok(self.for_interpreters.get_or_init(|| Box::new(sandbox)))
+    }
+
     fn with(config: &Config) -> wasmtime::Result<Sandbox> {
         let engine = Engine::new(config)?;
         let (ticker, stopped) = channel();
@@ -81,13 +95,14 @@ impl Sandbox {
                 engine.increment_epoch();
             }
         })?;
-        Ok(Sandbox { engine, _ticker: ticker })
+        Ok(Sandbox { engine, for_interpreters: OnceLock::new(), _ticker: ticker })
     }
 
     /// Interrupts all running guest calls, as if they had timed out.
     pub fn end_calls(&self) {
         cancellations(&self.engine).fetch_add(1, SeqCst);
         self.engine.increment_epoch();
+        self.for_interpreters.get().inspect(|sandbox| sandbox.end_calls());
     }
 
     /// The underlying wasmtime engine.

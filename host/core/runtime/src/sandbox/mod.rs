@@ -27,6 +27,7 @@ mod running;
 mod segments;
 pub mod shared_engines;
 pub mod shortage;
+mod stack;
 mod state;
 mod streams;
 mod surroundings;

@@ -12,12 +12,13 @@ use super::engine;
 use super::limits::Limits;
 use super::state::State;
 use super::surroundings::Surroundings;
-use super::{Crash, Trap, heap, shortage, trap};
+use super::{Crash, Trap, heap, shortage, stack, trap};
 
 /// A component instance. After a [`Trap`] it must not be called again.
 pub struct Running<H: Surroundings + ?Sized> {
     store: Store<State<H>>,
     limits: Limits,
+    has_deep_stack: bool,
     /// The number of calls until [`heap::keep_headroom`] is due.
     calls_until_heap_check: usize,
     /// The instance's memories, if its engine deduplicates pages.
@@ -42,7 +43,8 @@ impl<H: Surroundings + ?Sized> Running<H> {
         // Memories created earlier on this thread belong to other stores.
         #[cfg(target_os = "linux")]
         drop(dedup::take_created());
-        let instance = pre.instantiate(&mut store);
+        let has_deep_stack = stack::is_deep(pre.engine());
+        let instance = stack::call(has_deep_stack, || pre.instantiate(&mut store));
         #[cfg(target_os = "linux")]
         let memories = dedup::take_created();
         match instance.and_then(|instance| find(&instance, &mut store)) {
@@ -50,6 +52,7 @@ impl<H: Surroundings + ?Sized> Running<H> {
                 let running = Running {
                     store,
                     limits,
+                    has_deep_stack,
                     calls_until_heap_check: heap::MIN_EVENTS,
                     #[cfg(target_os = "linux")]
                     memories,
@@ -75,7 +78,7 @@ impl<H: Surroundings + ?Sized> Running<H> {
         self.store.data_mut().deadline.restart(self.limits.event_timeout);
         self.store.set_epoch_deadline(1);
         self.store.data_mut().words().clear();
-        let result = call(&mut self.store);
+        let result = stack::call(self.has_deep_stack, || call(&mut self.store));
         self.store.data_mut().flush_streams();
         #[cfg(target_os = "linux")]
         for memory in &self.memories {

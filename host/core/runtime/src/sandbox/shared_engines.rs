@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use anyhow::{Result, anyhow};
 
 use super::engine::{Sandbox, Tier};
+use super::stack::SHALLOW_BYTES;
 
 /// Indexed by the tier, and then by whether the program has a shared memory.
 static PROGRAMS: [[LazyEngine; 2]; 2] = [const { [const { LazyEngine::new() }; 2] }; 2];
@@ -37,10 +38,10 @@ pub fn for_programs(tier: Tier, has_shared_memory: bool) -> Result<&'static Sand
     engine.get_or_start(|| Sandbox::for_programs(tier, has_shared_memory))
 }
 
-/// The baseline engine for the plugin of a real node. Baseline frames are larger, so it has twice the stack
+/// The baseline engine for a real node or a shell. Baseline frames are larger, so it has twice the stack
 /// of the optimizing engine.
 pub fn for_real_plugins() -> Result<&'static Sandbox> {
-    REAL_PLUGINS.get_or_start(|| Sandbox::for_unoptimized_plugins(1 << 20))
+    REAL_PLUGINS.get_or_start(|| Sandbox::for_unoptimized_plugins(SHALLOW_BYTES))
 }
 
 /// The baseline engine for simulated plugins. It has half the stack of the optimizing engine, so it overflows
