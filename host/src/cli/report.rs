@@ -10,7 +10,7 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 use glomers_checker::checker::verdict::seconds as seconds_told;
-use glomers_protocol::{HOST, is_client};
+use glomers_protocol::{HOST, is_client, json};
 use glomers_report::page;
 use glomers_report::recording::Recording;
 use glomers_report::store::{self, edn};
@@ -19,6 +19,7 @@ use glomers_toolchains::from_here;
 use serde::{Deserialize, Serialize};
 
 use super::check::{self, CheckOptions};
+use super::host_test::scenarios::{self, Ready};
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use super::terminal::{Stream, note, print_verbatim, with_spinner};
 use super::units::seconds;
@@ -206,7 +207,7 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
             _ => Ok(ExitCode::SUCCESS),
         };
     }
-    let recording = with_spinner("reading the run", || Recording::read(&folder))?;
+    let mut recording = with_spinner("reading the run", || Recording::read(&folder))?;
     if arguments.trace.trace {
         arguments.trace.print(&recording, &arguments.node)?;
         return Ok(ExitCode::SUCCESS);
@@ -216,6 +217,9 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
             .and_then(|()| edn::write_history(&folder, &recording.history))
             .with_context(|| format!("cannot write to {}", folder.display()))?;
         return show(&folder.join(edn::HISTORY), arguments);
+    }
+    if let Err(error) = add_states(&mut recording, &folder) {
+        note(format_args!("warning: the report has no node states: {error:#}"));
     }
     let page = match &arguments.output {
         Some(file) => {
@@ -227,6 +231,20 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
             .with_context(|| format!("cannot write the report to {}", folder.display()))?,
     };
     show(&page, arguments)
+}
+
+/// Replays a shell's run that is not valid, to record the node states. A test has done that before it stored its run.
+fn add_states(recording: &mut Recording, folder: &Path) -> Result<()> {
+    let is_shell = recording.about.flags.split(' ').any(|flag| flag == "--shell");
+    if is_shell && recording.turns.is_empty() && json::field(&recording.results, "valid") != Some("true") {
+        let Ready { plan, scenario, .. } =
+            scenarios::prepare(&Default::default(), &store::file::find(&folder.join(store::SCHEDULE)))?;
+        if plan.trial.subject.can_inspect() {
+            recording.turns =
+                with_spinner("capturing node state", || plan.trial.stored_turns(&scenario.path))?;
+        }
+    }
+    Ok(())
 }
 
 /// Prints the output file's path, and opens the file if `--open` was given.

@@ -58,6 +58,7 @@ mod saves;
 mod script_programs;
 mod script_swaps;
 mod sdk_update;
+mod shell;
 mod starters;
 mod state_edits;
 mod state_loads;

@@ -16,7 +16,7 @@ struct Place(TempDir);
 impl Place {
     fn new() -> Place {
         let dir = tempfile::Builder::new().prefix("a shell").tempdir().unwrap();
-        for letter in ['A', 'G'] {
+        for letter in ['A', 'G', 'I'] {
             fs::write(dir.path().join(format!("{letter}.wasm")), unstable::version(letter)).unwrap();
         }
         Place(dir)
@@ -44,7 +44,7 @@ impl Place {
     fn shell(&self, flags: &str, input: &str, status: i32, phrases: &[&str]) -> String {
         let text = self.run(&format!("shell --seed 1 --no-report {flags}"), input, status, phrases);
         self.run("test --schedule store/latest/schedule.json --no-report --store again", "", status, &[]);
-        for name in ["history.jsonl", "journal.jsonl", "schedule.json"] {
+        for name in ["history.jsonl", "journal.jsonl", "schedule.json", "results.json"] {
             let [first, second] = ["store", "again"].map(|store| {
                 let file = self.0.path().join(store).join("latest").join(name);
                 fs::read(glomers_report::store::file::find(&file)).unwrap()
@@ -184,6 +184,66 @@ fn a_refusal_appears_once_and_force_overrules_it() {
         &["n1, n2 refused", "swapped n1, n2, n3"],
     );
     assert_eq!(text.matches("old plugin keeps running").count(), 1, "{text}");
+}
+
+#[test]
+fn one_refusal_keeps_all_nodes_on_the_old_version_until_a_reset() {
+    let (place, flags) = (Place::new(), "-w broadcast --plugin G.wasm");
+    let input = "call n1 broadcast message=1; swap A.wasm; wait 1s; status";
+    let phrases = ["n1 refused", "keeps running on all nodes", "type `reset`", "`Migrate::convert`", "| old version"];
+    let text = place.run(&format!("shell {flags}"), input, 1, &phrases);
+    assert!(!text.contains("swapped n"), "{text}");
+    let phrases = ["no field `value`", "swapped n1, n2, n3; reset `arrivals`", r#""messages":[1]"#, ": valid"];
+    place.shell(flags, &format!("{input}; reset value; reset; call n1 read"), 0, &phrases);
+}
+
+#[test]
+fn a_loss_after_a_reset_is_no_violation() {
+    let input = "call n1 broadcast message=1; call n1 read; reset values; call n1 read";
+    let place = Place::new();
+    place.shell("-w broadcast --plugin A.wasm --nodes n1", input, 2, &[r#""messages":[]"#, "the reset of `values`"]);
+    place.run("check store/latest", "", 2, &["may explain that"]);
+}
+
+#[test]
+fn the_status_names_mixed_versions_and_degraded_nodes() {
+    let place = Place::new();
+    place.shell("--plugin A.wasm", "swap G.wasm n2; status", 0, &["| mixed versions (n1 n3 old)"]);
+    let input = "swap G.wasm; call n1 broadcast message=1; call n1 read; wait 1s; status";
+    place.shell("--plugin A.wasm", input, 1, &["| n1 degraded"]);
+}
+
+#[test]
+fn the_first_failure_of_each_kind_appears_once_for_each_version() {
+    let input = "load 20; wait 2s; swap I.wasm; wait 2s; swap A.wasm; wait 1s; swap I.wasm; wait 2s";
+    let text = Place::new().shell("-w unique-ids --plugin A.wasm --set code=11", input, 0, &[]);
+    let failures = text.lines().filter(|line| line.starts_with("`generate` on") && line.contains("temporarily-unavailable"));
+    assert_eq!(failures.count(), 2, "{text}");
+    assert!(!text.split("> swap").next().unwrap().contains("failed"), "{text}");
+}
+
+#[test]
+fn state_shows_the_services_that_hold_data() {
+    let input = "call n1 add delta=4711; wait 1s; state; state lin-kv";
+    let text = Place::new().shell(COUNTER, input, 0, &["lin-kv  no data"]);
+    assert!(text.lines().any(|line| line.starts_with("seq-kv  {") && line.contains("4711")), "{text}");
+    assert!(!text.contains("lww-kv"), "{text}");
+}
+
+#[test]
+fn a_body_can_have_several_lines() {
+    let input = "call n1 {;   \"type\": \"echo\",; \t\"echo\": [; 7]; }; typo";
+    Place::new().run("shell -w echo --plugin echo", input, 1, &[r#""echo":[7]"#, "line 6: unknown command `typo`"]);
+}
+
+#[test]
+fn only_a_report_records_the_states_of_a_failure() {
+    let (place, state) = (Place::new(), "ballast");
+    place.run("shell -w broadcast --plugin A.wasm", "call n1 broadcast message=7; kill n1", 1, &["INVALID"]);
+    let page = || fs::read_to_string(place.0.path().join("store/latest/report.html")).unwrap();
+    let stored = page();
+    assert!(!place.run("report store/latest", "", 0, &[]).contains("warning"));
+    assert!(!stored.contains(state) && page().len() > stored.len());
 }
 
 #[test]

@@ -16,6 +16,7 @@ use std::fmt;
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
 
+use glomers_checker::history::Value;
 use glomers_protocol::json::{RawStr, SyntaxError};
 use glomers_protocol::{Body, MsgId, is_client, quote};
 
@@ -54,6 +55,11 @@ pub trait Service: Send {
     /// Handles a request from `src`, and returns the body of the reply. Its `in_reply_to` is the request's
     /// `msg_id`, or `null`. `choices` selects among the results that the consistency model allows.
     fn handle(&mut self, src: &str, body: &str, choices: &mut dyn Choices) -> Result<String, Unanswered>;
+
+    /// Its data as JSON, or `None` if it has none.
+    fn contents(&self) -> Option<String> {
+        None
+    }
 }
 
 /// The source of a service's nondeterministic choices.
@@ -131,6 +137,22 @@ impl Services {
         let place = NAMES.iter().position(|name| *name == service)?;
         Some(self.0[place].handle(src, body, choices))
     }
+
+    /// The data of the named service as JSON, or `None` if it has none.
+    pub fn contents(&self, service: &str) -> Option<String> {
+        self.0[NAMES.iter().position(|name| *name == service)?].contents()
+    }
+}
+
+/// Writes entries as a JSON object, in the order of their keys. A key that is no string becomes its JSON text.
+fn object<'a>(entries: impl IntoIterator<Item = (&'a Value, &'a Value)>) -> String {
+    let member = |(key, value): (&Value, &Value)| match key.as_str() {
+        Some(_) => format!("{key}:{value}"),
+        None => format!("{}:{value}", Value::from(key.to_string().as_str())),
+    };
+    let mut members: Vec<_> = entries.into_iter().map(member).collect();
+    members.sort_unstable();
+    format!("{{{}}}", members.join(","))
 }
 
 /// Adds `in_reply_to` to a reply, which must be a JSON object with at least one member.

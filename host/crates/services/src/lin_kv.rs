@@ -27,6 +27,10 @@ impl Service for LinKv {
     fn handle(&mut self, _src: &str, body: &str, _: &mut dyn Choices) -> Result<String, Unanswered> {
         kv::answer(body, |request| self.serve(request))
     }
+
+    fn contents(&self) -> Option<String> {
+        (!self.entries.is_empty()).then(|| super::object(&self.entries))
+    }
 }
 
 #[cfg(test)]

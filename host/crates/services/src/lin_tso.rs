@@ -20,6 +20,10 @@ impl Service for LinTso {
         self.next += 1;
         Ok(in_reply_to(head.msg_id.as_ref(), reply))
     }
+
+    fn contents(&self) -> Option<String> {
+        (self.next > 0).then(|| format!(r#"{{"next":{}}}"#, self.next))
+    }
 }
 
 #[cfg(test)]

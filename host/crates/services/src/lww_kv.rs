@@ -102,6 +102,18 @@ impl Service for LwwKv {
     fn handle(&mut self, _src: &str, body: &str, choices: &mut dyn Choices) -> Result<String, Unanswered> {
         kv::answer(body, |request| self.serve(request, choices))
     }
+
+    fn contents(&self) -> Option<String> {
+        let object = |replica: &Replica| {
+            super::object(
+                self.cell_of
+                    .iter()
+                    .filter_map(|(key, cell)| Some((key, &*replica.cells.get(*cell)?.as_ref()?.value))),
+            )
+        };
+        let replicas: Vec<_> = self.replicas.iter().map(object).collect();
+        (!self.cell_of.is_empty()).then(|| format!(r#"{{"replicas":[{}]}}"#, replicas.join(",")))
+    }
 }
 
 #[cfg(test)]

@@ -91,6 +91,10 @@ impl Service for SeqKv {
     fn handle(&mut self, src: &str, body: &str, choices: &mut dyn Choices) -> Result<String, Unanswered> {
         kv::answer(body, |request| self.serve(src, request, choices))
     }
+
+    fn contents(&self) -> Option<String> {
+        (!self.newest.is_empty()).then(|| super::object(&self.newest))
+    }
 }
 
 #[cfg(test)]

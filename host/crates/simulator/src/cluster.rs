@@ -9,7 +9,7 @@ use super::disks::SimulatedDisk;
 use super::inspection::assertions::Said;
 use super::log::{Line, Log};
 use super::machines::Machines;
-use super::nemesis::Skew;
+use super::nemesis::{Skew, SwapMode, SwapOrder};
 use super::network::Links;
 use super::offence;
 
@@ -59,6 +59,23 @@ pub enum SwapIncident {
     Stopped(Death, Option<TrapCause>),
     /// A degraded node has crashed so often that the run should end. The fields describe its first crash.
     KeepsCrashing(Death, Option<TrapCause>),
+    /// A check has found that a swap would succeed. A failed check is a refused swap.
+    PassedCheck,
+    /// The swap has given initial values to parts of the state, which this text names.
+    Reset(String),
+}
+
+/// What the user of a live run needs to know about a simulated plugin.
+#[doc(hidden)]
+#[derive(Default)]
+#[non_exhaustive]
+pub struct Condition {
+    /// The hash of the version that the node runs, or restarts with.
+    pub version: [u8; 32],
+    /// Whether that version has crashed, and the node could not roll back.
+    pub is_degraded: bool,
+    /// Whether the last requested version has failed to take the state over.
+    pub has_rejected_state: bool,
 }
 
 /// How a node died.
@@ -139,6 +156,26 @@ pub trait Cluster {
 
     /// Like [`Cluster::swap`], to the build with this number. A node that is down next starts with it.
     fn swap_to(&mut self, _node: usize, _build: usize, _is_forced: bool, _now_ns: u64) {}
+
+    /// Like [`Cluster::swap_to`], in any mode.
+    #[doc(hidden)]
+    fn order_swap(&mut self, node: usize, order: &SwapOrder, now_ns: u64) {
+        if order.mode != SwapMode::Check {
+            self.swap_to(node, order.build, order.mode != SwapMode::Plain, now_ns);
+        }
+    }
+
+    /// The version and the health of a simulated plugin.
+    #[doc(hidden)]
+    fn condition(&self, _node: usize) -> Condition {
+        Condition::default()
+    }
+
+    /// Names the handlers of a simulated plugin that have not ended. It does not change the run.
+    #[doc(hidden)]
+    fn open_handlers(&mut self, _node: usize, _now_ns: u64) -> Option<String> {
+        None
+    }
 
     /// The lines that a simulated plugin has logged so far.
     fn log(&mut self, _node: usize) -> &[Line] {

@@ -427,10 +427,15 @@ pub fn run_while(
     cluster: &mut dyn Cluster,
     progress: &mut dyn FnMut(Progress) -> bool,
 ) -> Run {
-    // Liveness probes use a separate workload instance, so that they are identical in a seeded run and in its
-    // replay.
-    let may_probe = test.liveness.scope.is_some() || test.workload.descriptor().is_some();
-    let mut prober = may_probe.then(|| workload::of_test(test).ok()).flatten();
+    let mut prober = prober_of(test);
     let prober = prober.as_mut().map(|prober| &mut **prober as &mut dyn workload::Workload);
     run::Loop::new(test, workload, cluster, progress).probing_with(prober).run()
+}
+
+/// The workload instance for liveness probes. It is a separate one, so that they are identical in a seeded run and
+/// in its replay.
+#[doc(hidden)]
+pub fn prober_of(test: &Test) -> Option<Box<dyn workload::Workload>> {
+    let may_probe = test.liveness.scope.is_some() || test.workload.descriptor().is_some();
+    may_probe.then(|| workload::of_test(test).ok()).flatten()
 }

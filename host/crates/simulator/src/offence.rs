@@ -173,6 +173,10 @@ impl Offences {
         self.0.iter().any(|offence| offence.culprit == culprit && offence.kind == kind)
     }
 
+    pub fn all(&self) -> &[Offence] {
+        &self.0
+    }
+
     pub fn into_all(self) -> Vec<Offence> {
         self.0
     }

@@ -27,6 +27,8 @@ pub(crate) struct Observations {
     pub crash_causes: Vec<Option<TrapCause>>,
     /// The swaps that succeeded with a warning.
     pub swap_warnings: Vec<SwapWarning>,
+    /// The nodes whose state a swap has reset, each with a description of the fields.
+    pub resets: Vec<(String, String)>,
     /// The values in the nodes' final states that a swap cannot keep.
     pub state_warnings: Vec<String>,
     /// For each node, the number of turns that it survived.

@@ -1,6 +1,7 @@
 //! A cluster of in-process plugins in virtual time. Waiting takes no real time, and the seed determines the
 //! whole run.
 
+mod reset;
 mod wall_clock;
 
 use std::time::Duration;
@@ -11,19 +12,20 @@ use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
     CopyMethod, DroppedReply, Environment, Node, OPERATOR, Otherwise, SwapEvent, SwapModel, SwapOptions,
     Timeouts, check_swap_invariants, final_state_warnings, is_changed_by_inspection, isolate_inspection,
-    new_node,
+    new_node, replace_request, shell,
 };
 use glomers_runtime::sandbox::shortage::Watch;
 use rand::Rng;
 use smol_str::SmolStr;
 
+use self::reset::Reset;
 use self::wall_clock::WallClock;
 use super::Test;
-use super::cluster::{Cluster, Death, Delivery, Output, SwapIncident, Written};
+use super::cluster::{Cluster, Condition, Death, Delivery, Output, SwapIncident, Written};
 use super::disks::SimulatedDisk;
 use super::inspection::assertions::Said;
 use super::log::{Line, Log};
-use super::nemesis::Skew;
+use super::nemesis::{Skew, SwapMode, SwapOrder};
 use super::random::{Seed, Stream};
 use super::versions::{Builds, Versions};
 
@@ -168,6 +170,8 @@ struct Slot {
     build: usize,
     /// Whether the node has had a `swap-to`.
     uses_builds: bool,
+    /// Set if the latest `swap-to` resets fields.
+    reset: Option<Reset>,
     /// The outcome of a swap that has not been reported yet.
     swap: Option<Result<String, String>>,
     /// The running version's crash count at the time when the node last became degraded.
@@ -307,6 +311,8 @@ impl<'p> SimulatedCluster<'p> {
                     (slot.runs_successor, slot.swap) =
                         (!slot.is_returning, Some(Ok(direction.to_owned() + &text)));
                     self.swap_incidents.extend(warning.map(|text| (node, SwapIncident::Unverified(text))));
+                    let reset = slot.reset.take().and_then(Reset::into_report);
+                    self.swap_incidents.extend(reset.map(|text| (node, SwapIncident::Reset(text))));
                 }
                 SwapEvent::Refused(reason) => slot.swap = Some(Err(direction.to_owned() + &reason)),
                 SwapEvent::RolledBack { trap, cause, .. } => {
@@ -319,7 +325,11 @@ impl<'p> SimulatedCluster<'p> {
                     self.swap_incidents.push((node, SwapIncident::Degraded(death(trap), cause)));
                     self.busy.push(node);
                 }
-                // The other events report swap checks, which the simulator never requests.
+                SwapEvent::Checked { outcome: Err(reason), .. } => slot.swap = Some(Err(reason)),
+                SwapEvent::Checked { .. } => {
+                    self.swap_incidents.push((node, SwapIncident::PassedCheck));
+                    self.busy.push(node);
+                }
                 _ => {}
             }
         }
@@ -453,13 +463,42 @@ impl Cluster for SimulatedCluster<'_> {
     }
 
     fn swap_to(&mut self, node: usize, build: usize, is_forced: bool, now_ns: u64) {
-        let (Some(plugin), slot) = (self.builds.get(build), &mut self.nodes[node]) else { return };
+        let mode = if is_forced { SwapMode::Force } else { SwapMode::Plain };
+        self.order_swap(node, &SwapOrder { build, mode }, now_ns);
+    }
+
+    fn order_swap(&mut self, node: usize, SwapOrder { build, mode }: &SwapOrder, now_ns: u64) {
+        let (Some(plugin), slot) = (self.builds.get(*build), &mut self.nodes[node]) else { return };
         slot.uses_builds = true;
         if slot.node.is_none() {
-            slot.build = build;
+            slot.build = *build;
         }
-        let (otherwise, options) = (self.setup.otherwise, SwapOptions::default().forced(is_forced));
-        self.event(node, now_ns, |running| running.swap_with(now_ns, &plugin, otherwise, options));
+        slot.reset = if let SwapMode::Reset(fields) = mode { Some(Reset::new(fields)) } else { None };
+        let (otherwise, editor) = (self.setup.otherwise, slot.reset.as_ref().map(Reset::editor));
+        let is_forced = matches!(mode, SwapMode::Force | SwapMode::Reset(_));
+        let options = SwapOptions::default().forced(is_forced).check(*mode == SwapMode::Check);
+        self.event(node, now_ns, |running| {
+            replace_request(running, now_ns, &plugin, (otherwise, options), editor)
+        });
+    }
+
+    fn condition(&self, node: usize) -> Condition {
+        let Slot { node: running, build, .. } = &self.nodes[node];
+        Condition {
+            version: self.builds.get(*build).as_ref().unwrap_or(self.first_plugin(node)).version(),
+            is_degraded: running.as_ref().is_some_and(|running| running.degradation().is_some()),
+            has_rejected_state: running.as_ref().is_some_and(shell::has_rejected_state),
+        }
+    }
+
+    fn open_handlers(&mut self, node: usize, now_ns: u64) -> Option<String> {
+        let mut names = None;
+        self.event(node, now_ns, |running| {
+            names = shell::open_handlers(running)?;
+            running.environment().has_read_wall_clock = false;
+            Ok(())
+        });
+        names
     }
 
     fn log(&mut self, node: usize) -> &[Line] {

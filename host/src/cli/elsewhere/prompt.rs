@@ -5,7 +5,7 @@ use glomers_campaign::shell::Input;
 pub(in crate::cli) enum Prompt {}
 
 impl Prompt {
-    pub fn open(_: Vec<String>, _: impl Fn(Input)) -> Option<Prompt> {
+    pub fn open(_: Vec<String>, _: std::path::PathBuf, _: impl Fn(Input)) -> Option<Prompt> {
         None
     }
 }

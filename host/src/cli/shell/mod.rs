@@ -2,26 +2,32 @@
 
 mod builder;
 mod console;
+mod types;
+mod verdicts;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
+use std::sync::mpsc::SyncSender;
+use std::{fs, thread};
 
 use anyhow::{Context, Result};
 use clap::Args;
 use glomers_campaign::Request;
 use glomers_campaign::project_file::{self, ProjectFile};
-use glomers_campaign::shell::Shell;
+use glomers_campaign::shell::{Concluder, Input, Shell};
 use glomers_campaign::subject::plugin::PluginSource;
 use glomers_campaign::trial::spec::{self, TestSpec};
 use glomers_grading::list;
+use glomers_protocol::watch::{self, DEBOUNCE, Stamp};
 use glomers_simulator::random::Seed;
 
 use self::builder::Builder;
 use self::console::Stdio;
+use self::verdicts::Verdicts;
 use super::plugin::{self, LogLevel};
 use super::workload::WorkloadName;
-use super::{host_test, terminal};
+use super::{host_test, status, terminal};
 
 const WORKLOAD_HELP: &str = "Workload for `load` and the verdict; by default, the first in host.toml";
 
@@ -32,8 +38,8 @@ const WORKLOAD_HELP: &str = "Workload for `load` and the verdict; by default, th
 ///
 /// On a terminal, virtual time follows the clock. From a pipe, it advances only in `call` and `wait`.
 ///
-/// Exit status: 0 valid, 1 invalid or an error, 2 unknown, 254 bad arguments, 255 the nodes could not run.
-#[derive(Args)]
+/// Exit status: 0 valid, 1 invalid or an error, 2 unknown, 130 cancelled, 254 bad arguments, 255 the nodes could not run.
+#[derive(Args, Clone)]
 #[command(mut_arg("workload", |flag| flag.value_parser(WorkloadName).hide_default_value(true).help(WORKLOAD_HELP).long_help(None)))]
 #[command(mut_arg("rate", |flag| flag.hide_default_value(true).help("Start with this `load`").long_help(None)))]
 #[command(mut_arg("node_count", |flag| flag.help("Number of nodes, from n0 on; by default, n1 to n3").long_help(None)))]
@@ -63,24 +69,63 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
-    let Arguments { plugin, seed, store, log_level, no_report, spec } = arguments;
-    let location = plugin::locate(plugin)?;
-    let defaults = (!spec.is_set("workload")).then(|| project_workload(location.path())).transpose()?;
-    let spec = defaults.map_or_else(|| Ok(spec.clone()), |defaults| defaults.overlay(spec))?;
-    let mut request = Request::new(Arc::new(PluginSource(plugin.clone())), spec, store);
-    (request.seed, request.log_level, request.has_report) = (*seed, (*log_level).into(), !no_report);
+    let project = plugin::locate(&arguments.plugin)?.path().to_owned();
     let scratch = tempfile::tempdir().context("cannot create a temporary directory")?;
-    let shell = Shell::new(request, scratch.path(), &host_test::Arguments::default())?;
+    let configuration =
+        Configuration { arguments: arguments.clone(), project, scratch: scratch.path().to_owned() };
+    let (text, shell) = (configuration.text(), configuration.shell()?);
     let builder = Builder { nodes: shell.nodes.len(), scratch: scratch.path().to_owned() };
-    let (first, inputs) = builder.build(plugin);
+    let (first, inputs) = builder.build(&arguments.plugin);
     let first = if terminal::has_keyboard() {
         first.inspect_err(|error| terminal::note(format_args!("{error:#}"))).ok()
     } else {
         Some(first?)
     };
-    let mut console = Stdio::open(builder, &shell.nodes, plugin, inputs)?;
-    shell.run(first, &mut console)?;
-    Ok(console.status())
+    let verdicts = Arc::new(Verdicts::default());
+    let (console, events) =
+        Stdio::open(builder.clone(), &shell.nodes, &arguments.store, Arc::clone(&verdicts))?;
+    builder.watch(arguments.plugin.clone(), inputs, events.clone());
+    thread::spawn(move || configuration.watch(text, &events));
+    let shared = Arc::clone(&verdicts);
+    let conclude: Concluder = Arc::new(move |conclusion, is_previous| shared.add(conclusion, is_previous));
+    let is_complete = shell.run(first, console, &conclude)?;
+    Ok(if is_complete { verdicts.status() } else { status::INTERRUPTED.into() })
+}
+
+/// The sources of a shell's options.
+struct Configuration {
+    arguments: Arguments,
+    project: PathBuf,
+    scratch: PathBuf,
+}
+
+impl Configuration {
+    fn shell(&self) -> Result<Shell> {
+        let Arguments { plugin, seed, store, log_level, no_report, spec } = &self.arguments;
+        let defaults = (!spec.is_set("workload")).then(|| project_workload(&self.project)).transpose()?;
+        let spec = defaults.map_or_else(|| Ok(spec.clone()), |defaults| defaults.overlay(spec))?;
+        let mut request = Request::new(Arc::new(PluginSource(plugin.clone())), spec, store);
+        (request.seed, request.log_level, request.has_report) = (*seed, (*log_level).into(), !no_report);
+        // Loading a workload may build it.
+        let _turn = terminal::lock(&builder::BUILDING);
+        Shell::new(request, &self.scratch, &host_test::Arguments::default())
+    }
+
+    fn text(&self) -> Option<Vec<u8>> {
+        fs::read(self.project.join(project_file::NAME)).ok()
+    }
+
+    /// Sends new options whenever the project's file no longer has the `text` that was read last.
+    fn watch(&self, mut text: Option<Vec<u8>>, events: &SyncSender<Result<Input>>) -> Option<()> {
+        let (file, mut stamp) = (self.project.join(project_file::NAME), None);
+        loop {
+            stamp = watch::until(|_| Some(Stamp::of(&file)).filter(|current| *current != stamp));
+            thread::sleep(DEBOUNCE);
+            if std::mem::replace(&mut text, self.text()) != text {
+                events.send(Ok(Input::Configured(self.shell().map(Arc::new)))).ok()?;
+            }
+        }
+    }
 }
 
 /// The workload of the project's first test that has one, or else that of its first challenge, with its

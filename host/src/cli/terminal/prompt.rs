@@ -1,15 +1,18 @@
 //! A prompt with a line editor and a status line. While it is open, all output appears above it.
 //!
-//! The editor runs on its own thread, and reads the next line at once. The status line is its hint.
+//! The editor runs on its own thread, and reads the next line at once. The status line is its hint. The editor
+//! prints nothing while it waits for some keys, as in a search, so another thread passes it the output.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
-use std::sync::{Arc, LazyLock, Mutex, OnceLock};
+use std::sync::{Arc, Condvar, LazyLock, Mutex, OnceLock, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
+use std::{fs, mem};
 
-use glomers_campaign::shell::{Input, verbs};
+use glomers_campaign::shell::{Input, has_open_body, split_commands, verbs};
 use glomers_protocol::excerpt;
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcsetattr};
 use rustyline::completion::{Completer, FilenameCompleter, Pair};
@@ -28,7 +31,20 @@ const REDRAW: &str = "\x1b[A\n";
 /// The longest wait for the editor to begin its next line.
 const PATIENCE_MS: u32 = 500;
 
-static PRINTER: Mutex<Option<Box<dyn ExternalPrinter + Send>>> = Mutex::new(None);
+/// The time after which Esc is a key of its own, and not the start of a sequence.
+const ESCAPE_MS: u16 = 200;
+
+/// The most output that waits for the editor. Further lines are dropped.
+const MAX_BACKLOG_BYTES: usize = 16 << 20;
+
+/// The longest wait for an editor that takes no output when the prompt closes.
+const CLOSING_PATIENCE: Duration = Duration::from_secs(2);
+
+const MAX_HISTORY: usize = 1000;
+
+/// The output that the editor has not taken. It is `None` without a prompt.
+static BACKLOG: Mutex<Option<Backlog>> = Mutex::new(None);
+static BACKLOG_CHANGED: Condvar = Condvar::new();
 static STATUS: Mutex<String> = Mutex::new(String::new());
 static IS_CLOSING: AtomicBool = AtomicBool::new(false);
 /// Whether the editor has accepted a line, and has not begun the next one.
@@ -39,22 +55,45 @@ static IS_BETWEEN_LINES: AtomicBool = AtomicBool::new(true);
 static HAS_CONTINUED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 static EDITING_MODE: OnceLock<Option<Termios>> = OnceLock::new();
 
+#[derive(Default)]
+struct Backlog {
+    text: String,
+    has_dropped_lines: bool,
+    needs_redraw: bool,
+    is_printing: bool,
+}
+
+impl Backlog {
+    fn is_empty(&self) -> bool {
+        self.text.is_empty() && !self.needs_redraw
+    }
+}
+
 /// Closes the prompt when it is dropped. A process can open only one.
 pub(in crate::cli) struct Prompt(JoinHandle<()>);
 
 impl Prompt {
     /// Opens the prompt, if the terminal supports one. It completes commands, and then `nodes` or file names.
-    pub fn open(nodes: Vec<String>, receive: impl Fn(Input) + Send + 'static) -> Option<Prompt> {
+    /// Earlier commands come from the file `history`, and new ones are added to it.
+    pub fn open(
+        nodes: Vec<String>,
+        history: PathBuf,
+        receive: impl Fn(Input) + Send + 'static,
+    ) -> Option<Prompt> {
         (has_keyboard() && shows_progress()).then_some(())?;
-        let config = Config::builder().auto_add_history(true).completion_type(CompletionType::List);
+        let config = Config::builder().auto_add_history(true).max_history_size(MAX_HISTORY).ok()?;
+        let config = config.completion_type(CompletionType::List).completion_show_all_if_ambiguous(true);
         // Without colours, the editor would not call `highlight_hint`.
-        let config = config.bracketed_paste(false).color_mode(ColorMode::Forced).build();
+        let config = config.keyseq_timeout(Some(ESCAPE_MS)).color_mode(ColorMode::Forced).build();
         let mut editor = Editor::<Words, DefaultHistory>::with_config(config).ok()?;
         editor.set_helper(Some(Words { verbs: verbs().map(str::to_owned).collect(), nodes }));
+        // The shell works without its history.
+        let _ = editor.load_history(&history);
         let printer = editor.create_external_printer().ok()?;
         signal_hook::flag::register(libc::SIGCONT, Arc::clone(&HAS_CONTINUED)).ok()?;
         end_progress();
-        *lock(&PRINTER) = Some(Box::new(printer));
+        *lock(&BACKLOG) = Some(Backlog::default());
+        thread::spawn(move || print_backlog(printer));
         let edit = move || loop {
             let line = editor.readline("> ");
             IS_BETWEEN_LINES.store(true, SeqCst);
@@ -64,7 +103,11 @@ impl Prompt {
             }
             match line {
                 _ if IS_CLOSING.load(SeqCst) => return,
-                Ok(line) => receive(Input::Line(line)),
+                Ok(text) => {
+                    let _ = history.parent().map(fs::create_dir_all);
+                    let _ = editor.append_history(&history);
+                    split_commands(&text).into_iter().map(Input::Line).for_each(&receive);
+                }
                 Err(ReadlineError::Interrupted) => receive(Input::Interrupt),
                 Err(ReadlineError::Eof) => receive(Input::End),
                 Err(ReadlineError::Io(error)) if error.kind() == io::ErrorKind::InvalidData => {}
@@ -77,9 +120,10 @@ impl Prompt {
 
 impl Drop for Prompt {
     fn drop(&mut self) {
-        // The editor queues one text, so it has taken all earlier ones when this returns.
-        print_above(REDRAW);
-        *lock(&PRINTER) = None;
+        // The editor queues one text, so it has printed all others once it has taken a further one.
+        let has_printed = await_printer() && request_redraw() && await_printer();
+        let rest = lock(&BACKLOG).take().filter(|_| !has_printed).unwrap_or_default().text;
+        BACKLOG_CHANGED.notify_all();
         IS_CLOSING.store(true, SeqCst);
         while !self.0.is_finished() {
             // While it edits a line, the editor takes this signal for Ctrl-C. Nothing else cancels its read.
@@ -89,6 +133,7 @@ impl Drop for Prompt {
             thread::sleep(Duration::from_millis(10));
         }
         erase_previous_row();
+        let _ = io::stdout().write_all(rest.as_bytes());
     }
 }
 
@@ -98,24 +143,58 @@ fn erase_previous_row() {
 
 /// Prints whole lines above the prompt. Returns false if there is no prompt.
 pub(super) fn print_above(text: &str) -> bool {
-    lock(&PRINTER).as_mut().is_some_and(|printer| {
+    change_backlog(|backlog| match backlog.text.len() < MAX_BACKLOG_BYTES {
+        true => backlog.text += text,
+        false => backlog.has_dropped_lines = true,
+    })
+}
+
+fn request_redraw() -> bool {
+    change_backlog(|backlog| backlog.needs_redraw = true)
+}
+
+fn change_backlog(change: impl FnOnce(&mut Backlog)) -> bool {
+    let is_open = lock(&BACKLOG).as_mut().map(change).is_some();
+    BACKLOG_CHANGED.notify_all();
+    is_open
+}
+
+/// Returns whether the editor has taken all output in time.
+fn await_printer() -> bool {
+    let is_busy =
+        |backlog: &mut Option<Backlog>| backlog.as_ref().is_some_and(|it| it.is_printing || !it.is_empty());
+    let waited = BACKLOG_CHANGED.wait_timeout_while(lock(&BACKLOG), CLOSING_PATIENCE, is_busy);
+    !waited.unwrap_or_else(PoisonError::into_inner).1.timed_out()
+}
+
+/// Passes the output to the editor until the prompt closes.
+fn print_backlog(mut printer: impl ExternalPrinter) -> Option<()> {
+    loop {
+        let waited =
+            BACKLOG_CHANGED.wait_while(lock(&BACKLOG), |it| it.as_ref().is_some_and(Backlog::is_empty));
+        let next = Backlog { is_printing: true, ..Backlog::default() };
+        let Backlog { mut text, has_dropped_lines, .. } = mem::replace(waited.ok()?.as_mut()?, next);
+        if has_dropped_lines {
+            text += "some output was dropped, because the terminal did not take it\n";
+        }
         // Between two lines, the printer would write while the editor draws its prompt.
         for _ in (0..PATIENCE_MS).take_while(|_| IS_BETWEEN_LINES.load(SeqCst)) {
             thread::sleep(Duration::from_millis(1));
         }
-        printer.print(text.to_owned()).is_ok()
-    })
+        let _ = printer.print(if text.is_empty() { REDRAW.to_owned() } else { text });
+        change_backlog(|backlog| backlog.is_printing = false);
+    }
 }
 
 /// Replaces the line below the prompt.
 pub(in crate::cli) fn set_status(status: &str) {
-    let previous = std::mem::replace(&mut *lock(&STATUS), status.to_owned());
+    let previous = mem::replace(&mut *lock(&STATUS), status.to_owned());
     let has_continued = HAS_CONTINUED.swap(false, SeqCst) && !IS_BETWEEN_LINES.load(SeqCst);
     if has_continued && let Some(Some(mode)) = EDITING_MODE.get() {
         let _ = tcsetattr(io::stdin(), OptionalActions::Now, mode);
     }
     if has_continued || previous != status {
-        print_above(REDRAW);
+        request_redraw();
     }
 }
 
@@ -143,7 +222,10 @@ impl Completer for Words {
 }
 
 impl Validator for Words {
-    fn validate(&self, _: &mut ValidationContext<'_>) -> rustyline::Result<ValidationResult> {
+    fn validate(&self, context: &mut ValidationContext<'_>) -> rustyline::Result<ValidationResult> {
+        if split_commands(context.input()).last().is_some_and(|command| has_open_body(command)) {
+            return Ok(ValidationResult::Incomplete);
+        }
         IS_BETWEEN_LINES.store(true, SeqCst);
         Ok(ValidationResult::Valid(None))
     }

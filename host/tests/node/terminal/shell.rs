@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use glomers_test_support::process::eventually;
 use glomers_test_support::terminal::{CTRL_C, CTRL_D, CTRL_Z, unwrapped};
 use glomers_test_support::unstable::version;
 
@@ -95,12 +96,45 @@ fn a_list_of_completions_replaces_the_status_line() {
     let (_dir, mut terminal) = open();
     terminal.start("host shell --plugin echo");
     terminal.wait_for("no faults]");
-    terminal.press("st\t\t");
+    terminal.press("st\t");
     let screen = terminal.wait_until("a second prompt", |text| text.matches("> stat").count() == 2);
     let list = screen.all.lines().find(|line| line.starts_with("state")).unwrap();
     assert_eq!(unwrapped(list), "state status");
     terminal.press("us\n");
     terminal.wait_until("the status", |text| text.contains("> status"));
+    terminal.press(CTRL_D);
+    terminal.finish();
+}
+
+#[test]
+fn the_cluster_runs_during_a_search_of_the_history() {
+    let (dir, mut terminal) = open();
+    terminal.start("host shell -w echo --plugin echo --rate 50");
+    terminal.wait_for("no faults]");
+    // The editor prints nothing until the search ends, so only the file shows that the commands have run.
+    terminal.press("trace\nwait 1s\ntrace off\nsave run.json\n\x12");
+    eventually("the scenario", || dir.path().join("run.json").exists());
+    terminal.press("\x07");
+    terminal.wait_for("replay: host test --schedule run.json");
+    terminal.press(CTRL_D);
+    terminal.finish().assert_status(0);
+}
+
+#[test]
+fn a_pasted_body_is_one_request_and_the_next_shell_remembers_it() {
+    let (_dir, mut terminal) = open();
+    terminal.start("host shell --plugin echo");
+    terminal.wait_for("no faults]");
+    terminal.press("call n1 {\n  \"type\": \"echo\", \"echo\": 1\n}\n");
+    terminal.wait_for(r#""echo":1"#);
+    terminal.press("\x1b[200~cut n3\rcall n2 {\r\t\"type\": \"echo\", \"echo\": 2\r}\x1b[201~\n");
+    terminal.wait_for(r#""echo":2"#);
+    terminal.press(CTRL_D);
+    terminal.finish();
+    terminal.start("host shell --plugin echo");
+    terminal.wait_for("no faults]");
+    terminal.press("\x1b[A\n");
+    terminal.wait_for(r#""echo":2"#);
     terminal.press(CTRL_D);
     terminal.finish();
 }

@@ -4,7 +4,7 @@ use glomers_protocol::{json, quote};
 
 use super::event::Event;
 use super::{Environment, Node, Phase, hooks};
-use crate::guest::Trap;
+use crate::guest::{Guest, Trap};
 
 /// The size limit of an inspected state, in bytes of JSON. A guest may stop serializing once it exceeds the
 /// limit.
@@ -28,7 +28,7 @@ impl<E: Environment> Node<E> {
             return Ok(Some(TOO_LARGE.to_owned()));
         }
         // If the observer fails, the running instance fails too, and the node reports that as usual.
-        if let Some(Ok(state)) = self.runner.observed_state().map(|text| checked(Some(text))) {
+        if let Some(Ok(state)) = self.runner.observe(Guest::state).flatten().map(|text| checked(Some(text))) {
             self.is_too_large = state.as_deref() == Some(TOO_LARGE);
             return Ok(state);
         }

@@ -43,8 +43,8 @@ pub use self::runner::observer::{is_changed_by_inspection, isolate_inspection};
 pub use self::runner::subprocess::{BackgroundTask, Child, Subprocess, Task, Tick};
 pub use self::swap::{
     FailedAudit, Handover, Otherwise, SwapEvent, SwapModel, SwapOptions, Swapped, check_swap_invariants,
-    final_state_warnings, has_pending_upgrade, poll_audit, require_restartable, try_restart,
-    withdraw_rehearsal, withdraw_upgrade,
+    final_state_warnings, has_pending_upgrade, poll_audit, replace_request, require_restartable, shell,
+    try_restart, withdraw_rehearsal, withdraw_upgrade,
 };
 use self::swap::{History, Swapper, hooks};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};

@@ -2,9 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Error, Result, ensure};
+use anyhow::{Context, Error, Result, bail, ensure};
 use glomers_protocol::{HOST, quote};
+use glomers_services::NAMES as SERVICES;
 use glomers_simulator::live::MAX_TIME_NS;
+use glomers_simulator::nemesis::SwapMode;
 use glomers_simulator::workload::typed;
 use serde_json::value::RawValue;
 use serde_json::{Deserializer, json};
@@ -29,11 +31,12 @@ Faults (without `for`, a cut lasts until `heal`, and the others one second)
   restore AGE NODE… [for MS]      restart nodes on disks that are AGE ms old
   heal                   end all faults
 Inspection
-  state [NODE…]          print node state
+  state [NODE|SERVICE…]  print the state of nodes and services
   status                 print the status line
   trace [on|off|NODE…]   show or hide messages as they arrive
-The run (saving a source file swaps all nodes)
+The run (saving a source file swaps all nodes, or none)
   swap PLUGIN [NODE…] [--force]   swap nodes to a name, directory or file
+  reset [FIELD…]         swap, and reset these fields and those that do not fit
   save FILE              save the run so far as a scenario
   fresh                  check this run, and start again with empty nodes
   help                   print this list
@@ -52,6 +55,9 @@ impl Session<'_, '_> {
         let words: Vec<&str> = rest.split_whitespace().collect();
         match (verb, &words[..]) {
             _ if verb.is_empty() || verb.starts_with('#') => {}
+            ("call", [service, ..]) if SERVICES.contains(service) => {
+                bail!("only nodes can call a service; `state {service}` shows its data")
+            }
             ("call", [node, _, ..]) => self.call(faults::node(node, names)?, body(split_word(rest).1)?),
             ("load", ["off"]) => self.load(0.0)?,
             ("load", [rate]) => {
@@ -73,7 +79,16 @@ impl Session<'_, '_> {
             }
             ("heal", []) if self.live.faults().is_empty() => self.console.inform("no fault is active"),
             ("heal", []) => self.live.heal(),
-            ("state", _) => nodes_or_all(&words, names)?.into_iter().for_each(|node| self.print_state(node)),
+            ("state", []) => {
+                (0..names.len()).for_each(|node| self.print_state(node));
+                SERVICES.iter().for_each(|service| self.print_service(service, false));
+            }
+            ("state", _) => {
+                let (services, nodes): (Vec<_>, Vec<_>) =
+                    words.iter().partition(|word| SERVICES.contains(word));
+                faults::nodes(&nodes, names)?.into_iter().for_each(|node| self.print_state(node));
+                services.into_iter().for_each(|service| self.print_service(service, true));
+            }
             ("status", []) => self.console.print(&[self.status()]),
             ("trace", []) if !self.reporter.traced.is_empty() => self.trace(&[]),
             ("trace", ["off"]) => self.trace(&[]),
@@ -81,10 +96,12 @@ impl Session<'_, '_> {
             ("trace", _) => self.trace(&faults::nodes(&words, names)?),
             ("swap", _) => {
                 let (plugin, nodes, is_forced) = swap_arguments(rest, names)?;
-                self.console.show_status(&format!("building {plugin}"));
-                let build = self.console.build(&plugin)?;
-                self.swap(build, nodes, is_forced);
+                let build = self.console.build(&plugin);
+                if let Some(build) = self.wait_for(&build) {
+                    self.swap(build?, nodes, if is_forced { SwapMode::Force } else { SwapMode::Plain });
+                }
             }
+            ("reset", _) => self.reset(shlex::split(rest).context("a quote is not closed")?),
             ("save", [_, ..]) => {
                 let file = expand_home(rest.trim_matches(['"', '\'']));
                 self.save(&file)?;

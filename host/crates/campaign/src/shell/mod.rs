@@ -1,33 +1,38 @@
 //! `host shell`: a simulated cluster that follows typed commands, and swaps to each new build.
 //!
-//! A session drives a live run of the simulator. When it ends, its schedule is replayed like any scenario, and
-//! that replay is checked and stored. All input and output goes through a [`Console`].
+//! A session drives a live run of the simulator, on a thread of its own. When it ends, that thread passes the
+//! [`Console`] on, and then finishes, checks and stores its run. So the next session need not wait.
 
 mod command;
+mod conclusion;
+mod failures;
+mod lines;
 mod news;
-mod replay;
+mod rollout;
 mod session;
 mod status;
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Instant;
+use std::sync::mpsc::{Receiver, TryRecvError, channel};
+use std::thread::{self, JoinHandle};
+use std::{fs, panic};
 
 use anyhow::{Context, Result, bail, ensure};
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_simulator::Strict;
 use glomers_simulator::live::{Live, MAX_TIME_NS};
 use glomers_simulator::nemesis::Fault;
 use glomers_simulator::random::Seed;
 use glomers_simulator::strategies::MessageLoops;
 use glomers_simulator::versions::Version;
 use glomers_simulator::workload::{self, Definition};
+use glomers_simulator::{Strict, prober_of};
 
 use self::command::swap_arguments;
 pub use self::command::verbs;
-pub use self::replay::Conclusion;
-use self::session::{Plugins, Session};
+pub use self::conclusion::Conclusion;
+pub use self::lines::{continues_body, has_open_body, split_commands};
+use self::session::{Session, Sources};
 use crate::debug::commands::split_word;
 use crate::subject::plugin::PluginSource;
 use crate::trial::{builds, load};
@@ -51,12 +56,17 @@ pub const UNSUPPORTED_FLAGS: &[&str] = &[
     "message-loops",
 ];
 
+/// The stack of a session's thread, which is that of a main thread.
+const STACK_BYTES: usize = 8 << 20;
+
 /// An event from outside the cluster.
 pub enum Input {
     /// A command.
     Line(String),
     /// A source file was saved, with this result.
     Built(Result<Version>),
+    /// The project's `host.toml` was saved, and gives this configuration.
+    Configured(Result<Arc<Shell>>),
     /// The user has cancelled the current command.
     Interrupt,
     /// The shell must end.
@@ -64,7 +74,7 @@ pub enum Input {
 }
 
 /// The front end of a shell.
-pub trait Console {
+pub trait Console: Send + 'static {
     /// Whether a person is typing. Virtual time then follows the clock.
     fn is_interactive(&self) -> bool;
 
@@ -84,18 +94,21 @@ pub trait Console {
     /// Replaces the status line.
     fn show_status(&mut self, status: &str);
 
-    /// Builds a plugin, and returns the result of [`keep_build`].
-    fn build(&mut self, plugin: &str) -> Result<Version>;
+    /// Starts to build a plugin. The result is that of [`keep_build`].
+    fn build(&mut self, plugin: &str) -> Receiver<Result<Version>>;
 
-    /// Prints the verdict of a run, and stores it.
-    fn conclude(&mut self, conclusion: Conclusion) -> Result<()>;
+    /// Waits for a fraction of a second, and returns whether the user has pressed Ctrl-C. Other input stays queued.
+    fn is_cancelled(&mut self) -> bool;
 }
+
+/// Prints the verdict of a run, and stores it. The flag says whether the next run has begun.
+pub type Concluder = Arc<dyn Fn(Result<Conclusion>, bool) + Send + Sync>;
 
 /// Compiles a component, and copies it into `scratch`, because the next build overwrites the original. The
 /// version's name is the path of the copy, so equal builds have equal names.
 pub fn keep_build(component: &Path, nodes: usize, scratch: &Path) -> Result<Version> {
     let wasm = load::read(component)?;
-    let plugin = load::tiered_plugin(component, &wasm, nodes)?;
+    let plugin = load::live_plugin(component, &wasm, nodes)?;
     let directory = scratch.join(builds::DIRECTORY).join(&blake3::hash(&wasm).to_hex()[..16]);
     let copy = directory.join(component.file_name().unwrap_or_default());
     if !copy.exists() {
@@ -106,12 +119,13 @@ pub fn keep_build(component: &Path, nodes: usize, scratch: &Path) -> Result<Vers
 }
 
 /// What follows a run.
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Sequel {
     Quit,
     Fresh,
 }
 
-/// The configuration that all runs of a shell share.
+/// The configuration of a shell's runs.
 pub struct Shell {
     request: Request,
     workload: Definition,
@@ -143,35 +157,91 @@ impl Shell {
         Ok(Shell { request, workload, nodes, scratch: scratch.to_owned() })
     }
 
-    /// Runs until the user quits. Without a first build, it waits for one.
-    pub fn run(&self, own: Option<Version>, console: &mut dyn Console) -> Result<()> {
-        let Some(latest) = own.clone().or_else(|| self.await_fix(None, console)) else { return Ok(()) };
-        let mut plugins = Plugins { latest, own, is_mixed: false };
-        while let Some(next) = self.run_cluster(&mut plugins, console)? {
-            (plugins.latest, plugins.is_mixed) = (next, false);
+    /// Runs until the user quits. Without a first build, it waits for one. Returns false if the user has cancelled
+    /// the wait for a verdict.
+    pub fn run<C: Console>(self, own: Option<Version>, mut console: C, conclude: &Concluder) -> Result<bool> {
+        let mut shell = Arc::new(self);
+        let Some(latest) = own.clone().or_else(|| Shell::await_fix(&mut shell, None, &mut console)) else {
+            return Ok(true);
+        };
+        let (mut sources, mut previous) = (Sources { shell, latest, own }, None);
+        loop {
+            let (thread, sequel);
+            (thread, (console, sources, sequel)) =
+                Shell::run_cluster(console, sources, previous.take(), conclude)?;
+            if sequel == Some(Sequel::Fresh) && console.is_interactive() {
+                previous = Some(thread);
+                continue;
+            }
+            console.show_status("checking the run");
+            while !thread.is_finished() {
+                if console.is_cancelled() {
+                    console.inform("cancelled, so the run was not checked or stored");
+                    return Ok(false);
+                }
+            }
+            join(thread);
+            let Sources { shell, latest, .. } = &mut sources;
+            let next = match sequel {
+                Some(Sequel::Fresh) => continue,
+                None if console.is_interactive() => Shell::await_fix(shell, Some(latest), &mut console),
+                _ => None,
+            };
+            let Some(next) = next else { return Ok(true) };
+            *latest = next;
         }
-        Ok(())
     }
 
-    /// Runs nodes that start with the latest build. Returns the build of the next run, unless the user quits.
-    fn run_cluster(&self, plugins: &mut Plugins, console: &mut dyn Console) -> Result<Option<Version>> {
-        let build = &plugins.latest;
-        let loader = Loaded { workload: &self.workload, builds: vec![build.clone()] };
-        let request = Request { source: Arc::new(PluginSource(build.name.clone())), ..self.request.clone() };
+    /// Runs a session whose nodes start with the latest build. Returns its thread, which concludes the run after the
+    /// `previous` one.
+    fn run_cluster<C: Console>(
+        mut console: C,
+        mut sources: Sources,
+        previous: Option<JoinHandle<()>>,
+        conclude: &Concluder,
+    ) -> Result<(JoinHandle<()>, Handback<C>)> {
+        let (shell, build, conclude) = (Arc::clone(&sources.shell), &sources.latest, Arc::clone(conclude));
+        let loader = Loaded { workload: &shell.workload, builds: vec![build.clone()] };
+        let request = Request { source: Arc::new(PluginSource(build.name.clone())), ..shell.request.clone() };
         let plan = Plan::new(request, Goal::Test, &loader)?;
         plan.keeping.prepare()?;
         let mut test = plan.trial.test.clone();
         (test.time_limit_ns, test.variation.message_loops) = (MAX_TIME_NS, Some(MessageLoops::Allow));
         test.faults = [Fault::Service, Fault::Restore].into_iter().collect();
-        let mut workload = workload::of_test(&test).map_err(anyhow::Error::msg)?;
-        let (mut cluster, mut progress) = (plan.trial.subject.cluster(&test), |_| true);
-        let live = Live::start(&test, &mut *workload, &mut *cluster, &mut progress);
-        let (plan, reporter, clock) = (&plan, news::Reporter::default(), Instant::now());
-        Session { shell: self, plan, live, plugins, console, reporter, clock, sequel: None }.run()
+        let (sender, receiver) = channel();
+        let thread =
+            thread::Builder::new().name("session".into()).stack_size(STACK_BYTES).spawn(move || {
+                let mut workload = match workload::of_test(&test) {
+                    Ok(workload) => workload,
+                    Err(error) => return drop(sender.send(Err(anyhow::Error::msg(error)))),
+                };
+                let (mut cluster, mut prober, mut progress) =
+                    (plan.trial.subject.cluster(&test), prober_of(&test), |_| true);
+                let prober = prober.as_mut().map(|prober| &mut **prober as &mut dyn workload::Workload);
+                let live = Live::start(&test, (&mut *workload, prober), &mut *cluster, &mut progress);
+                let (live, sequel) = Session::new(&shell, &plan, live, &mut sources, &mut console).run();
+                let is_previous = sequel == Some(Sequel::Fresh) && console.is_interactive();
+                drop(sender.send(Ok((console, sources, sequel))));
+                let finished = conclusion::finish(&shell, &plan, live);
+                let conclusion = finished.map(|(replay, run)| Conclusion::of(replay, &*workload, run));
+                previous.into_iter().for_each(join);
+                conclude(conclusion, is_previous);
+            })?;
+        match receiver.recv() {
+            Ok(handback) => Ok((thread, handback?)),
+            Err(_) => {
+                join(thread);
+                bail!("the session has ended without a result")
+            }
+        }
     }
 
     /// Waits for a build with which to start the nodes, unless the user quits.
-    fn await_fix(&self, latest: Option<&Version>, console: &mut dyn Console) -> Option<Version> {
+    fn await_fix(
+        shell: &mut Arc<Shell>,
+        latest: Option<&Version>,
+        console: &mut dyn Console,
+    ) -> Option<Version> {
         const ADVICE: &str = "no node is running; save a fix, or type `swap PLUGIN` or `quit`";
         console.inform(ADVICE);
         loop {
@@ -180,10 +250,24 @@ impl Shell {
                 None | Some(Input::Interrupt) => continue,
                 Some(Input::End) => return None,
                 Some(Input::Built(built)) => built,
+                Some(Input::Configured(Err(error))) => Err(error),
+                Some(Input::Configured(Ok(configured))) => {
+                    console.inform("host.toml has changed, and applies when the nodes start");
+                    *shell = configured;
+                    continue;
+                }
                 Some(Input::Line(line)) => match split_word(&line) {
                     ("", _) => continue,
                     ("quit" | "q" | "exit", _) => return None,
-                    ("swap", rest) => swap_arguments(rest, &self.nodes).and_then(|it| console.build(&it.0)),
+                    ("swap", rest) => swap_arguments(rest, &shell.nodes).and_then(|(plugin, ..)| {
+                        let build = console.build(&plugin);
+                        loop {
+                            match build.try_recv() {
+                                Err(TryRecvError::Empty) => ensure!(!console.is_cancelled(), ADVICE),
+                                built => return built?,
+                            }
+                        }
+                    }),
                     (verb, _) => latest.filter(|_| verb == "fresh").cloned().context(ADVICE),
                 },
             };
@@ -193,6 +277,13 @@ impl Shell {
             }
         }
     }
+}
+
+/// What a session passes on when it ends. Without a sequel, its nodes could not go on.
+type Handback<C> = (C, Sources, Option<Sequel>);
+
+fn join(thread: JoinHandle<()>) {
+    thread.join().unwrap_or_else(|payload| panic::resume_unwind(payload));
 }
 
 /// Gives a plan the workload and the builds that are already compiled.
@@ -208,6 +299,6 @@ impl Loader for Loaded<'_> {
 
     fn compile_plugin(&self, path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
         let known = self.builds.iter().find(|build| Path::new(&build.name) == path);
-        known.map_or_else(|| load::tiered_plugin(path, wasm, nodes), |build| Ok(build.plugin.clone()))
+        known.map_or_else(|| load::live_plugin(path, wasm, nodes), |build| Ok(build.plugin.clone()))
     }
 }

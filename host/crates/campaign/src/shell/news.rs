@@ -1,4 +1,4 @@
-//! Prints what happens in a live run: logs, traced messages, crashes, and one line for the swaps of all nodes.
+//! Prints what happens in a live run: logs, traced messages, failures, crashes, and one line for the swaps of all nodes.
 
 use glomers_protocol::excerpt;
 use glomers_simulator::Swap;
@@ -7,6 +7,7 @@ use glomers_simulator::live::{Live, News};
 use glomers_simulator::log::{Level, Line, Origin};
 
 use super::Console;
+use super::failures::Failures;
 use super::status::Window;
 use crate::debug::telling::{moment, short};
 
@@ -15,34 +16,38 @@ pub(super) struct Reporter {
     /// The nodes whose messages are shown.
     pub traced: Vec<String>,
     pub window: Window,
-    /// Whether a node has refused the last swap.
-    pub has_refusal: bool,
+    failures: Failures,
     /// The outcomes that wait for those of the other nodes.
     swaps: Vec<Swap>,
     /// The first warning about one of these swaps that succeeded.
     warning: Option<Line>,
+    /// What these swaps have reset, without repetitions.
+    resets: Vec<String>,
 }
 
 impl Reporter {
-    pub fn report(&mut self, live: &mut Live<'_>, console: &mut dyn Console) {
-        let News { mut logs, moments, swaps, deaths, breaches, activity } =
-            live.news(!self.traced.is_empty());
+    pub fn report(&mut self, news: News, live: &mut Live<'_>, nodes: &[String], console: &mut dyn Console) {
+        let News { mut logs, moments, swaps, resets, failures, offences, deaths, breaches, activity, .. } =
+            news;
+        for (_, fields) in resets {
+            self.resets.extend((!self.resets.contains(&fields)).then_some(fields));
+        }
         self.window.add(live.now_ns(), activity);
+        let failures =
+            [self.failures.of_operations(failures, live, nodes), self.failures.of_protocol(offences)];
         swaps.into_iter().for_each(|swap| self.hold(swap, &mut logs));
         let mut lines: Vec<_> = moments.iter().filter_map(|it| self.trace(live.journal(), it)).collect();
         lines.extend(logs.iter().map(|line| (line.time_ns, line.to_string())));
         lines.sort_by_key(|(time_ns, _)| *time_ns);
         let lines = lines.iter().map(|(_, line)| excerpt(&line.replace('\t', "    "), usize::MAX));
         console.print(&Vec::from_iter(lines));
+        failures.iter().flatten().for_each(|line| console.inform(line));
         for crash in deaths {
             console.print(&Vec::from_iter(crash.death.details.iter().map(|frame| format!("    {frame}"))));
             console.inform(&format!("{} has crashed; a save, `swap` or `fresh` starts it again", crash.node));
         }
         for breach in breaches.iter().filter(|breach| breach.undecided.is_none()) {
             console.inform(&format!("{} violated the invariant {}", breach.node, breach.name));
-        }
-        if !live.is_swapping() {
-            self.report_swaps(console);
         }
     }
 
@@ -54,22 +59,29 @@ impl Reporter {
         for line in logs.extract_if(.., repeats).filter(|it| swap.outcome.is_ok() && it.level > Level::Info) {
             self.warning.get_or_insert(line);
         }
-        self.has_refusal |= swap.outcome.is_err();
+        if swap.outcome.is_ok() {
+            self.failures.begin_version();
+        }
         self.swaps.push(swap);
     }
 
-    pub fn report_swaps(&mut self, console: &mut dyn Console) {
+    /// Returns the nodes that have refused. If that was in a check, no other node has swapped either.
+    pub fn report_swaps(&mut self, console: &mut dyn Console, is_check: bool) -> Vec<String> {
         self.swaps.sort_by_key(|swap| (swap.node.len(), swap.node.clone()));
         let (done, refused): (Vec<_>, Vec<_>) = self.swaps.drain(..).partition(|swap| swap.outcome.is_ok());
         let names = |swaps: &[Swap]| Vec::from_iter(swaps.iter().map(|swap| &*swap.node)).join(", ");
         if let Some(Err(reason)) = refused.first().map(|swap| &swap.outcome) {
-            let nodes = names(&refused);
-            console.inform(&format!("{nodes} refused the swap, so the old plugin keeps running: {reason}"));
+            let (nodes, scope) = (names(&refused), if is_check { " on all nodes" } else { "" });
+            console.inform(&format!(
+                "{nodes} refused the swap, so the old plugin keeps running{scope}: {reason}"
+            ));
         }
         if !done.is_empty() {
             let warning = self.warning.take().map(|line| format!("; warning: {} {}", line.node, line.text));
-            console.inform(&format!("swapped {}{}", names(&done), warning.unwrap_or_default()));
+            let resets: String = self.resets.drain(..).map(|fields| format!("; reset {fields}")).collect();
+            console.inform(&format!("swapped {}{resets}{}", names(&done), warning.unwrap_or_default()));
         }
+        refused.into_iter().map(|swap| swap.node).collect()
     }
 
     fn trace(&self, journal: &Journal, event: &Moment) -> Option<(i64, String)> {

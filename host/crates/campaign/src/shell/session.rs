@@ -1,15 +1,18 @@
 //! One run of a shell: acts on the cluster, and lets virtual time pass.
 
-use std::time::Instant;
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use glomers_protocol::excerpt;
-use glomers_simulator::nemesis::{FaultAction, SwapOrder, Targets};
+use glomers_simulator::nemesis::{FaultAction, SwapMode};
 use glomers_simulator::versions::{Builds, Version};
 use glomers_simulator::workload::none;
 use glomers_simulator::{Test, live::Live};
 
 use super::news::Reporter;
+use super::rollout::Rollout;
 use super::{Console, Input, Sequel, Shell};
 use crate::Plan;
 use crate::debug::faults::{DEFAULT_DURATION_MS, FaultCommand};
@@ -18,14 +21,19 @@ use crate::debug::faults::{DEFAULT_DURATION_MS, FaultCommand};
 const STEP_NS: u64 = 250_000_000;
 
 /// The most steps that pending swaps get at the end of a run.
-const FINAL_SWAP_STEPS: usize = 60;
+const FINAL_SWAP_STEPS: usize = 120;
 
-/// The builds that outlast a run.
-pub(super) struct Plugins {
+/// How often a script that waits for another thread looks for a signal.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The most characters of a service's data that `state` prints.
+const MAX_STATE_CHARS: usize = 1 << 20;
+
+/// What the next run starts with.
+pub(super) struct Sources {
+    pub shell: Arc<Shell>,
     /// The last build that was meant for all nodes.
     pub latest: Version,
-    /// Whether some nodes have had a later swap.
-    pub is_mixed: bool,
     /// The last build of `--plugin`.
     pub own: Option<Version>,
 }
@@ -34,17 +42,31 @@ pub(super) struct Session<'s, 't> {
     pub shell: &'s Shell,
     pub plan: &'s Plan,
     pub live: Live<'t>,
-    pub plugins: &'s mut Plugins,
+    pub sources: &'s mut Sources,
     pub console: &'s mut dyn Console,
     pub reporter: Reporter,
+    pub rollout: Rollout,
     /// The real time up to which virtual time has followed the clock.
-    pub clock: Instant,
+    clock: Instant,
     pub sequel: Option<Sequel>,
 }
 
-impl Session<'_, '_> {
-    pub fn run(mut self) -> Result<Option<Version>> {
-        self.builds().push(self.plugins.latest.clone());
+impl<'s, 't> Session<'s, 't> {
+    pub fn new(
+        shell: &'s Shell,
+        plan: &'s Plan,
+        live: Live<'t>,
+        sources: &'s mut Sources,
+        console: &'s mut dyn Console,
+    ) -> Session<'s, 't> {
+        Builds::of(&plan.trial.test.variation.versions).push(sources.latest.clone());
+        let rollout = Rollout::complete(sources.latest.clone(), shell.nodes.len());
+        let (reporter, clock) = (Reporter::default(), Instant::now());
+        Session { shell, plan, live, sources, console, reporter, rollout, clock, sequel: None }
+    }
+
+    /// Returns the run at the end of its load. It has no sequel if its nodes could not go on.
+    pub fn run(mut self) -> (Live<'t>, Option<Sequel>) {
         self.live.set_rate(if self.plan.spec.is_set("rate") { self.plan.spec.rate } else { 0.0 });
         let (Test { workload, seed, .. }, nodes) = (&self.plan.trial.test, self.shell.nodes.join(", "));
         self.console.inform(&format!("{workload} on {nodes}, seed {seed}; type `help` for the commands"));
@@ -61,28 +83,16 @@ impl Session<'_, '_> {
             self.sequel = Some(Sequel::Quit);
         }
         self.settle();
-        self.console.show_status("checking the run");
-        self.console.conclude(self.check()?)?;
-        let latest = Some(&self.plugins.latest);
-        Ok(match self.sequel {
-            Some(Sequel::Fresh) => latest.cloned(),
-            None if self.console.is_interactive() => self.shell.await_fix(latest, self.console),
-            _ => None,
-        })
-    }
-
-    pub fn builds(&self) -> &Builds {
-        Builds::of(&self.plan.trial.test.variation.versions)
+        (self.live, self.sequel)
     }
 
     fn is_running(&self) -> bool {
         self.sequel.is_none() && !self.live.is_over()
     }
 
-    /// Whether the last swap gave this build to all nodes, and none has refused it or crashed since.
+    /// Whether the last swap has given this build to all nodes, and none has crashed since.
     fn is_current(&self, build: &Version) -> bool {
-        let is_uniform = !self.plugins.is_mixed && !self.reporter.has_refusal;
-        *build == self.plugins.latest && is_uniform && self.crashed().is_empty()
+        *build == self.rollout.build && self.outdated_nodes().is_empty() && self.broken_nodes().is_empty()
     }
 
     fn has_workload(&self) -> bool {
@@ -101,8 +111,16 @@ impl Session<'_, '_> {
                 self.console.inform("the build has not changed the plugin");
             }
             Some(Input::Built(Ok(build))) => {
-                self.plugins.own = Some(build.clone());
-                self.swap(build, (0..self.shell.nodes.len()).collect(), false);
+                self.sources.own = Some(build.clone());
+                self.swap(build, (0..self.shell.nodes.len()).collect(), SwapMode::Plain);
+            }
+            Some(Input::Configured(Err(error))) => self.console.inform(&format!("{error:#}")),
+            Some(Input::Configured(Ok(shell))) => {
+                self.console.inform(match shell.request.spec.to_string() == self.shell.request.spec.to_string() {
+                    true => "host.toml has changed, but not in the workload or the settings that these nodes use",
+                    false => "host.toml has changed; type `fresh` to start nodes with its workload and settings",
+                });
+                self.sources.shell = shell;
             }
             Some(Input::Line(line)) => self.execute(&line).unwrap_or_else(|it| self.console.reject(&it)),
         }
@@ -118,8 +136,14 @@ impl Session<'_, '_> {
     pub fn call(&mut self, node: usize, body: String) {
         let omission = self.live.call(node, body).filter(|_| self.has_workload());
         self.wait(u64::MAX);
-        let reply = self.live.take_reply();
+        let (is_complete, reply) = (self.live.is_call_complete(), self.live.take_reply());
         self.print_for(node, reply.as_deref().unwrap_or("no reply; the request may still have taken effect"));
+        if reply.is_none()
+            && is_complete
+            && let Some(why) = self.live.why_unanswered(node)
+        {
+            self.console.inform(&why);
+        }
         if let Some(reason) = omission {
             self.console.inform(&format!("this request is not in the history: {reason}"));
         }
@@ -139,6 +163,13 @@ impl Session<'_, '_> {
         self.print_for(node, &state.unwrap_or_else(|| format!("no state: the plugin {why}")));
     }
 
+    /// Prints a service's data. If it has none, says so only if the user has named it.
+    pub fn print_service(&mut self, service: &str, is_named: bool) {
+        if let Some(state) = self.live.service_state(service).or(is_named.then(|| "no data".to_owned())) {
+            self.console.print(&[format!("{service}  {}", excerpt(&state, MAX_STATE_CHARS))]);
+        }
+    }
+
     fn print_for(&mut self, node: usize, text: &str) {
         self.console.print(&[format!("{}  {}", self.shell.nodes[node], excerpt(text, usize::MAX))]);
     }
@@ -147,22 +178,6 @@ impl Session<'_, '_> {
         let mode = if nodes.is_empty() { "off" } else { "on, until `trace off`" };
         self.console.inform(&format!("the trace is {mode}"));
         self.reporter.traced = nodes.iter().map(|node| self.shell.nodes[*node].clone()).collect();
-    }
-
-    pub fn swap(&mut self, build: Version, nodes: Vec<usize>, is_forced: bool) {
-        self.reporter.report_swaps(self.console);
-        self.reporter.has_refusal = false;
-        self.plugins.is_mixed = nodes.len() < self.shell.nodes.len();
-        if !self.plugins.is_mixed {
-            self.plugins.latest.clone_from(&build);
-        }
-        for &node in nodes.iter().filter(|node| !self.live.is_running(**node)) {
-            let has_crashed = self.live.has_crashed(node);
-            let fate = if has_crashed { "restarts with this build" } else { "swaps when it runs again" };
-            self.console.inform(&format!("{} {fate}", self.shell.nodes[node]));
-        }
-        let order = SwapOrder { build: self.builds().push(build), is_forced };
-        self.live.act(FaultAction::SwapTo(Targets { share: None, nodes }, order));
     }
 
     /// Lets time pass until `until_ns`, the end of the current call, or an interrupt.
@@ -174,6 +189,24 @@ impl Session<'_, '_> {
             }
             match self.console.input(false) {
                 Some(Input::Interrupt) => return,
+                input => self.handle(input),
+            }
+        }
+    }
+
+    /// Waits for the result of another thread, unless the user interrupts. Time passes only on a terminal.
+    pub fn wait_for<T>(&mut self, receiver: &Receiver<T>) -> Option<T> {
+        let is_interactive = self.console.is_interactive();
+        loop {
+            match receiver.recv_timeout(if is_interactive { Duration::ZERO } else { POLL_INTERVAL }) {
+                Err(RecvTimeoutError::Timeout) if self.sequel.is_none() => {}
+                result => break result.ok(),
+            }
+            if is_interactive {
+                self.step(u64::MAX);
+            }
+            match self.console.input(false) {
+                Some(Input::Interrupt) => break None,
                 input => self.handle(input),
             }
         }
@@ -193,28 +226,47 @@ impl Session<'_, '_> {
         for _ in 0..FINAL_SWAP_STEPS {
             if self.live.is_swapping() {
                 self.live.advance(self.live.now_ns() + STEP_NS);
+                self.report();
             }
         }
         self.report();
-        self.reporter.report_swaps(self.console);
+        self.report_swaps();
     }
 
     fn report(&mut self) {
-        self.reporter.report(&mut self.live, self.console);
+        let news = self.live.news(!self.reporter.traced.is_empty());
+        let has_begun_swap = self.follow_checks(&news);
+        self.reporter.report(news, &mut self.live, &self.shell.nodes, self.console);
+        if has_begun_swap {
+            return self.report();
+        }
+        if !self.live.is_swapping() {
+            self.report_swaps();
+        }
         if self.console.is_interactive() {
             self.console.show_status(&self.status());
         }
     }
 
-    fn crashed(&self) -> Vec<String> {
-        let nodes = self.shell.nodes.iter().enumerate().filter(|(node, _)| self.live.has_crashed(*node));
-        nodes.map(|(_, name)| format!("{name} crashed")).collect()
+    fn broken_nodes(&self) -> Vec<String> {
+        let describe = |(node, name)| match self.live.has_crashed(node) {
+            true => Some(format!("{name} crashed")),
+            false => self.live.condition(node).is_degraded.then(|| format!("{name} degraded")),
+        };
+        self.shell.nodes.iter().enumerate().filter_map(describe).collect()
     }
 
     pub fn status(&self) -> String {
-        let faults = [self.live.faults(), self.crashed()].concat().join(", ");
-        let faults = if faults.is_empty() { "no faults" } else { &faults };
+        let outdated = self.outdated_nodes();
+        let versions = match outdated.len() {
+            count if count == 0 || self.live.is_swapping() => None,
+            count if count == self.shell.nodes.len() => Some("old version".to_owned()),
+            _ => Some(format!("mixed versions ({} old)", outdated.join(" "))),
+        };
+        let problems =
+            [self.broken_nodes(), Vec::from_iter(versions), self.live.faults()].concat().join(", ");
+        let problems = if problems.is_empty() { "no faults" } else { &problems };
         let swap = if self.live.is_swapping() { " | swapping" } else { "" };
-        format!("{} | load {} | {faults}{swap}", self.reporter.window.summary(), self.live.rate())
+        format!("{} | load {} | {problems}{swap}", self.reporter.window.summary(), self.live.rate())
     }
 }

@@ -174,10 +174,7 @@ impl dyn Subject {
                 let failure = Failure::Workload { reason };
                 run.aborted = Some(Aborted { node: String::new(), time_ns: 0, failure, details: Vec::new() });
             }
-            if self.is_deterministic() {
-                let starts = |other: &Test| failed_start::starts(other, &mut *self.cluster(other));
-                failed_start::try_other_seeds(test, &mut run, starts);
-            }
+            self.retry_failed_start(test, &mut run);
             Ok::<_, String>((workload, run))
         };
         let ended = match self.is_deterministic() {
@@ -185,11 +182,17 @@ impl dyn Subject {
             false => simulate(),
         };
         let (workload, mut run) = ended.expect("the trial has started this workload with these options");
-        let mut results = Results::of(test, &*workload, &run);
-        if (results.valid == Valid::False || run.aborted.is_some()) && run.excuse_failure() {
-            results = Results::of(test, &*workload, &run);
-        }
+        let results = check(test, &*workload, &mut run);
         Outcome { run, results, wall: began.elapsed() }
+    }
+
+    /// Notes in a run whose nodes did not start whether they start with another seed.
+    pub(crate) fn retry_failed_start(&self, test: &Test, run: &mut Run) {
+        if self.is_deterministic() {
+            failed_start::try_other_seeds(test, run, |other| {
+                failed_start::starts(other, &mut *self.cluster(other))
+            });
+        }
     }
 
     /// Runs a test without checking it, unless its workload cannot begin.
@@ -212,4 +215,11 @@ impl dyn Subject {
             None => attempt(&mut |_| true),
         }
     }
+}
+
+/// Checks a run. If a limitation of the simulator may explain its failure, it has no verdict.
+pub(crate) fn check(test: &Test, workload: &dyn Workload, run: &mut Run) -> Results {
+    let results = Results::of(test, workload, run);
+    let is_excused = (results.valid == Valid::False || run.aborted.is_some()) && run.excuse_failure();
+    if is_excused { Results::of(test, workload, run) } else { results }
 }

@@ -5,11 +5,11 @@ use std::cell::OnceCell;
 use std::path::Path;
 
 use glomers_protocol::interface::{DroppedReply, TrapCause};
-use glomers_simulator::cluster::{Broker, Cluster, Delivery, Output, SwapIncident, Written};
+use glomers_simulator::cluster::{Broker, Cluster, Condition, Delivery, Output, SwapIncident, Written};
 use glomers_simulator::disks::SimulatedDisk;
 use glomers_simulator::log::Log;
 use glomers_simulator::machines::Machines;
-use glomers_simulator::nemesis::Skew;
+use glomers_simulator::nemesis::{Skew, SwapOrder};
 use glomers_toolchains::program::StackPaths;
 
 /// A cluster whose crash reports and logs have translated paths.
@@ -60,6 +60,10 @@ macro_rules! forward {
 
 #[deny(clippy::missing_trait_methods)]
 impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
+    fn condition(&self, node: usize) -> Condition {
+        self.cluster.condition(node)
+    }
+
     fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>)) {
         self.cluster.drain(&mut |node, mut output| {
             if let Output::Death(death) = &mut output {
@@ -121,6 +125,8 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         swap(node: usize, again: bool, now_ns: u64);
         swap_back(node: usize, now_ns: u64);
         swap_to(node: usize, build: usize, is_forced: bool, now_ns: u64);
+        order_swap(node: usize, order: &SwapOrder, now_ns: u64);
+        open_handlers(node: usize, now_ns: u64) -> Option<String>;
         log(node: usize) -> &[glomers_simulator::log::Line];
         deliver(node: usize, now_ns: u64, message: Delivery<'_>);
         expect_more(node: usize);

@@ -43,6 +43,15 @@ pub fn tiered_plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
         .with_context(|| format!("cannot use {}", path.display()))
 }
 
+/// Like [`tiered_plugin`], for a run that cannot start again on optimized code. Baseline code gets the stack of a real node.
+pub(crate) fn live_plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
+    if nodes >= CROWD {
+        return plugin(path, wasm, nodes);
+    }
+    draft::load_for_check(engine(nodes)?, &Cache::for_user(), wasm)
+        .with_context(|| format!("cannot use {}", path.display()))
+}
+
 /// Loads a workload component.
 pub fn workload(path: &Path, limits: Limits) -> Result<Definition> {
     let wasm = read(path)?;

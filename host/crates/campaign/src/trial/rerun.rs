@@ -6,7 +6,7 @@ use std::io::{self, BufRead};
 use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, bail};
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_protocol::quote;
@@ -14,6 +14,7 @@ use glomers_report::store;
 use glomers_runtime::guest::TrapCause;
 use glomers_simulator::inspection::Inspection;
 use glomers_simulator::inspection::budget::{has_omitted_states, limit_states};
+use glomers_simulator::inspection::turns::Turn;
 use glomers_simulator::{Progress, Run, Test};
 
 use super::{Outcome, Trial, scenario};
@@ -84,6 +85,19 @@ impl Trial {
         let mut outcome = self.run_as(test, &mut |_| {});
         self.look_inside(test, &mut outcome);
         outcome
+    }
+
+    /// Replays the stored run of a shell, and returns its nodes' events and states. Fails if that changes the run.
+    pub fn stored_turns(&self, schedule: &Path) -> Result<Vec<Turn>> {
+        let plain = self.run_as(&self.test, &mut |_| {}).run;
+        if let Some(difference) = difference_from_stored(schedule, &plain) {
+            bail!(difference);
+        }
+        let mut inspected = self.test.clone();
+        inspected.inspection.remembers = true;
+        limit_states(&mut inspected, self.subject.state_allowance(), Some(&plain));
+        let inspected = self.run_as(&inspected, &mut |_| {}).run;
+        side_effect(&plain, &inspected).map_or(Ok(inspected.turns), |text| Err(anyhow!(text)))
     }
 
     /// Whether the nodes of this run expose their state.

@@ -4,7 +4,8 @@
 
 use super::Action;
 use crate::nemesis::{
-    Backup, Fault, FaultAction, Outage, REQUEST, SWAP_BACK, SWAP_TO, SwapOrder, Targets, describe_named,
+    Backup, Fault, FaultAction, Outage, REQUEST, SWAP_BACK, SWAP_TO, SwapMode, SwapOrder, Targets,
+    describe_named,
 };
 
 /// The name prefix of encoded faults. No operator action can have it, because
@@ -33,7 +34,12 @@ pub(super) fn encode(action: &FaultAction) -> Action {
         FaultAction::FailServices(_, Outage::Total(failure)) => format!(":{}", failure.as_str()),
         FaultAction::FailServices(_, Outage::Partial(probability)) => format!(":{probability}"),
         FaultAction::Restore(_, Backup { age_ms, stagger_ms }) => format!(":{age_ms}:{stagger_ms}"),
-        FaultAction::SwapTo(_, SwapOrder { build, is_forced }) => format!(":{build}:{is_forced}"),
+        FaultAction::SwapTo(_, SwapOrder { build, mode }) => match mode {
+            SwapMode::Plain => format!(":{build}:false"),
+            SwapMode::Force => format!(":{build}:true"),
+            SwapMode::Check => format!(":{build}:check"),
+            SwapMode::Reset(fields) => format!(":{build}:{}", serde_json::json!(fields)),
+        },
         FaultAction::Request(_, body) => format!(":{body}"),
         _ => String::new(),
     };
@@ -58,9 +64,14 @@ fn with_parameters(name: &str, parameters: &str, targets: Targets) -> Option<Fau
         return Some(FaultAction::Request(targets, parameters.to_owned()));
     }
     if name == SWAP_TO {
-        let (build, is_forced) = parameters.split_once(':')?;
-        let order = SwapOrder { build: build.parse().ok()?, is_forced: is_forced.parse().ok()? };
-        return Some(FaultAction::SwapTo(targets, order));
+        let (build, mode) = parameters.split_once(':')?;
+        let mode = match mode {
+            "false" => SwapMode::Plain,
+            "true" => SwapMode::Force,
+            "check" => SwapMode::Check,
+            fields => SwapMode::Reset(serde_json::from_str(fields).ok()?),
+        };
+        return Some(FaultAction::SwapTo(targets, SwapOrder { build: build.parse().ok()?, mode }));
     }
     match describe_named(name)?.fault {
         Fault::Service => {

@@ -300,6 +300,11 @@ impl Decisions {
         self.drawn.adversary.disable();
     }
 
+    /// Makes the run end with the same healing as `other`.
+    pub(crate) fn heal_like(&mut self, other: &Test) {
+        self.healing = Decisions::new(other).healing;
+    }
+
     /// Stops the adversary, and returns the actions that end all faults.
     pub(crate) fn take_healing(&mut self) -> Vec<FaultAction> {
         self.end_adversary();

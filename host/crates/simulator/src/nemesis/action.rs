@@ -105,12 +105,25 @@ pub enum FaultAction {
 }
 
 /// The parameters of [`FaultAction::SwapTo`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SwapOrder {
     /// The number of the build, counted from 1.
     pub build: usize,
-    /// Whether the swap may abandon work, and lose the state that a refusal has named.
-    pub is_forced: bool,
+    /// How the nodes swap to it.
+    pub mode: SwapMode,
+}
+
+/// How a node carries out a [`SwapOrder`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SwapMode {
+    /// The swap loses nothing, or is refused.
+    Plain,
+    /// The node only reports whether a plain swap would succeed.
+    Check,
+    /// The swap may abandon work, and lose the state that a refusal has named.
+    Force,
+    /// Like `Force`, but these top-level fields, and those that do not load, get their initial values.
+    Reset(Vec<String>),
 }
 
 /// A way to damage a file.
@@ -313,7 +326,7 @@ impl FaultAction {
             FaultAction::Upgrade(_) => FaultAction::Upgrade(targets),
             FaultAction::Rollback(_) => FaultAction::Rollback(targets),
             FaultAction::SwapBack(_) => FaultAction::SwapBack(targets),
-            FaultAction::SwapTo(_, order) => FaultAction::SwapTo(targets, *order),
+            FaultAction::SwapTo(_, order) => FaultAction::SwapTo(targets, order.clone()),
             FaultAction::Request(_, body) => FaultAction::Request(targets, body.clone()),
             other => other.clone(),
         }
@@ -376,6 +389,9 @@ impl FaultAction {
             FaultAction::Swap(node) => each(&[*node], "swapping"),
             FaultAction::FinishSwap => each(&all, "swapping"),
             FaultAction::SwapBack(targets) => each(&targets.nodes, "swapping-back"),
+            FaultAction::SwapTo(targets, SwapOrder { build, mode: SwapMode::Check }) => {
+                each(&targets.nodes, &format!("check of build {build}"))
+            }
             FaultAction::SwapTo(targets, order) => each(&targets.nodes, &format!("build {}", order.build)),
             FaultAction::Request(targets, body) => each(&targets.nodes, body),
             FaultAction::KillProcess(targets)

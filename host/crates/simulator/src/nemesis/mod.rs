@@ -20,7 +20,7 @@ use super::network::Partition;
 use super::random::{Probability, Seed, Stream, uniform};
 
 pub use crate::compat::{Action, Episode};
-pub use action::{FaultAction, FileDamage, SwapOrder};
+pub use action::{FaultAction, FileDamage, SwapMode, SwapOrder};
 pub(crate) use action::{REQUEST, SWAP_BACK, SWAP_TO};
 pub use backup::Backup;
 pub(crate) use description::Start;

@@ -10,8 +10,11 @@ use crate::outcome::OutsideRequest;
 use crate::workload::{RPC_TIMEOUT_NS, none, typed};
 use crate::{Run, Test};
 
-/// Describes the first request outside the workload that may have changed a node's state.
+/// Describes the first `reset`, or else the first request outside the workload that may have changed a node's state.
 pub(super) fn outside_influence(test: &Test, run: &Run) -> Option<String> {
+    if let Some((node, fields)) = run.observed().resets.first() {
+        return Some(format!("the reset of {fields} on {node} may explain that"));
+    }
     let journal = &run.journal;
     let is_rejection = |reply| {
         let code =

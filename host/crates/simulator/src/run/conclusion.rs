@@ -56,7 +56,7 @@ impl Loop<'_> {
         let ports = is_explained.then(|| self.on_machines(|machines| machines.ports())).flatten();
         let Totals { events, has_written } = self.recorded.unwrap_or_else(|| self.totals());
         let has_follow_up = self.recorded.is_some();
-        let Loop { test, mut world, nodes, operations, mut incidents, inside, .. } = self;
+        let Loop { test, load_ns, mut world, nodes, operations, mut incidents, inside, .. } = self;
         world.observed.live_turns = inside.live_turns;
         world.observed.has_omitted_states = inside.has_omitted_states;
         if incidents.aborted.is_none() {
@@ -106,7 +106,7 @@ impl Loop<'_> {
             aborted: incidents.aborted,
             logs,
             load_began_ns: world.load_began_ns,
-            load_ended_ns: test.time_limit_ns,
+            load_ended_ns: load_ns,
             ended_ns: world.now_ns,
             events,
             recovery,

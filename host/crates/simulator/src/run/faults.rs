@@ -5,7 +5,7 @@ use glomers_checker::history::{Kind, Op, Process, Value};
 use super::{Life, Loop};
 use crate::disks::SimulatedDisk;
 use crate::inspection::turns::Cause;
-use crate::nemesis::{FaultAction, SwapOrder};
+use crate::nemesis::{FaultAction, SwapMode, SwapOrder};
 use crate::network::{DropReason, Links};
 
 impl Loop<'_> {
@@ -76,7 +76,7 @@ impl Loop<'_> {
             FaultAction::FinishSwap => everyone.for_each(|node| self.swap(node, false)),
             FaultAction::SwapBack(targets) => targets.nodes.iter().for_each(|&node| self.swap_back(node)),
             FaultAction::SwapTo(targets, order) => {
-                targets.nodes.iter().for_each(|&node| self.swap_to(node, order))
+                targets.nodes.iter().for_each(|&node| self.swap_to(node, order.clone()))
             }
             FaultAction::Request(targets, body) => {
                 targets.nodes.iter().for_each(|&node| self.request_outside_workload(node, &body))
@@ -217,21 +217,20 @@ impl Loop<'_> {
             self.nodes.all[node].swap_order = Some(order);
             return self.request_ordered_swap(node);
         }
+        if order.mode == SwapMode::Check {
+            return;
+        }
         self.end_incarnation(node, |this| this.on_disk(node, SimulatedDisk::abandon_syncs));
         self.nodes.all[node].swap_order = None;
-        self.nodes.cluster.swap_to(node, order.build, order.is_forced, self.world.now_ns);
+        self.nodes.cluster.order_swap(node, &order, self.world.now_ns);
         self.start_node(node);
     }
 
     /// Passes a pending `swap-to` to its node, if the node is running.
     pub(super) fn request_ordered_swap(&mut self, node: usize) {
         let state = &self.nodes.all[node];
-        if let Some(SwapOrder { build, is_forced }) =
-            state.swap_order.filter(|_| state.is_up() && state.is_ready)
-        {
-            self.turn(node, Cause::Swap, |cluster, world| {
-                cluster.swap_to(node, build, is_forced, world.now_ns)
-            });
+        if let Some(order) = state.swap_order.clone().filter(|_| state.is_up() && state.is_ready) {
+            self.turn(node, Cause::Swap, |cluster, world| cluster.order_swap(node, &order, world.now_ns));
         }
     }
 

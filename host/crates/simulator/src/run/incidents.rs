@@ -17,6 +17,8 @@ pub(super) struct Incidents {
     pub crashes: Vec<Crash>,
     pub offences: Offences,
     pub swaps: Vec<Swap>,
+    /// The node of each check of a swap that has passed.
+    pub passed_checks: Vec<usize>,
     pub faults: Spans,
     pub assertions: Assertions,
     pub declaration: Declaration,
@@ -46,6 +48,14 @@ impl Incidents {
                         time_ns: world.now_ns,
                         text,
                     });
+                    continue;
+                }
+                SwapIncident::PassedCheck => {
+                    self.passed_checks.push(node);
+                    continue;
+                }
+                SwapIncident::Reset(text) => {
+                    world.observed.resets.push((names[node].clone(), text));
                     continue;
                 }
                 SwapIncident::RolledBack(death, cause) => (death, cause, "rolled back to the old one"),

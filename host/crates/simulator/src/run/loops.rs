@@ -48,7 +48,7 @@ pub(super) struct Watch {
     /// The current virtual time, and the number of events that had been scheduled when the clock reached it.
     instant: (u64, u64),
     max_instant_events: u64,
-    max_messages: f64,
+    pub max_messages: f64,
     checkpoints: VecDeque<Checkpoint>,
     next_checkpoint: u64,
     /// The total traffic at which the run is next examined for a loop, provided that the message rate has

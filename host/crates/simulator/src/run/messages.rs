@@ -66,7 +66,9 @@ impl Loop<'_> {
         // A rollback during the follow-up can report a crash from the recorded run. The cluster keeps such
         // incidents until the run is concluded.
         if self.recorded.is_none() {
+            let checks = incidents.passed_checks.len();
             incidents.note_swap_incidents(cluster.take_swap_incidents(), names, world);
+            incidents.passed_checks[checks..].iter().for_each(|node| all[*node].swap_order = None);
         }
         for (node, call) in syncs {
             self.plan_sync(node, call, cause);

@@ -47,6 +47,7 @@ use crate::decisions::planner::Step;
 use crate::inspection::turns::Cause;
 use crate::inspection::visits::Visits;
 use crate::journal::MessageId;
+use crate::liveness::Recovery;
 use crate::offence::Kind as Offending;
 use crate::operator::ADD_NODE;
 use crate::random::Seed;
@@ -152,6 +153,8 @@ pub(super) struct Loop<'t> {
     progress: &'t mut dyn FnMut(Progress) -> bool,
     is_abandoned: bool,
     phase: Phase,
+    /// The duration of the load. A live run knows it only at its end.
+    load_ns: u64,
     /// Whether `--slow-timers` still applies. It ends with the other faults.
     has_slow_timers: bool,
     /// Whether the delays of `--transient-delays` have ended.
@@ -196,6 +199,7 @@ impl<'t> Loop<'t> {
             progress,
             is_abandoned: false,
             phase: Phase::Preparation,
+            load_ns: test.time_limit_ns,
             has_slow_timers: !test.variation.slow_timers.is_empty(),
             has_ended_delays: false,
             shares_timeout: false,
@@ -233,22 +237,28 @@ impl<'t> Loop<'t> {
         } else if self.incidents.aborted.is_none() {
             self.world.on_throttle(|throttle| throttle.begin_phase(Some(LOAD_ALLOWANCE)));
             self.load();
-            let lasting = self.incidents.faults.lasting();
-            if self.operations.workload.has_final_phase() && self.world.observed.crash_loop.is_none() {
-                // Disable throttling: final operations are not retried, so a delay could make their results
-                // wrong.
-                self.world.on_throttle(|throttle| throttle.begin_phase(None));
-                self.finish();
-            }
-            self.world.on_throttle(|throttle| throttle.begin_phase(Some(RECOVERY_ALLOWANCE)));
-            recovery = self.check_recovery(&lasting);
-            self.await_joins();
-            self.apply_repetition();
+            recovery = self.after_load();
         }
         self.world.observed.server =
             self.world.has_clients.then(|| ServerProfile { lacking: self.support.lacking(), refusals });
         self.record_final_state();
         self.into_run(start, recovery)
+    }
+
+    /// Runs the final operations and the liveness check.
+    fn after_load(&mut self) -> Option<Recovery> {
+        let lasting = self.incidents.faults.lasting();
+        if self.operations.workload.has_final_phase() && self.world.observed.crash_loop.is_none() {
+            // Disable throttling: final operations are not retried, so a delay could make their results
+            // wrong.
+            self.world.on_throttle(|throttle| throttle.begin_phase(None));
+            self.finish();
+        }
+        self.world.on_throttle(|throttle| throttle.begin_phase(Some(RECOVERY_ALLOWANCE)));
+        let recovery = self.check_recovery(&lasting);
+        self.await_joins();
+        self.apply_repetition();
+        recovery
     }
 
     /// Whether all nodes become ready.
@@ -375,7 +385,11 @@ impl<'t> Loop<'t> {
             self.plan_operation(0);
         }
         self.world.start_planners();
-        self.advance(self.world.now_ns + self.test.time_limit_ns, |_| false);
+        self.end_load();
+    }
+
+    fn end_load(&mut self) {
+        self.advance(self.world.load_began_ns + self.load_ns, |_| false);
         self.world.end_rounds();
         self.world.measured.visits = self.inside.visits.take().map(Visits::into_list).unwrap_or_default();
         self.phase = Phase::Quiet;

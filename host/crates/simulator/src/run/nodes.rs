@@ -111,14 +111,14 @@ impl Node {
     /// damage, and its pending swap are kept.
     pub fn enter(&mut self, life: Life, now_ns: u64) {
         let answers = Answers { last_ns: self.answers.last_ns, ..Answers::default() };
-        let Node { has_slow_disk, open_swap, swap_order, damages, .. } = *self;
+        let Node { has_slow_disk, open_swap, damages, .. } = *self;
         *self = Node {
             life,
             began_ns: now_ns,
             answers,
             has_slow_disk,
             open_swap,
-            swap_order,
+            swap_order: self.swap_order.take(),
             damages,
             ..Node::default()
         };

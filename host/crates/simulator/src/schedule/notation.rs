@@ -33,7 +33,7 @@ const KINDS: [(&str, &str); 9] = [
     ("f", "at worker node value seek-to-beginning"),
     (
         "fault",
-        "at until kind nodes isolated cut probability clocks key failure age-ms stagger-ms build force body",
+        "at until kind nodes isolated cut probability clocks key failure age-ms stagger-ms build force check reset body",
     ),
     ("action", "at node"),
     ("message", "nth lost latency-ms again-ms versions-back replicas failure"),
@@ -112,6 +112,10 @@ struct Written {
     build: Option<usize>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     force: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    check: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reset: Option<Vec<String>>,
     /// The body of a `request`. It is a string, so that its spelling survives.
     #[serde(skip_serializing_if = "Option::is_none")]
     body: Option<String>,

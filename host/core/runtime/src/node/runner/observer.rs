@@ -5,8 +5,9 @@
 //! than the running instance did, a new observer replays the recording from the start.
 
 use super::Runner;
+use super::copies::Instance;
 use super::standby::Replica;
-use crate::guest::Plugin;
+use crate::guest::{Plugin, Trap};
 use crate::node::{Environment, Node};
 use crate::sandbox::Toolchain;
 
@@ -32,8 +33,8 @@ pub fn isolate_inspection<E: Environment>(node: &mut Node<E>) {
 }
 
 impl<E: Environment> Runner<E> {
-    /// The result of `inspect.state` in the observer. `None` if there is no observer, or if it has trapped.
-    pub fn observed_state(&mut self) -> Option<String> {
+    /// The result of `query` in the observer. `None` if there is no observer, or if it has trapped.
+    pub fn observe<T>(&mut self, query: fn(&mut Instance<E>) -> Result<T, Trap>) -> Option<T> {
         let mut observer = self.observer.take_if(|_| is_changed_by_inspection(&self.plugin))?;
         let state = self.updated_replica(&mut observer).and_then(|replica| {
             let mut guest = replica.guest.borrow_host(&mut self.guest);
@@ -41,11 +42,11 @@ impl<E: Environment> Runner<E> {
             let tape = guest.host().tape.take();
             guest.host().core.begin_inspection();
             guest.host().core.begin_event();
-            let state = guest.state();
+            let state = query(&mut guest);
             (guest.host().tape, guest.host().core.is_inspecting) = (tape, false);
             let guest = guest.lend_host(&mut self.guest);
             observer.replica = state.is_ok().then_some(Replica { guest, ..replica });
-            state.ok()?
+            state.ok()
         });
         self.observer = Some(observer);
         state

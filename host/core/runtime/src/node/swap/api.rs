@@ -2,6 +2,7 @@
 
 use super::handover::{OnLoss, Refusal};
 use super::outcome::{Otherwise, SwapEvent, SwapOptions, Swapped};
+use super::shell::StateEditor;
 use super::state::SwapRequest;
 use super::wait::own_timers;
 use super::{dispatch, reports};
@@ -31,15 +32,7 @@ impl<E: Environment> Node<E> {
             self.swapper.reports.push(SwapEvent::Checked { outcome: Err(reason) });
             return Ok(());
         }
-        let accepts_loss = self.swapper.named_loss.take() == Some(plugin.digest) && options.is_forced;
-        let otherwise = if options.is_check { Otherwise::Refuse } else { otherwise };
-        let on_loss = if accepts_loss { OnLoss::Warn } else { OnLoss::Refuse };
-        let plugin = plugin.clone();
-        let request =
-            SwapRequest { plugin, otherwise, options, on_loss, was_replayed: false, awaits_jobs: false };
-        own_timers::warn_of_stopped_clock(self);
-        dispatch::begin_swap(self, now_ns, request);
-        self.end_input(now_ns)
+        replace_request(self, now_ns, plugin, (otherwise, options), None)
     }
 
     /// Logs and reports a refused swap on behalf of the driver. Use it if a new plugin file does not load.
@@ -98,6 +91,27 @@ impl<E: Environment> Node<E> {
     pub fn first_crash(&self) -> Option<(&Trap, Option<TrapCause>)> {
         self.swapper.recovery().map(|recovery| (&recovery.trap, recovery.cause))
     }
+}
+
+/// Like [`Node::swap_with`], but even a check replaces a request that is waiting.
+pub fn replace_request<E: Environment>(
+    node: &mut Node<E>,
+    now_ns: u64,
+    plugin: &Plugin,
+    (otherwise, options): (Otherwise, SwapOptions),
+    editor: Option<StateEditor>,
+) -> Result<(), Trap> {
+    node.set_now(now_ns);
+    node.swapper.reports.has_rejected_state = false;
+    let accepts_loss = node.swapper.named_loss.take() == Some(plugin.digest) && options.is_forced;
+    let otherwise = if options.is_check { Otherwise::Refuse } else { otherwise };
+    let on_loss = if accepts_loss { OnLoss::Warn } else { OnLoss::Refuse };
+    let plugin = plugin.clone();
+    let request =
+        SwapRequest { plugin, otherwise, options, on_loss, editor, was_replayed: false, awaits_jobs: false };
+    own_timers::warn_of_stopped_clock(node);
+    dispatch::begin_swap(node, now_ns, request);
+    node.end_input(now_ns)
 }
 
 /// Whether the node keeps trying an upgrade or its check.

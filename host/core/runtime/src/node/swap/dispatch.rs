@@ -53,4 +53,5 @@ pub(super) fn hand_over<E: Environment>(
     let (fallbacks, due_changes) = (node.swapper.fallbacks(), &node.swapper.wait().comparison.changes);
     let criteria = Criteria { direction, on_loss, kind: node.swapper.kind(), fallbacks, due_changes };
     handover::replace_guest(&mut node.runner, &mut node.history, plugin, initial, criteria)
+        .inspect_err(|_| node.swapper.reports.has_rejected_state = true)
 }

@@ -59,7 +59,7 @@
 //!
 //! | job | modules |
 //! |---|---|
-//! | the entry for the rest of the node; for a driver | `hooks`; `api`, `outcome`, `reports` |
+//! | the entry for the rest of the node; for a driver | `hooks`; `api`, `outcome`, `reports`, `shell` |
 //! | states and transitions | `state`, `history`, `invariants` |
 //! | the rules of each model | `model`, `dispatch`, `compat` |
 //! | wait for the guest, and save its state | `attempt`, `wait`, `saving` |
@@ -87,10 +87,11 @@ mod recovery;
 mod reports;
 mod request;
 mod saving;
+pub mod shell;
 mod state;
 mod wait;
 
-pub use self::api::{has_pending_upgrade, withdraw_rehearsal, withdraw_upgrade};
+pub use self::api::{has_pending_upgrade, replace_request, withdraw_rehearsal, withdraw_upgrade};
 pub use self::handover::restart::{require_restartable, try_restart};
 pub use self::handover::state_warnings::final_state_warnings;
 pub(super) use self::history::History;

@@ -18,6 +18,7 @@ const MAX_EVENTS: usize = 64;
 pub(super) struct Reports {
     pub events: VecDeque<SwapEvent>,
     pub last_swap: Option<Result<Swapped, String>>,
+    pub has_rejected_state: bool,
 }
 
 impl Reports {

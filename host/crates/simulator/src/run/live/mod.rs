@@ -1,5 +1,5 @@
-//! Lets a caller drive the event loop step by step, and records the steps as a schedule. A live run has no
-//! verdict of its own: the replay of its schedule has the final operations and the checks.
+//! Lets a caller drive the event loop step by step, and records the steps as a schedule. At its end, a live run
+//! has the same final phases as the replay of that schedule.
 //!
 //! Each operation and fault gets a nanosecond in which nothing else is due. A replay queues its entries
 //! earlier than a live run can, so any tie could change the order of events.
@@ -9,11 +9,12 @@ mod view;
 use super::{Loop, NS_PER_MS};
 use crate::cluster::Cluster;
 use crate::nemesis::{FaultAction, Targets};
-use crate::schedule::{Decision, Entry, Operation};
+use crate::readiness::server::Start;
+use crate::schedule::{self, Decision, Entry, Operation};
 use crate::workload::{Draws, Invocation, Workload, typed};
-use crate::{Progress, Test};
+use crate::{Progress, Run, Test};
 
-pub use self::view::{Activity, News};
+pub use self::view::{Activity, Failure, News};
 
 /// The limit on the virtual time of a live run.
 pub const MAX_TIME_NS: u64 = 24 * 3_600_000 * NS_PER_MS;
@@ -29,6 +30,7 @@ const STEP_EVENTS: u64 = 20_000;
 /// A run whose load phase lasts as long as its caller likes. Times are in nanoseconds since that phase began.
 pub struct Live<'t> {
     run: Loop<'t>,
+    start: Start,
     operations: Vec<Operation>,
     /// The typed operations that the load skips once, because a workload component may not know that their
     /// values are taken.
@@ -62,17 +64,34 @@ impl<'t> Live<'t> {
     /// Starts the nodes. No planner runs, so the test's faults only enable what `service` and `restore` need.
     pub fn start(
         test: &'t Test,
-        workload: &'t mut dyn Workload,
+        (workload, prober): (&'t mut dyn Workload, Option<&'t mut dyn Workload>),
         cluster: &'t mut dyn Cluster,
         progress: &'t mut dyn FnMut(Progress) -> bool,
     ) -> Live<'t> {
-        let mut run = Loop::new(test, workload, cluster, progress);
+        let mut run = Loop::new(test, workload, cluster, progress).probing_with(prober);
         run.prepare();
+        let start = run.outcome_of_start();
         if run.incidents.aborted.is_none() {
             run.begin_load();
         }
         let (operations, taken, faults, cursor) = Default::default();
-        Live { run, operations, taken, rate: 0.0, due_ns: u64::MAX, faults, call: None, cursor }
+        Live { run, start, operations, taken, rate: 0.0, due_ns: u64::MAX, faults, call: None, cursor }
+    }
+
+    /// Ends the load at the time limit of `replay`, and runs the final phases. `replay` is the test that repeats
+    /// this run; its schedule is not needed.
+    pub fn finish(self, replay: &Test) -> Run {
+        let (Live { mut run, start, .. }, mut recovery) = (self, None);
+        let faults: Vec<_> =
+            run.incidents.faults.all().iter().map(|it| Entry::Fault(it.to_released())).collect();
+        run.world.decisions.heal_like(&Test { faults: schedule::faults(&faults), ..replay.clone() });
+        (run.load_ns, run.loops.max_messages) = (replay.time_limit_ns, replay.endless_messages());
+        if start == Start::Complete {
+            run.end_load();
+            recovery = run.after_load();
+        }
+        run.record_final_state();
+        run.into_run(start, recovery)
     }
 
     /// The current time.
@@ -143,16 +162,14 @@ impl<'t> Live<'t> {
 
     /// Stops following the latest call, and returns the body of its reply, if it has one.
     pub fn take_reply(&mut self) -> Option<String> {
-        let Loop { world, operations, .. } = &self.run;
-        let message = match self.call.take()? {
-            Call::Queued { .. } => return None,
-            Call::Operation { index, .. } => {
-                operations.exchanges.iter().rfind(|(_, it)| *it as usize == index)?.0
+        match self.call.take()? {
+            Call::Queued { .. } => None,
+            Call::Operation { index, .. } => self.reply_to(index),
+            Call::Outside => {
+                let reply = self.run.world.observed.outside_requests.last()?.reply?;
+                Some((*self.journal().body(reply)).to_owned())
             }
-            Call::Outside => world.observed.outside_requests.last()?.reply?,
-        };
-        glomers_protocol::is_client(world.journal.dest(message))
-            .then(|| (*world.journal.body(message)).to_owned())
+        }
     }
 
     /// Runs until `until_ns`, or until the latest call is complete. Returns early in a flood of messages.
@@ -272,7 +289,7 @@ mod tests {
         (test.network.latency.mean_ms, test.variation.message_loops) = (0, Some(MessageLoops::Allow));
         let mut workload = test.workload.begin(&test.options).unwrap();
         let (mut cluster, mut progress) = (ring::cluster(&test, |node, _| node.ask_next()), |_| true);
-        let mut live = Live::start(&test, &mut *workload, &mut cluster, &mut progress);
+        let mut live = Live::start(&test, (&mut *workload, None), &mut cluster, &mut progress);
         live.set_rate(1.0);
         live.advance(ring::SECOND_NS);
         assert!(live.now_ns() < ring::SECOND_NS && !live.is_over());

@@ -97,7 +97,7 @@ impl Loop<'_> {
         // Advance the clock first, so that the follow-up's log lines can be removed by their timestamps.
         self.advance(began_ns + NS_PER_MS, |_| false);
         let has_faults = !self.world.journal.reasons().is_empty();
-        let least_ns = began_ns + LEAST_WAIT_NS + if has_faults { self.test.time_limit_ns } else { 0 };
+        let least_ns = began_ns + LEAST_WAIT_NS + if has_faults { self.load_ns } else { 0 };
         let at_ns = if self.is_simulated(0) { self.deadline().at_ns.max(least_ns) } else { least_ns };
         let stuck = self.probe_until(Deadline { at_ns, least_ns, work: self.work() + MAX_WORK });
         let stalls: Vec<_> = stuck.iter().map(|(node, _)| (*node, self.stall(*node, began_ns))).collect();

@@ -3,7 +3,7 @@
 use super::{Clock, Names, Written, moment_ns};
 use crate::nemesis::{
     Backup, Fault, FaultAction, FaultEpisode, Outage, REQUEST, SWAP_BACK, SWAP_TO, Share, Skew, Start,
-    SwapOrder, Targets, describe,
+    SwapMode, SwapOrder, Targets, describe,
 };
 use crate::network::{Links, Partition};
 use crate::operator;
@@ -24,7 +24,7 @@ fn check_parts(written: &Written) -> Result<(), String> {
         "service" => &["until", "kind", "nodes", "probability"],
         "restore" => &["until", "kind", "nodes", "age-ms", "stagger-ms"],
         "swap" | SWAP_BACK | "upgrade" | "rollback" => &["nodes"],
-        SWAP_TO => &["nodes", "build", "force"],
+        SWAP_TO => &["nodes", "build", "force", "check", "reset"],
         REQUEST => &["nodes", "body"],
         _ => &["until", "kind", "nodes"],
     };
@@ -42,6 +42,8 @@ fn check_parts(written: &Written) -> Result<(), String> {
         ("stagger-ms", written.stagger_ms.is_some()),
         ("build", written.build.is_some()),
         ("force", written.force),
+        ("check", written.check),
+        ("reset", written.reset.is_some()),
         ("body", written.body.is_some()),
     ];
     match given_keys.into_iter().find(|(part, is_given)| *is_given && !own.contains(part)) {
@@ -67,8 +69,14 @@ fn parameters(action: &FaultAction) -> Written {
         FaultAction::Restore(_, Backup { age_ms, stagger_ms }) => {
             (written.age_ms, written.stagger_ms) = (Some(age_ms), (stagger_ms > 0).then_some(stagger_ms));
         }
-        FaultAction::SwapTo(_, order) => {
-            (written.build, written.force) = (Some(order.build), order.is_forced)
+        FaultAction::SwapTo(_, SwapOrder { build, ref mode }) => {
+            written.build = Some(build);
+            match mode {
+                SwapMode::Plain => {}
+                SwapMode::Check => written.check = true,
+                SwapMode::Force => written.force = true,
+                SwapMode::Reset(fields) => written.reset = Some(fields.clone()),
+            }
         }
         FaultAction::Request(_, ref body) => written.body = Some(body.clone()),
         _ => {}
@@ -120,7 +128,14 @@ impl Names<'_> {
             SWAP_BACK => FaultAction::SwapBack(targets()?),
             SWAP_TO => {
                 let build = written.build.ok_or("`build` is missing; it counts the --build flags from 1")?;
-                FaultAction::SwapTo(targets()?, SwapOrder { build, is_forced: written.force })
+                let mode = match (written.check, written.force, &written.reset) {
+                    (false, false, None) => SwapMode::Plain,
+                    (true, false, None) => SwapMode::Check,
+                    (false, true, None) => SwapMode::Force,
+                    (false, false, Some(fields)) => SwapMode::Reset(fields.clone()),
+                    _ => return Err("give only one of `check`, `force` and `reset`".to_owned()),
+                };
+                FaultAction::SwapTo(targets()?, SwapOrder { build, mode })
             }
             REQUEST => FaultAction::Request(
                 targets()?,

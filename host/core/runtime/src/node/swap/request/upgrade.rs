@@ -9,7 +9,7 @@ use crate::node::swap::outcome::{Handover, Otherwise};
 use crate::node::swap::recovery::probation;
 use crate::node::swap::saving::SaveOutcome;
 use crate::node::swap::state::SwapRequest;
-use crate::node::swap::{dispatch, recovery};
+use crate::node::swap::{dispatch, recovery, shell};
 use crate::node::{Environment, Node, Phase};
 
 /// Installs the requested version and starts its probation. If the request is a check, only tests whether
@@ -49,6 +49,13 @@ fn replace_guest<E: Environment>(
             "{reason}; a node with --swap-fresh would swap anyway, but that discards the state"
         )),
         SaveOutcome::CannotMigrate(reason) => start_cold(node, plugin, &reason),
+        SaveOutcome::Saved(saved) if let Some(edit) = &request.editor => {
+            let edited = edit(saved, &mut |state| shell::reload(&mut node.runner, plugin, state));
+            let initial = InitialState::Saved(Arc::new(edited.map_err(Refusal::failure)?));
+            // The old version cannot resume from the edited state.
+            dispatch::hand_over(node, plugin, initial, direction, OnLoss::Warn)
+                .inspect(|_| node.history.baseline = None)
+        }
         SaveOutcome::Saved(saved) => {
             let initial = InitialState::Saved(Arc::new(saved));
             match dispatch::hand_over(node, plugin, initial, direction, on_loss) {
@@ -81,7 +88,8 @@ pub fn install_by_replay<E: Environment>(
     node: &mut Node<E>,
     request: &SwapRequest,
 ) -> Result<Option<Installation>, Trap> {
-    if request.was_replayed || node.swapper.crashed_tasks().is_empty() || node.runner.runs(&request.plugin) {
+    let may_replay = !request.was_replayed && request.editor.is_none();
+    if !may_replay || node.swapper.crashed_tasks().is_empty() || node.runner.runs(&request.plugin) {
         return Ok(None);
     }
     node.swapper.request_mut().was_replayed = true;

@@ -90,6 +90,7 @@ pub(super) struct SwapRequest {
     pub otherwise: Otherwise,
     pub options: SwapOptions,
     pub on_loss: OnLoss,
+    pub editor: Option<super::shell::StateEditor>,
     /// Whether a degraded node has already tried to replay its recording in this version.
     pub was_replayed: bool,
     /// Whether this is a correction that healthy jobs have blocked. It gets another deadline when they have ended.

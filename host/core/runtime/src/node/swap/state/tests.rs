@@ -29,6 +29,7 @@ fn request(swapper: &mut Swapper, plugin: Plugin) {
             otherwise,
             options,
             on_loss: OnLoss::Refuse,
+            editor: None,
             was_replayed: false,
             awaits_jobs: false,
         },

@@ -1,0 +1,123 @@
+//! Swaps the nodes of a session. All of them check a build first, so that all swap or none does.
+
+use std::fs;
+
+use glomers_runtime::guest::{is_interpreted, producers};
+use glomers_runtime::node::Otherwise;
+use glomers_simulator::live::News;
+use glomers_simulator::nemesis::{FaultAction, SwapMode, SwapOrder, Targets};
+use glomers_simulator::versions::{Builds, Version};
+
+use super::session::Session;
+
+/// The latest swap that the user has asked for.
+pub(super) struct Rollout {
+    pub build: Version,
+    nodes: Vec<usize>,
+    /// The number of the build in the schedule.
+    number: usize,
+    /// The nodes whose checks have not passed, and whether each has refused. `None` once the swap has begun.
+    unchecked: Option<Vec<(usize, bool)>>,
+}
+
+impl Rollout {
+    /// The state of a cluster whose nodes have started with `build`.
+    pub fn complete(build: Version, nodes: usize) -> Rollout {
+        Rollout { build, nodes: (0..nodes).collect(), number: 1, unchecked: None }
+    }
+
+    /// Whether no node has been told to swap yet.
+    pub fn is_checking(&self) -> bool {
+        self.unchecked.is_some()
+    }
+}
+
+impl Session<'_, '_> {
+    pub fn swap(&mut self, build: Version, nodes: Vec<usize>, mode: SwapMode) {
+        self.report_swaps();
+        if nodes.len() == self.shell.nodes.len() {
+            self.sources.latest.clone_from(&build);
+        }
+        let number = Builds::of(&self.plan.trial.test.variation.versions).push(build.clone());
+        let running: Vec<_> = nodes.iter().copied().filter(|node| self.live.is_running(*node)).collect();
+        let may_refuse = mode == SwapMode::Plain && self.plan.spec.setup().otherwise == Otherwise::Refuse;
+        let unchecked = (may_refuse && nodes.len() > 1 && !running.is_empty())
+            .then(|| running.iter().map(|node| (*node, false)).collect());
+        self.rollout = Rollout { build, nodes, number, unchecked };
+        if self.rollout.is_checking() { self.order(running, SwapMode::Check) } else { self.install(mode) }
+    }
+
+    /// Repeats the latest swap, and resets these fields and those that do not fit.
+    pub fn reset(&mut self, fields: Vec<String>) {
+        self.swap(self.rollout.build.clone(), self.rollout.nodes.clone(), SwapMode::Reset(fields));
+    }
+
+    /// Begins the swap if the checks of all running nodes have passed, and returns whether it has. A node that has
+    /// refused because it was busy can still pass.
+    pub fn follow_checks(&mut self, news: &News) -> bool {
+        let Some(unchecked) = &mut self.rollout.unchecked else { return false };
+        unchecked.retain(|(node, _)| !news.passed_checks.contains(node));
+        for (node, has_refused) in unchecked.iter_mut() {
+            *has_refused |= news.swaps.iter().any(|swap| swap.node == self.shell.nodes[*node]);
+        }
+        let is_clear =
+            unchecked.iter().all(|(node, has_refused)| !has_refused && !self.live.is_running(*node));
+        if is_clear {
+            self.rollout.unchecked = None;
+            self.install(SwapMode::Plain);
+        }
+        is_clear
+    }
+
+    fn install(&mut self, mode: SwapMode) {
+        for &node in self.rollout.nodes.iter().filter(|node| !self.live.is_running(**node)) {
+            let has_crashed = self.live.has_crashed(node);
+            let fate = if has_crashed { "restarts with this build" } else { "swaps when it runs again" };
+            self.console.inform(&format!("{} {fate}", self.shell.nodes[node]));
+        }
+        self.order(self.rollout.nodes.clone(), mode);
+    }
+
+    fn order(&mut self, nodes: Vec<usize>, mode: SwapMode) {
+        let order = SwapOrder { build: self.rollout.number, mode };
+        self.live.act(FaultAction::SwapTo(Targets { share: None, nodes }, order));
+    }
+
+    /// Prints the outcomes of the nodes, and the ways past a state that does not fit.
+    pub fn report_swaps(&mut self) {
+        let refusing = self.reporter.report_swaps(self.console, self.rollout.is_checking());
+        let mut nodes = self.shell.nodes.iter().enumerate().filter(|(_, name)| refusing.contains(name));
+        if nodes.any(|(node, _)| self.live.condition(node).has_rejected_state) {
+            self.console.inform(&format!(
+                "To swap anyway, type `reset`, which resets the fields that do not fit. To keep their data, increase \
+                 the state's version and {}.",
+                way_to_convert(&self.rollout.build)
+            ));
+        }
+    }
+
+    /// The nodes that do not run the build of the latest swap.
+    pub fn outdated_nodes(&self) -> Vec<&str> {
+        let version = self.rollout.build.plugin.version();
+        let nodes = self.shell.nodes.iter().enumerate();
+        nodes
+            .filter(|(node, _)| self.live.condition(*node).version != version)
+            .map(|(_, name)| &**name)
+            .collect()
+    }
+}
+
+fn way_to_convert(build: &Version) -> &'static str {
+    let wasm = fs::read(&build.name).unwrap_or_default();
+    let is_written_in =
+        |name: &str| producers(&wasm).iter().any(|it| it.role == "language" && it.name == name);
+    match is_interpreted(&build.plugin) {
+        true if memchr::memmem::find(&wasm, b"libpython").is_some() => {
+            "add a function with `@node.on_convert`"
+        }
+        true => "pass the option `convert` to `node.state`",
+        false if is_written_in("Go") => "give the state a `Convert` method",
+        false if is_written_in("Rust") => "implement `Migrate::convert`",
+        false => "convert the old state when the plugin loads it",
+    }
+}
