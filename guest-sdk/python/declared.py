@@ -96,6 +96,7 @@ class DeclaredState(Migration):
             "fields": self.fields,
             "initFields": self.init_fields if with_init_fields else None,
             "literals": list(map(literals.outline_of, sources.literals)),
+            "former": literals.former,
             "reset": [],
         }
         return (kinds.to_text(encoder.form) + trailer.write(encoder, self._replaced(), details, follows_format_1=self._follows_format_1)).encode()
@@ -137,7 +138,9 @@ class DeclaredState(Migration):
         added = {name: value for name, value in attributes.items() if name not in fields}
         # The initial state must still be whole.
         counterparts = self._counterparts(decoder, context, [*added.values(), *(it for _, it in defaults.values)], is_converted=is_converted)
-        outlines = types.get("literals", [])
+        for outline in types.get("former", []):
+            literals.keep_former(outline)
+        outlines = [*types.get("literals", []), *types.get("former", [])]
         initial = {id(loaded): it for it, loaded in decoder.counterparts() if isinstance(it, dict)} if literals.edits_of(outlines) else {}
         attributes.clear()
         kinds.set_attributes(self.root, fields | added)

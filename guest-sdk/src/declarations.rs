@@ -23,6 +23,25 @@ impl<S> Node<S> {
         self.send(OPERATOR, &Body::Declare { settings: settings.iter().copied().collect() });
     }
 
+    /// Declares the disk format that this version writes, and the other ones that it reads. Call it at the beginning
+    /// of [`Handler::start`](crate::Handler::start).
+    ///
+    /// The host then refuses to run a version that does not read the disk. A plugin without a declaration has
+    /// format 1.
+    pub fn declare_disk_format(&self, writes: u32, reads: &[u32]) {
+        #[derive(Serialize)]
+        struct Format<'a> {
+            writes: u32,
+            reads: &'a [u32],
+        }
+        #[derive(Serialize)]
+        #[serde(rename_all = "snake_case")]
+        enum Body<'a> {
+            Declare { disk: Format<'a> },
+        }
+        self.send(OPERATOR, &Body::Declare { disk: Format { writes, reads } });
+    }
+
     /// Declares named invariants that `host hunt` should check. Call it in
     /// [`Handler::start`](crate::Handler::start).
     ///

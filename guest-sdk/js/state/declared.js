@@ -11,6 +11,7 @@ import { StateDecoder } from './decoder.js';
 import { StateEdits, hasSameInputs } from './edits.js';
 import { EXCLUDE_ADVICE, encodeState, haveSameJson } from './encoder.js';
 import { LEAVES, classOf, classes, findClass, hasElements, hasFields, hasMembers, isScalar, kindOf, refill, replaceMembers, stepTo } from './kinds.js';
+import { formerLiterals } from './literals.js';
 import { pack } from './packing.js';
 import { outlineOf, scalarsOf } from './syntax.js';
 
@@ -21,7 +22,7 @@ import { outlineOf, scalarsOf } from './syntax.js';
  * What travels behind the JSON. wit/state.md describes each member.
  * @typedef {{ type: number, table: Type[], kinds: Record<string, string>, replaced: string[], format?: number, rows?: Type[],
  *   root?: number, references?: import('./packing.js').Packed, classes?: Record<string, Record<string, string>>,
- *   literals?: Record<string, string>[], checksums?: Record<string, number>, losses?: string[], caveat?: string,
+ *   literals?: Record<string, string>[], former?: Record<string, string>[], checksums?: Record<string, number>, losses?: string[], caveat?: string,
  *   scalars?: Record<string, string>, classScalars?: Record<string, Record<string, string>>, reset?: string[] }} Types
  */
 
@@ -132,6 +133,7 @@ export class DeclaredState {
       classes: Object.fromEntries(used.map((kind) => [kind, outlineOf(classes.get(kind).fields)])),
       checksums: Object.fromEntries(used.map((kind) => [kind, classes.get(kind).checksum])),
       literals: pluginCode.outlines,
+      former: [...formerLiterals.values()],
       scalars: Object.fromEntries(this.#scalars.map(({ name, kind }) => [name, kind])),
       classScalars: Object.fromEntries(used.map((kind) => [kind, scalarsOf(classes.get(kind).fields)])),
       reset: [],

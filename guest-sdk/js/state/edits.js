@@ -9,8 +9,8 @@ import { constantValue, isBlank, isChanging, pluginCode } from './code.js';
 import { StateDecoder } from './decoder.js';
 import { EXCLUDE_ADVICE, encodeState, excludedFrom, haveSameJson } from './encoder.js';
 import { classes, create, hasFields, hasMembers, isAccessor, isScalar, kindOf, refill, replaceMembers, setField, stepTo, withKind } from './kinds.js';
-import { literalEdits, literalFor } from './literals.js';
-import { scalarOf } from './syntax.js';
+import { keepFormer, literalEdits, literalFor } from './literals.js';
+import { outlineOf, scalarOf } from './syntax.js';
 
 /** @typedef {import('./syntax.js').Template} Template */
 /** @typedef {import('./literals.js').LiteralEdit} LiteralEdit */
@@ -83,7 +83,9 @@ export class StateEdits {
    */
   constructor(decoder, types, context, isConverted, text) {
     [this.#decoder, this.#types, this.#context, this.#isConverted] = [decoder, types, context, isConverted];
-    this.#literalEdits = literalEdits(types.literals ?? [], text);
+    const former = (types.former ?? []).filter((it) => Object.keys(it).every((name) => text.includes(`${name}":`)));
+    former.forEach(keepFormer);
+    this.#literalEdits = literalEdits([...(types.literals ?? []), ...former], text);
   }
 
   /**
@@ -275,6 +277,8 @@ export class StateEdits {
         this.warn(path, ` lacks the field \`${name}\`, which a similar object literal has gained${advice}`);
       }
     }
+    const kept = Array.from(fields).filter(([name]) => Object.hasOwn(value, name));
+    if (kept.length < fields.size) keepFormer({ ...outlineOf(new Map(kept)), ...old });
   }
 
   /** @type {(value: any, savedKind: string, path: string) => void} */

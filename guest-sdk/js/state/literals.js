@@ -22,6 +22,15 @@ const overlapOf = (one, other) => Object.keys(one).filter((name) => Object.hasOw
 /** @type {(outline: object) => number} */
 const sizeOf = (outline) => Object.keys(outline).length;
 
+/** @type {Map<string, Outline>} The shapes of saved records that lack a field of their literal, so that later edits find them too. */
+export const formerLiterals = new Map();
+const MAX_FORMER = 32;
+
+/** @type {(outline: Outline) => void} */
+export function keepFormer(outline) {
+  if (formerLiterals.size < MAX_FORMER) formerLiterals.set(signatureOf(outline), outline);
+}
+
 /**
  * `of` finds the edit of an object's literal. `areOnlyFor` tells whether no other saved object can have one.
  * @typedef {{ of: (object: object) => LiteralEdit | undefined, areOnlyFor: (object: object) => boolean }} LiteralEdits

@@ -15,8 +15,8 @@
 /** @type {(template: Template) => Record<string, string>} The saved form of a class's or a literal's fields. */
 export const outlineOf = (template) => Object.fromEntries(Array.from(template, ([name, { kind }]) => [name, kind]));
 
-/** @type {(initializer: Initializer) => string | undefined} The type of a literal number, string or boolean. */
-export const scalarOf = ({ code = '' }) => (/^-?[\d.]+(?:e\d+)?$/.test(code) ? 'number' : /^(?:"[^"]*"|'[^']*')$/.test(code) ? 'string' : /^(?:true|false)$/.test(code) ? 'boolean' : undefined);
+/** @type {(initializer: Initializer) => string | undefined} The type of a literal number, BigInt, string or boolean. */
+export const scalarOf = ({ code = '' }) => (/^-?[\d.]+(?:e\d+)?$/.test(code) ? 'number' : /^(?:"[^"]*"|'[^']*')$/.test(code) ? 'string' : /^(?:true|false)$/.test(code) ? 'boolean' : /^-?\d+n$/.test(code) ? 'bigint' : undefined);
 
 /** @type {(template: Template) => Record<string, string>} The saved types of the fields that start as such literals. */
 export const scalarsOf = (template) => Object.fromEntries(Array.from(template, ([name, it]) => [name, scalarOf(it)]).filter(([, type]) => type));
@@ -24,6 +24,7 @@ export const scalarsOf = (template) => Object.fromEntries(Array.from(template, (
 const TOKEN = /\s*(\/\/.*|\/\*[\s\S]*?\*\/|"(?:[^"\\\n]+|\\[\s\S])*"?|'(?:[^'\\\n]+|\\[\s\S])*'?|[\w$#\u0080-\uffff]+|=>|\.\.\.|[=!<>]=+|\S)/y;
 const PATTERN = /(?:[^\\/[\n]|\\.|\[(?:[^\\\]\n]|\\.)*\])+\//y;
 const TEMPLATE_TEXT = /(?:[^`\\$]+|\\[\s\S]|\$(?!\{))*(`|\$\{)?/y;
+const ASSIGNMENT = /^ [-+*/|?&]{0,2}= /;
 const BEFORE_VALUE = new Set([...'([,=:?|&!', 'return', 'yield', '...']);
 
 /** The calls whose arguments leave the node. */
@@ -142,6 +143,9 @@ export function membersOfClass(source) {
   const names = [...methods.keys()];
   addAssignments(fields, methods.get('constructor') ?? [], true, methods, source);
   for (const [name, equals, ...value] of splitTokens(parameters, ',')) {
+    const isReassigned = (/** @type {Token[]} */ tokens) =>
+      tokens.some((it, index) => (it.inner ? isReassigned(it.inner) : it.text === name.text && tokens[index - 1]?.text !== '.' && ASSIGNMENT.test(source.slice(it.end, it.end + 6))));
+    if (isReassigned(methods.get('constructor') ?? [])) continue;
     for (const it of fields.values()) if (equals?.text === '=' && it.code === name.text) it.fallback = initializerOf(value, source);
   }
   return { fields, methods: names };

@@ -76,6 +76,12 @@ def _is_required(kind: Any, name: str) -> bool:
 
 
 @cache
+def _warn_of_placeholder(kind: Any, name: str) -> None:
+    text = "the saved instances of %s get the default of the new field %s, although new ones compute it; if they need its value, %s"
+    logger.warning(text, kind.__name__, name, CONVERT_ADVICE)
+
+
+@cache
 def _warn_of_unset(kind: Any, name: str) -> None:
     logger.warning("the saved instances of %s lack the new field %s, which has no constant default; if they need it, %s", kind.__name__, name, CONVERT_ADVICE)
 
@@ -100,6 +106,10 @@ def new_fields(kind: Any, fields: dict[str, Any], example: Any, is_excluded: Cal
     for name in unset:
         if name not in required and not is_excluded(name):
             _warn_of_unset(kind, name)
+    for name in values.keys() & template_of(kind).keys():
+        sources = {it[1:] for it in template_of(kind)[name].inputs if it[0] == "."} - {name}
+        if sources and not is_excluded(name) and (not initial or name not in fitting):
+            _warn_of_placeholder(kind, name)
     return values | {name: None for name in unset if name in declared or is_excluded(name)}, required
 
 

@@ -17,6 +17,16 @@ Outline = dict[str, str]
 """The saved form of a literal: the kind of each value."""
 
 
+former: list[Outline] = []
+"""The shapes of saved dicts that lack a key of their literal, so that later edits find them too."""
+MAX_FORMER = 32
+
+
+def keep_former(outline: Outline) -> None:
+    if len(former) < MAX_FORMER and outline not in former:
+        former.append(outline)
+
+
 class _Edit(NamedTuple):
     old: Outline
     fields: Template
@@ -75,6 +85,8 @@ def _extend(value: dict[str, Any], edit: _Edit) -> Iterator[str]:
             yield f" has the keys of a dict literal that gained {key!r}, so all such dicts get that key"
         else:
             yield lack_of(key)
+    if edit.fields.keys() - value.keys():
+        keep_former({key: it.kind for key, it in edit.fields.items() if key in value} | edit.old)
 
 
 def _edit_declared(value: dict[str, Any], edit: _Edit, initial: dict[str, Any], decoder: Decoder, path: str, *, is_converted: bool) -> Iterator[str]:

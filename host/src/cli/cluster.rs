@@ -1,5 +1,6 @@
 //! `host cluster`: shows the status of a running cluster, or upgrades it.
 
+mod summary;
 mod upgrade;
 mod versions;
 
@@ -33,7 +34,7 @@ enum Command {
 /// List each node's plugin, last hot swap, uptime, message and error counts, and state.
 ///
 /// The exit status is 1 if a node is not responding, is running twice or is unhealthy, or if nodes disagree
-/// about --nodes. The reasons are printed to standard error.
+/// about --nodes. The reasons are printed to standard error. Different versions only cause a warning.
 #[derive(Args)]
 struct StatusArguments {
     /// Print each node's full status as one line of JSON.
@@ -97,6 +98,12 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
             }
             error_lines(report).try_for_each(|line| print_line(&line.replace(char::is_control, " ")))?;
         }
+    }
+    if let Some(versions) = versions::mixture(&found) {
+        note(format_args!(
+            "warning: the nodes run different versions ({})",
+            versions.replace(char::is_control, " ")
+        ));
     }
     let problems = status::problems(&found);
     for problem in &problems {

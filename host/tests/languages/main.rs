@@ -13,6 +13,7 @@ mod conversations;
 mod crash_sweep;
 mod declared_state;
 mod dev;
+mod disk_formats;
 mod dying;
 mod failing;
 mod forgotten;

@@ -122,32 +122,37 @@ fn each_kind_of_change_has_its_outcome(plugins: &[Plugin], load: &str, otherwise
         assert!(store.driver.node.degradation().unwrap().contains("Do not restore the old file"));
         assert_eq!(store.outcome(), (version, false, true));
     }
-    let safe = store().swap(READS_BOTH, upgrade()).swap(MOVES, upgrade()).write(0).crash().outcome();
-    assert_eq!(safe, (READS_BOTH, false, true));
+    // The previous version could read this disk, but only a declaration would show that. See `disk_formats`.
+    let undeclared = store().swap(READS_BOTH, upgrade()).swap(MOVES, upgrade()).write(0).crash().outcome();
+    assert_eq!(undeclared, (MOVES, false, true));
+    assert_eq!(store().swap(READS_BOTH, upgrade()).write(0).crash().outcome(), (FIRST, false, true));
     let mut blind = store();
     blind.swap(MOVES_AND_LOADS_NOTHING, plain).write(0).crash();
     assert!(blind.driver.node.degradation().unwrap().contains("Do not restore the old file"));
-    let safe =
-        store().swap(READS_BOTH, plain).swap(MOVES_AND_LOADS_NOTHING, plain).write(0).crash().outcome();
-    assert_eq!((safe.0, safe.2), (READS_BOTH, true));
-    let mut refused = store();
-    assert!(refused.swap(FORGETS, upgrade()).driver.log().contains(r#"keys ("a/k0", "a/k1")"#));
-    assert_eq!(refused.outcome(), (FIRST, false, true));
-    for (version, options) in
-        [(FORGETS, plain), (FORGETS, upgrade().forced(true)), (FORGETS_IN_VERSION_2, upgrade())]
-    {
-        assert_eq!(store().swap(version, options).outcome(), (version, true, false));
+    for version in [FORGETS, FORGETS_IN_VERSION_2] {
+        let mut refused = store();
+        assert!(refused.swap(version, upgrade()).driver.log().contains(r#"keys ("a/k0", "a/k1")"#));
+        assert_eq!(refused.outcome(), (FIRST, false, true));
+        for options in [plain, upgrade().forced(true)] {
+            assert_eq!(store().swap(version, options).outcome(), (version, true, false));
+        }
     }
-    assert_eq!(store().swap(REWRITES, upgrade()).crash().outcome(), (FIRST, true, false));
+    assert_eq!(store().swap(REWRITES, upgrade()).crash().outcome(), (REWRITES, false, true));
 }
 
 fn a_waiting_rollback_sees_later_writes(plugins: &[Plugin]) {
     let mut store = Store::new(plugins, "at-once", Otherwise::Refuse);
-    store.swap(MOVES, upgrade()).write(0).driver.ask("revert");
+    store.swap(READS_BOTH, upgrade()).write(0).driver.ask("revert");
     store.crash().driver.pass_ms(4000);
-    assert!(store.driver.node.degradation().unwrap().contains("Do not restore the old file"));
+    assert!(!store.driver.node.degradation().unwrap().contains("Do not restore the old file"));
     store.driver.pass_ms(10_000);
     assert_eq!(store.outcome(), (FIRST, false, true));
+    // This version's job writes a key that the previous version would not.
+    let mut store = Store::new(plugins, "at-once", Otherwise::Refuse);
+    store.swap(READS_BOTH, upgrade()).driver.request(json!({"type": "revert", "stamps": true}));
+    store.crash().driver.pass_ms(14_000);
+    assert!(store.driver.node.degradation().unwrap().contains(r#"key "reads""#));
+    assert_eq!(store.outcome(), (READS_BOTH, false, true));
 }
 
 /// Returns whether the node has warned, and whether it has all writes.

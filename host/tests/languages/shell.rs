@@ -54,7 +54,8 @@ fn an_edited_project_goes_on(language: &'static Language) {
         "js" => "the option `convert`",
         _ => "`@node.on_convert`",
     };
-    let text = shell(place, "call n1 add; swap new.wasm; wait 1s; reset; call n1 add; reset seen; call n1 add");
+    let text =
+        shell(place, "call n1 add; swap new.wasm; wait 1s; reset; call n1 add; reset seen; call n1 add");
     let (refused, rest) = text.split_once("> reset\n").unwrap();
     let (kept, named) = rest.split_once("> reset seen\n").unwrap();
     assert_has(refused, &["refused the swap", "on all nodes", "type `reset`", way]);
@@ -67,7 +68,8 @@ fn an_edited_project_goes_on(language: &'static Language) {
         // Each growth of a goroutine's stack unwinds the WebAssembly stack, so only a later call is that deep.
         let text = shell(place, &"call n1 recurse; ".repeat(12));
         assert_eq!(text.matches("recurse_ok").count(), 12, "{text}");
-        let text = shell(place, "call n1 add; swap old.wasm n1; wait 1s; call n1 flush; swap old.wasm n1; wait 1s");
+        let text =
+            shell(place, "call n1 add; swap old.wasm n1; wait 1s; call n1 flush; swap old.wasm n1; wait 1s");
         let (aliased, reassigned) = text.split_once("flush").unwrap();
         assert!(!aliased.contains("warning") && reassigned.contains("the swap reset `batch`"), "{text}");
     }
@@ -97,7 +99,8 @@ fn a_terminal_shows_type_errors_and_new_settings_and_waits_for_no_verdict() {
         };
         fs::create_dir_all(project.join("node_modules/.bin")).unwrap();
         write("node_modules/.bin/tsc", "#!/bin/sh\n! grep -o 'error TS.*' plugin.js\n");
-        fs::set_permissions(project.join("node_modules/.bin/tsc"), fs::Permissions::from_mode(0o755)).unwrap();
+        fs::set_permissions(project.join("node_modules/.bin/tsc"), fs::Permissions::from_mode(0o755))
+            .unwrap();
         write("host.toml", "tests = ['-w g-set --set step=1']");
         let mut terminal = Terminal::open(&project).with_patience(PATIENCE);
         terminal.start("host shell --event-timeout 1h");

@@ -2,6 +2,7 @@
 
 #[cfg(target_os = "linux")]
 mod audits;
+mod results;
 mod whole_cluster;
 
 use std::fs;

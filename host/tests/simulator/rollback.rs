@@ -102,7 +102,7 @@ fn a_crash_that_was_rolled_back_is_a_finding_and_replays() {
     let schedule = run.file("schedule.json");
     assert_eq!(replay(schedule.clone()).file("history.jsonl"), run.file("history.jsonl"));
     // A schedule that was recorded before there were rollbacks names no model.
-    let old = replay(schedule.replace(" --swap-model 7", ""));
+    let old = replay(schedule.replace(" --swap-model 8", ""));
     assert_eq!(old.results()["availability"]["valid?"], false);
     assert!(!old.file("results.json").contains("rolled back"));
     assert!(old.file("schedule.json").contains("--swap-model 1"));

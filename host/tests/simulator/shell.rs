@@ -190,10 +190,12 @@ fn a_refusal_appears_once_and_force_overrules_it() {
 fn one_refusal_keeps_all_nodes_on_the_old_version_until_a_reset() {
     let (place, flags) = (Place::new(), "-w broadcast --plugin G.wasm");
     let input = "call n1 broadcast message=1; swap A.wasm; wait 1s; status";
-    let phrases = ["n1 refused", "keeps running on all nodes", "type `reset`", "`Migrate::convert`", "| old version"];
+    let phrases =
+        ["n1 refused", "keeps running on all nodes", "type `reset`", "`Migrate::convert`", "| old version"];
     let text = place.run(&format!("shell {flags}"), input, 1, &phrases);
     assert!(!text.contains("swapped n"), "{text}");
-    let phrases = ["no field `value`", "swapped n1, n2, n3; reset `arrivals`", r#""messages":[1]"#, ": valid"];
+    let phrases =
+        ["no field `value`", "swapped n1, n2, n3; reset `arrivals`", r#""messages":[1]"#, ": valid"];
     place.shell(flags, &format!("{input}; reset value; reset; call n1 read"), 0, &phrases);
 }
 
@@ -201,7 +203,12 @@ fn one_refusal_keeps_all_nodes_on_the_old_version_until_a_reset() {
 fn a_loss_after_a_reset_is_no_violation() {
     let input = "call n1 broadcast message=1; call n1 read; reset values; call n1 read";
     let place = Place::new();
-    place.shell("-w broadcast --plugin A.wasm --nodes n1", input, 2, &[r#""messages":[]"#, "the reset of `values`"]);
+    place.shell(
+        "-w broadcast --plugin A.wasm --nodes n1",
+        input,
+        2,
+        &[r#""messages":[]"#, "the reset of `values`"],
+    );
     place.run("check store/latest", "", 2, &["may explain that"]);
 }
 
@@ -217,7 +224,9 @@ fn the_status_names_mixed_versions_and_degraded_nodes() {
 fn the_first_failure_of_each_kind_appears_once_for_each_version() {
     let input = "load 20; wait 2s; swap I.wasm; wait 2s; swap A.wasm; wait 1s; swap I.wasm; wait 2s";
     let text = Place::new().shell("-w unique-ids --plugin A.wasm --set code=11", input, 0, &[]);
-    let failures = text.lines().filter(|line| line.starts_with("`generate` on") && line.contains("temporarily-unavailable"));
+    let failures = text
+        .lines()
+        .filter(|line| line.starts_with("`generate` on") && line.contains("temporarily-unavailable"));
     assert_eq!(failures.count(), 2, "{text}");
     assert!(!text.split("> swap").next().unwrap().contains("failed"), "{text}");
 }
@@ -233,7 +242,12 @@ fn state_shows_the_services_that_hold_data() {
 #[test]
 fn a_body_can_have_several_lines() {
     let input = "call n1 {;   \"type\": \"echo\",; \t\"echo\": [; 7]; }; typo";
-    Place::new().run("shell -w echo --plugin echo", input, 1, &[r#""echo":[7]"#, "line 6: unknown command `typo`"]);
+    Place::new().run(
+        "shell -w echo --plugin echo",
+        input,
+        1,
+        &[r#""echo":[7]"#, "line 6: unknown command `typo`"],
+    );
 }
 
 #[test]

@@ -10,8 +10,8 @@ use tokio::time::{Instant, sleep};
 
 use super::access::{Access, Handshake};
 use super::names::Names;
-use super::status::{self, Report};
-use super::upgrade::{Action, Outcome, PENDING, UpgradeRequest, request_with_inbox};
+use super::status::{self, LastSwap, Report};
+use super::upgrade::{Action, Outcome, PENDING, UNRECOVERED, UpgradeRequest, request_with_inbox};
 
 /// How long the command waits for a server to return.
 const MAX_OUTAGE: Duration = Duration::from_secs(30);
@@ -20,6 +20,10 @@ const MAX_OUTAGE: Duration = Duration::from_secs(30);
 const MAX_ABSENCE: Duration = Duration::from_secs(10);
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+
+/// A plugin can be between a change of its state and its write, so a loss must show in this many trials.
+const MAX_TRIALS: usize = 4;
+const TRIAL_INTERVAL: Duration = Duration::from_millis(700);
 
 /// A client of one cluster that reconnects.
 pub struct Connection {
@@ -133,13 +137,20 @@ impl Connection {
         }
     }
 
-    /// Why the node's running version could not restart from its disk, if its host can test that.
-    pub async fn failed_restart(&self, node: &Report) -> Result<Option<String>> {
+    /// What a restart of the node's running version would do wrong, if its host can test that.
+    pub async fn failed_restart(&self, node: &Report) -> Result<Option<LastSwap>> {
         if node.requests.is_none() {
             return Ok(None);
         }
-        let trial = self.request(node, Action::Trial, || Duration::ZERO, |_| ()).await?.swap;
-        Ok((trial.outcome != "checked").then_some(trial.text))
+        let mut trials = 0;
+        loop {
+            let trial = self.request(node, Action::Trial, || Duration::ZERO, |_| ()).await?.swap;
+            trials += 1;
+            if trial.outcome != UNRECOVERED || trials == MAX_TRIALS {
+                return Ok(Some(trial).filter(|it| it.outcome != "checked"));
+            }
+            sleep(TRIAL_INTERVAL).await;
+        }
     }
 }
 

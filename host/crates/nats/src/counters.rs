@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use glomers_protocol::ErrorCode;
 use serde::{Deserialize, Serialize};
 
+use super::lateness::Waits;
 use super::outcomes::ErrorReply;
 use super::shares::Tally;
 
@@ -37,6 +38,8 @@ pub(super) struct Counters {
     last_error: Option<(u32, String)>,
     /// The requests without an outcome yet.
     pub open: u64,
+    #[serde(skip_serializing_if = "Waits::is_empty")]
+    pub waits: Waits,
     /// Earlier tallies with their ages in milliseconds, oldest first. Only an upgrade asks for them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub history: Vec<(u64, Tally)>,
@@ -45,7 +48,7 @@ pub(super) struct Counters {
 impl Counters {
     pub fn tally(&self) -> Tally {
         let errors = self.errors.iter().chain(&self.data_errors).map(|(code, count)| (*code, *count));
-        Tally { requests: self.ok + self.failed, errors: errors.collect() }
+        Tally { requests: self.ok + self.failed, errors: errors.collect(), waits: self.waits.clone() }
     }
 
     /// The outcomes of the times that end now, or before an earlier run of the upgrade that has this age.

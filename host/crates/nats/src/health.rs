@@ -45,6 +45,8 @@ pub(super) struct Indicators {
     /// The recent outcomes of client requests and service calls.
     pub outcomes: Outcomes,
     pub request_types: RequestTypes,
+    /// The node's calls to other nodes. Only an upgrade judges them.
+    pub calls: RequestTypes,
     send_failures: Option<SendFailures>,
     /// The nodes with a different `--nodes`: when each last announced it, and a description.
     conflicts: BTreeMap<String, (Instant, String)>,

@@ -15,6 +15,7 @@ pub mod fragments;
 mod health;
 mod http;
 mod inbox;
+mod lateness;
 mod membership;
 mod metrics;
 pub mod names;

@@ -8,12 +8,13 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::counters::Counters;
+use super::lateness::Limit;
 use super::outcomes::MIN_FAILURES;
-use super::shares::{MIN_SHARE, SIGNIFICANCE, chance};
+use super::shares::{FAULT_CODES, LATE, MIN_SHARE, SIGNIFICANCE, chance};
 use super::status::Report;
 
 /// How long a type of request may take to work again. It allows for an election and a request timeout.
@@ -26,7 +27,11 @@ const MAX_USUAL_SHARE: f64 = 0.5;
 const SKEW_MS: u64 = 500;
 
 /// The record of each type of request on each node, by their names.
-pub(super) struct Regressions(BTreeMap<(String, String), Record>);
+pub(super) struct Regressions {
+    records: BTreeMap<(String, String), Record>,
+    /// The error codes that each node had sent to clients before the upgrade.
+    earlier_codes: BTreeSet<(String, String)>,
+}
 
 #[derive(Default)]
 struct Record {
@@ -36,6 +41,9 @@ struct Record {
     at_swap: Counters,
     now: Counters,
     works: bool,
+    /// When a request is late, and the number of late ones at the last success or swap.
+    limit: Option<Limit>,
+    late_before: u64,
     /// Whether it began to fail during an earlier run of this upgrade, which must not excuse it now.
     broke_in_earlier_run: bool,
     /// Since when a failed or open request has been waiting for a success of its type.
@@ -69,7 +77,7 @@ pub(super) fn age_of_upgrade_ms(reports: &[Report]) -> Option<u64> {
 impl Regressions {
     /// Takes the baseline. In a cluster that is failing, an old success does not show that a type still
     /// works.
-    pub fn new(reports: &[Report]) -> Regressions {
+    pub fn new(reports: &[Report], late_after: Duration) -> Regressions {
         let is_healthy = reports.iter().all(|report| report.failures.is_empty());
         let began_ms_ago = age_of_upgrade_ms(reports);
         let record = |now: &Counters| Record {
@@ -81,32 +89,62 @@ impl Regressions {
                 .failing_for_ms
                 .zip(began_ms_ago)
                 .is_some_and(|(failing, began)| failing <= began + SKEW_MS),
-            doubted_since: None,
+            limit: now.baselines(began_ms_ago)[0].waits.limit(late_after),
+            ..Record::default()
         };
-        Regressions(reports.iter().flat_map(counters).map(|(key, now)| (key, record(now))).collect())
+        let codes = |it: &Report| {
+            Vec::from_iter(it.errors.replies.keys().map(|code| (it.status.node.clone(), code.clone())))
+        };
+        Regressions {
+            records: reports.iter().flat_map(counters).map(|(key, now)| (key, record(now))).collect(),
+            earlier_codes: reports.iter().flat_map(codes).collect(),
+        }
+    }
+
+    /// Makes every failure from now on count, even if its type was failing before.
+    pub fn excuse_none(&mut self) {
+        self.records.values_mut().for_each(|record| record.works = true);
+    }
+
+    /// The error that has only changed its node for this type, as "not the leader" does. That is so if at least
+    /// as many nodes have stopped sending it as have begun to.
+    pub fn moved_error(&self, name: &str) -> Option<u32> {
+        let of_type = || self.records.iter().filter(|((_, other), _)| other == name);
+        let failing = of_type().filter(|(_, it)| it.works && it.has_failed());
+        let codes: Vec<_> = failing.filter_map(|(_, it)| Some(it.now.last_error()?.code.0)).collect();
+        let code = *codes
+            .first()
+            .filter(|code| !FAULT_CODES.contains(code) && codes.iter().all(|it| it == *code))?;
+        let recovered = of_type().filter(|((node, _), Record { baseline, now, .. })| {
+            (baseline.ok == 0 || baseline.failed_in_a_row > 0)
+                && now.failed_in_a_row == 0
+                && self.earlier_codes.contains(&(node.clone(), code.to_string()))
+        });
+        (recovered.count() >= codes.len()).then_some(code)
     }
 
     pub fn do_all_work(&self) -> bool {
-        self.0.values().all(|record| record.works)
+        self.records.values().all(|record| record.works)
     }
 
     /// Disregards the failures so far, at a swap or after the cluster was out of reach.
     pub fn restart(&mut self) {
-        for record in self.0.values_mut() {
+        for record in self.records.values_mut() {
             (record.at_swap, record.doubted_since) = (record.now.clone(), None);
+            record.late_before = record.late();
         }
     }
 
     /// Takes a node's new counters. With `may_fail`, its failures have a cause that preceded the upgrade.
     pub fn update(&mut self, report: &Report, may_fail: bool, time: Duration, period: Period) {
         for (key, now) in counters(report) {
-            self.0.entry(key).or_default().update(now, may_fail, time, period);
+            self.records.entry(key).or_default().update(now, may_fail, time, period);
         }
     }
 
     /// Whether further requests may yet show a regression.
     pub fn is_undecided(&self, time: Duration) -> bool {
-        self.0.values().any(|record| {
+        self.records.values().any(|record| {
             // A client that waits for timeouts needs a second period to fail twice.
             let patience = if record.has_failed() { 2 * GRACE } else { GRACE };
             record.doubted_since.is_some_and(|since| time < since + patience)
@@ -115,14 +153,25 @@ impl Regressions {
 
     /// The node and a sentence for each type that has regressed.
     pub fn found(&self, time: Duration) -> impl Iterator<Item = (&String, String)> {
-        self.describe("worked before the upgrade, and now only fail", move |record| {
-            record.has_regressed(time)
-        })
+        let failing = self.describe("worked before the upgrade, and now only fail", move |name, record| {
+            record.has_regressed(time) && self.moved_error(name).is_none()
+        });
+        let unanswered = self.records.iter().filter(move |(_, record)| record.is_unanswered(time));
+        failing.chain(unanswered.map(|((node, name), Record { now, .. })| {
+            let text = format!("requests of type {name:?} worked before the upgrade, and now get no reply");
+            (
+                node,
+                format!(
+                    "{text} ({} open). If they are meant to wait, pass --late-after with a longer time",
+                    now.open
+                ),
+            )
+        }))
     }
 
     /// The node and a sentence for each type that has kept failing since before the upgrade.
     pub fn unrecovered(&self) -> impl Iterator<Item = (&String, String)> {
-        self.describe("keep failing", |record| {
+        self.describe("keep failing", |_, record| {
             !record.works && record.has_failed() && record.now.failed_in_a_row >= MIN_FAILURES
         })
     }
@@ -130,9 +179,9 @@ impl Regressions {
     fn describe(
         &self,
         predicate: &'static str,
-        is_chosen: impl Fn(&Record) -> bool,
+        is_chosen: impl Fn(&str, &Record) -> bool,
     ) -> impl Iterator<Item = (&String, String)> {
-        self.0.iter().filter(move |(_, record)| is_chosen(record)).filter_map(
+        self.records.iter().filter(move |((_, name), record)| is_chosen(name, record)).filter_map(
             move |((node, name), record)| {
                 let (count, error) = (record.now.failed_in_a_row, record.now.last_error()?);
                 Some((
@@ -151,6 +200,7 @@ impl Record {
         let had_failed = self.has_failed();
         if std::mem::replace(&mut self.now, now.clone()).ok != now.ok {
             (self.works, self.broke_in_earlier_run, self.doubted_since) = (true, false, None);
+            self.late_before = self.late();
         }
         self.works = self.broke_in_earlier_run || self.works && !(may_fail && now.failed_in_a_row > 0);
         self.doubted_since = match self.doubted_since {
@@ -160,6 +210,17 @@ impl Record {
             Some(_) if self.has_failed() && !had_failed => Some(time),
             earlier => earlier,
         };
+    }
+
+    fn late(&self) -> u64 {
+        self.now.waits.tally(self.limit).count(LATE)
+    }
+
+    /// Whether a request is late, and none has ended for the whole grace period. One blocked client is too few
+    /// for a test of shares.
+    fn is_unanswered(&self, time: Duration) -> bool {
+        let is_overdue = self.doubted_since.is_some_and(|since| time >= since + GRACE);
+        is_overdue && !self.has_failed() && self.late() > self.late_before
     }
 
     /// Whether the last request ended after the latest swap, and failed.

@@ -2,6 +2,7 @@
 //!
 //! An error counts against a type only if a request of the same shape has worked: one with the same fields,
 //! and the same kind of value in each. That separates a broken plugin from a client that sends bad requests.
+//! A node also counts its calls to other nodes in this way, but without that exception.
 
 #[cfg(test)]
 mod tests;
@@ -10,7 +11,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Instant;
 
-use glomers_protocol::{ErrorCode, json};
+use glomers_protocol::{Body, ErrorCode, json};
 
 use super::counters::Counters;
 use super::outcomes::{ErrorReply, Failures};
@@ -37,10 +38,12 @@ pub(super) struct RequestTypes {
     open: HashMap<u64, Request>,
 }
 
-#[derive(Default)]
 struct Request {
     name: String,
     shape: u64,
+    began: Instant,
+    /// How many marks of its waiting time are counted, or `None` if its shape had not worked when it began.
+    counted: Option<usize>,
 }
 
 #[derive(Default)]
@@ -63,8 +66,9 @@ fn hash(value: impl Hash) -> u64 {
 
 impl RequestTypes {
     /// Records a request, if it has a `msg_id`.
-    pub fn open(&mut self, client: &str, body: &str) {
-        let (mut request, mut msg_id) = (Request::default(), None);
+    pub fn open(&mut self, now: Instant, client: &str, body: &str) {
+        let (mut request, mut msg_id) =
+            (Request { name: String::new(), shape: 0, began: now, counted: None }, None);
         let scanned = json::scan_object(body, |member| {
             let key = body[member.span.start..member.value.start].trim_end_matches(|it| it != '"');
             let value = &body[member.value];
@@ -78,11 +82,41 @@ impl RequestTypes {
                 request.shape = request.shape.wrapping_add(hash((key, kind)));
             }
         });
-        let (Ok(_), Some(msg_id)) = (scanned, msg_id) else { return };
+        if let (Ok(_), Some(msg_id)) = (scanned, msg_id) {
+            self.begin((client, msg_id), request);
+        }
+    }
+
+    /// Records a message to another node, if it is a call. Its outcome counts even if its type has never worked.
+    pub fn open_call(&mut self, now: Instant, node: &str, body: &str) {
+        let Ok(Body { msg_id: Some(_), in_reply_to: None, .. }) = Body::scan(body) else { return };
+        let [name, msg_id] = ["type", "msg_id"].map(|key| json::field(body, key).unwrap_or_default());
+        let name: String = name.trim_matches('"').chars().take(MAX_NAME_CHARS).collect();
+        if !self.types.contains_key(&name) {
+            self.types
+                .insert(name.clone(), History { used: Some(now), shapes: [0].into(), ..History::default() });
+            self.forget_oldest();
+        }
+        self.begin((node, msg_id), Request { name, shape: 0, began: now, counted: None });
+    }
+
+    fn begin(&mut self, id: (&str, &str), mut request: Request) {
         if self.open.len() == MAX_OPEN {
+            self.age_open(request.began);
             self.open.clear();
         }
-        self.open.insert(hash((client, msg_id)), request);
+        if let Some(history) =
+            self.types.get_mut(&request.name).filter(|it| it.shapes.contains(&request.shape))
+        {
+            history.timeline.extend(request.began, || history.counters.tally());
+            (history.counters.waits.begun, request.counted) = (history.counters.waits.begun + 1, Some(0));
+        }
+        self.open.insert(hash(id), request);
+    }
+
+    /// Counts the waiting time of the open requests so far.
+    pub fn age_open(&mut self, now: Instant) {
+        self.open.values_mut().for_each(|request| request.age(now, &mut self.types));
     }
 
     /// Records the outcome of a request; `error` is `None` for a success. Returns `false` if the request
@@ -93,7 +127,8 @@ impl RequestTypes {
         (client, msg_id): (&str, &str),
         error: Option<&ErrorReply>,
     ) -> bool {
-        let Some(request) = self.open.remove(&hash((client, msg_id))) else { return true };
+        let Some(mut request) = self.open.remove(&hash((client, msg_id))) else { return true };
+        request.age(now, &mut self.types);
         let Some(error) = error.filter(|error| !DATA_CODES.contains(&error.code.0)) else {
             self.record_success(now, request, error);
             return true;
@@ -117,6 +152,14 @@ impl RequestTypes {
         history.shapes.retain(|known| *known != request.shape);
         history.shapes.push_front(request.shape);
         history.shapes.truncate(MAX_VARIANTS);
+        if request.counted.is_none() {
+            history.counters.waits.begun += 1;
+            history.counters.waits.age(&mut 0, now - request.began);
+        }
+        self.forget_oldest();
+    }
+
+    fn forget_oldest(&mut self) {
         if self.types.len() > MAX_TYPES
             && let Some((oldest, _)) = self.types.iter().min_by_key(|(_, history)| history.used)
         {
@@ -159,7 +202,7 @@ impl RequestTypes {
     }
 
     fn open_with_known_shape(&self) -> impl Iterator<Item = (&String, &History)> {
-        self.open.values().filter_map(|Request { name, shape }| {
+        self.open.values().filter_map(|Request { name, shape, .. }| {
             self.types.get_key_value(name).filter(|(_, history)| history.shapes.contains(shape))
         })
     }
@@ -186,6 +229,14 @@ impl RequestTypes {
     pub fn awaits_evidence(&self) -> bool {
         self.open_with_known_shape()
             .any(|(_, it)| it.without_success().is_some() && it.regression().is_none())
+    }
+}
+
+impl Request {
+    fn age(&mut self, now: Instant, types: &mut BTreeMap<String, History>) {
+        if let Some((counted, history)) = self.counted.as_mut().zip(types.get_mut(&self.name)) {
+            history.counters.waits.age(counted, now - self.began);
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! It compares each node with its baseline, and the whole cluster too, which has more requests. A swap can
 //! cause an election, so a rise counts only if it continues after [`GRACE`], or until the clients stop.
+//! Late replies are tested like an error, and the calls between nodes like requests.
 
 #[cfg(test)]
 mod tests;
@@ -9,8 +10,10 @@ mod tests;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::counters::Counters;
+use super::lateness::Limit;
 use super::regressions::{GRACE, Period, age_of_upgrade_ms};
-use super::shares::{ANY_FAILURE, DATA_CODES, SIGNIFICANCE, Tally, chance};
+use super::shares::{ANY_FAILURE, DATA_CODES, LATE, SIGNIFICANCE, Tally, chance};
 use super::status::Report;
 
 /// The command waits for further requests while a result is less likely than this, for at most this time.
@@ -23,11 +26,24 @@ const CHANGED: f64 = 0.05;
 /// An error has stopped if it has not occurred for this time, and that is not chance.
 const QUIET: Duration = Duration::from_secs(5);
 
-/// A type of request, and its node. `None` stands for the whole cluster.
-type Key = (String, Option<String>);
+/// What a series counts.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Subject {
+    /// Whether nodes send this type to each other.
+    pub is_call: bool,
+    /// Whether the series counts late replies instead of errors.
+    is_time: bool,
+    pub name: String,
+}
+
+/// A subject and its node. `None` stands for the whole cluster.
+type Key = (Subject, Option<String>);
 
 pub(super) struct Rises {
     series: BTreeMap<Key, Series>,
+    limits: BTreeMap<Subject, Option<Limit>>,
+    /// Whether the nodes run several versions, which may reject each other's calls.
+    is_mixed: bool,
     /// Whether the operator has accepted a rise in the errors that describe the data.
     pub accepts_data_errors: bool,
 }
@@ -61,32 +77,61 @@ struct Trend {
 
 /// A rise on a node, or in the whole cluster.
 pub(super) struct Rise<'a> {
+    pub subject: &'a Subject,
     pub node: Option<&'a String>,
+    pub code: u32,
     pub text: String,
 }
 
-fn keys(name: &str, report: &Report) -> [Key; 2] {
-    [Some(report.status.node.clone()), None].map(|node| (name.to_owned(), node))
+/// Each series to which these reports contribute, with its counters. Calls count only for the whole cluster.
+fn sources(reports: &[Report]) -> Vec<(Key, &Counters)> {
+    let mut all = Vec::new();
+    for report in reports {
+        let requests = report.requests.iter().flatten().map(|it| (false, it));
+        for (is_call, (name, counters)) in requests.chain(report.calls.iter().map(|it| (true, it))) {
+            for is_time in [false, true] {
+                let subject = Subject { is_call, is_time, name: name.clone() };
+                all.extend(
+                    (!is_call).then(|| ((subject.clone(), Some(report.status.node.clone())), counters)),
+                );
+                all.push(((subject, None), counters));
+            }
+        }
+    }
+    all
 }
 
 impl Rises {
-    pub fn new(reports: &[Report]) -> Rises {
+    /// Takes the baselines. A request is never late before `late_after`.
+    pub fn new(reports: &[Report], late_after: Duration) -> Rises {
         let (mut all, age_ms) = (BTreeMap::<Key, Series>::new(), age_of_upgrade_ms(reports));
-        for report in reports {
-            for (name, counters) in report.requests.iter().flatten() {
-                for key in keys(name, report) {
-                    let series = all.entry(key).or_default();
-                    series
-                        .baselines
-                        .iter_mut()
-                        .zip(counters.baselines(age_ms))
-                        .for_each(|(sum, it)| sum.add(&it));
-                    series.now.add(&counters.tally());
-                    series.first = series.now.clone();
-                }
-            }
+        for (key, counters) in sources(reports) {
+            let series = all.entry(key).or_default();
+            series.baselines.iter_mut().zip(counters.baselines(age_ms)).for_each(|(sum, it)| sum.add(&it));
+            series.now.add(&counters.tally());
         }
-        Rises { series: all, accepts_data_errors: false }
+        let of_cluster = all.iter().filter(|((_, node), _)| node.is_none());
+        let limits =
+            of_cluster.map(|((it, _), series)| (it.clone(), series.baselines[0].waits.limit(late_after)));
+        let mut rises = Rises {
+            series: BTreeMap::new(),
+            limits: limits.collect(),
+            is_mixed: false,
+            accepts_data_errors: false,
+        };
+        for (key, Series { baselines, now, .. }) in all {
+            let (baselines, now) = (baselines.map(|it| rises.view(&key.0, it)), rises.view(&key.0, now));
+            rises.series.insert(key, Series { baselines, first: now.clone(), now, ..Series::default() });
+        }
+        rises
+    }
+
+    /// The part of a tally that the series of this subject count.
+    fn view(&self, subject: &Subject, tally: Tally) -> Tally {
+        match subject.is_time {
+            true => tally.waits.tally(self.limits.get(subject).copied().flatten()),
+            false => Tally { waits: Default::default(), ..tally },
+        }
     }
 
     /// Disregards the errors so far.
@@ -100,17 +145,14 @@ impl Rises {
     /// Takes the new counters of all nodes.
     pub fn update(&mut self, reports: &[Report], time: Duration, period: Period) {
         let mut tallies = BTreeMap::<Key, Tally>::new();
-        for report in reports {
-            for (name, counters) in report.requests.iter().flatten() {
-                keys(name, report)
-                    .into_iter()
-                    .for_each(|it| tallies.entry(it).or_default().add(&counters.tally()));
-            }
-        }
+        sources(reports).into_iter().for_each(|(key, it)| tallies.entry(key).or_default().add(&it.tally()));
+        self.is_mixed = reports.windows(2).any(|pair| pair[0].status.version != pair[1].status.version);
         for (key, now) in tallies {
+            let now = self.view(&key.0, now);
             let added = now.since(&self.series.entry(key.clone()).or_default().now);
-            let codes =
-                added.errors.keys().filter(|it| !(self.accepts_data_errors && DATA_CODES.contains(it)));
+            // Which conflicts cross the network depends on the clients, whose own replies show them all.
+            let accepts_data_errors = self.accepts_data_errors || key.0.is_call;
+            let codes = added.errors.keys().filter(|it| !(accepts_data_errors && DATA_CODES.contains(it)));
             let codes = codes.chain((added.count(ANY_FAILURE) > 0).then_some(&ANY_FAILURE));
             let occurred = codes.map(|code| (*code, self.tolerated_share(&key, *code))).collect();
             self.series.entry(key).or_default().update(now, occurred, time, period);
@@ -131,37 +173,95 @@ impl Rises {
         with_error.chain([longest]).map(|it| it.tolerated_share(code)).fold(0.0, f64::max)
     }
 
+    /// Each error's trend in the series that count now.
+    fn trends(&self) -> impl Iterator<Item = (&Key, &Series, u32, &Trend)> {
+        let judged = self.series.iter().filter(|((subject, _), _)| !(subject.is_call && self.is_mixed));
+        judged.flat_map(|(key, series)| series.errors.iter().map(move |(code, it)| (key, series, *code, it)))
+    }
+
+    /// Whether the other nodes have lost most of the errors that this node has gained.
+    fn has_moved(&self, (subject, node): &Key, series: &Series, code: u32) -> bool {
+        let excess = |series: &Series| {
+            let after = series.now.since(&series.at_swap);
+            (after.share(code) - series.baselines[0].share(code)) * after.requests as f64
+        };
+        node.is_some() && excess(&self.series[&(subject.clone(), None)]) < excess(series) / 2.0
+    }
+
     /// Whether further requests may yet show a rise.
     pub fn is_undecided(&self, time: Duration) -> bool {
-        let active = self.series.values().filter(|series| time < series.active + GRACE);
-        active.flat_map(|series| series.errors.values()).any(|trend| trend.doubted_since.is_some())
+        self.trends().any(|(key, series, code, trend)| {
+            let is_excused = trend.after_grace.is_some() && self.has_moved(key, series, code);
+            time < series.active + GRACE && trend.doubted_since.is_some() && !is_excused
+        })
+    }
+
+    /// The first rise of each series, either among the errors that have only moved or among the others.
+    fn rises(&self, time: Duration, have_moved: bool) -> Vec<Rise<'_>> {
+        let risen = self.trends().filter(|(key, series, code, trend)| {
+            series.has_risen(&key.0, *code, trend, time) && self.has_moved(key, series, *code) == have_moved
+        });
+        let describe = |((subject, _), series, code, trend): (&Key, &Series, u32, &Trend)| {
+            let [before, after] = [&series.baselines[0], &series.now.since(&trend.start)]
+                .map(|it| format!("{} of {}", it.count(code), it.requests));
+            let (outcome, advice) = match (code, self.limits.get(subject)) {
+                (LATE, Some(Some(limit))) => (
+                    format!("have no reply after {:.1?}", limit.duration()),
+                    ". If the new version is meant to be slower, pass --late-after with a longer time",
+                ),
+                (ANY_FAILURE, _) => ("fail".to_owned(), ""),
+                _ if DATA_CODES.contains(&code) => {
+                    (format!("get error {code}"), ". If the clients cause that, pass --force")
+                }
+                _ => (format!("get error {code}"), ""),
+            };
+            let advice = if have_moved { ", while the other nodes have fewer" } else { advice };
+            let (what, name) =
+                (if subject.is_call { "calls between nodes" } else { "requests" }, &subject.name);
+            format!(
+                "{what} of type {name:?} {outcome} more often: {before} before the upgrade, and now {after}{advice}"
+            )
+        };
+        let mut rises: Vec<_> = risen
+            .map(|it @ ((subject, node), _, code, _)| Rise {
+                subject,
+                node: node.as_ref(),
+                code,
+                text: describe(it),
+            })
+            .collect();
+        rises.dedup_by_key(|rise| (rise.subject, rise.node));
+        rises
     }
 
     /// The rises on single nodes, or else those of the cluster.
     pub fn found(&self, time: Duration) -> Vec<Rise<'_>> {
-        let found = self.series.iter().filter_map(|((name, node), series)| {
-            let (code, trend) = series.errors.iter().find(|(code, it)| series.has_risen(**code, it, time))?;
-            let [before, after] = [&series.baselines[0], &series.now.since(&trend.start)]
-                .map(|it| format!("{} of {}", it.count(*code), it.requests));
-            let advice = if DATA_CODES.contains(code) { ". If the clients cause that, pass --force" } else { "" };
-            let outcome = if *code == ANY_FAILURE { "fail".to_owned() } else { format!("get error {code}") };
-            let text = format!(
-                "requests of type {name:?} {outcome} more often: {before} before the upgrade, and now {after}{advice}"
-            );
-            Some(Rise { node: node.as_ref(), text })
-        });
-        let (of_nodes, of_cluster): (Vec<_>, _) = found.partition(|rise| rise.node.is_some());
+        let (of_nodes, of_cluster): (Vec<_>, _) =
+            self.rises(time, false).into_iter().partition(|rise| rise.node.is_some());
         if of_nodes.is_empty() { of_cluster } else { of_nodes }
+    }
+
+    /// The rises on single nodes that the other nodes make up for.
+    pub fn moved(&self, time: Duration) -> Vec<Rise<'_>> {
+        self.rises(time, true)
+    }
+
+    fn of_clients(&self) -> impl Iterator<Item = (&String, &Series)> {
+        let all = self.series.iter().filter(|((it, node), _)| node.is_none() && !it.is_call && !it.is_time);
+        all.map(|((subject, _), series)| (&subject.name, series))
+    }
+
+    pub fn has_seen_requests(&self) -> bool {
+        self.of_clients().any(|(_, it)| it.now != it.first)
     }
 
     /// The outcomes of each type in the whole cluster, and a remark if there were no requests.
     pub fn summary(&self) -> Vec<String> {
-        let of_cluster = || self.series.iter().filter(|((_, node), _)| node.is_none());
-        let lines = of_cluster().map(|((name, _), it)| {
+        let lines = self.of_clients().map(|(name, it)| {
             format!("{name:?} before: {}; since: {}", it.baselines[0], it.now.since(&it.first))
         });
         let remark = "no requests were seen that show whether the new version works; keep clients running";
-        lines.chain(of_cluster().all(|(_, it)| it.now == it.first).then(|| remark.to_owned())).collect()
+        lines.chain((!self.has_seen_requests()).then(|| remark.to_owned())).collect()
     }
 }
 
@@ -178,14 +278,15 @@ impl Series {
         self.errors.iter_mut().for_each(|(code, trend)| trend.update(*code, &self.now, time, period));
     }
 
-    fn has_risen(&self, code: u32, trend: &Trend, time: Duration) -> bool {
+    fn has_risen(&self, subject: &Subject, code: u32, trend: &Trend, time: Duration) -> bool {
         let Some(after_grace) = &trend.after_grace else { return false };
         let (before, after) = (&self.baselines[0], self.now.since(&trend.start));
         // An error that replaces another one, as a refusal may replace a timeout, is no harm.
         let is_added = after.share_as_bad_as(code) - before.share_as_bad_as(code)
             > (after.share(code) - before.share(code)) / 2.0;
-        let lasts =
-            time >= self.active + GRACE || trend.chance(code, &self.now.since(after_grace)) < SIGNIFICANCE;
+        // A type of call ends if the new version has renamed it, so its last failures prove nothing.
+        let has_ended = time >= self.active + GRACE && !subject.is_call;
+        let lasts = has_ended || trend.chance(code, &self.now.since(after_grace)) < SIGNIFICANCE;
         is_added && lasts && trend.chance(code, &after) < SIGNIFICANCE
     }
 }

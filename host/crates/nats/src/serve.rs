@@ -16,7 +16,7 @@ use anyhow::{Context, Result};
 use async_nats::connection::State;
 use async_nats::{Client, ConnectOptions, Event, Message, StatusCode, Subscriber};
 use futures_util::StreamExt;
-use glomers_protocol::{Envelope, ErrorCode, is_client};
+use glomers_protocol::{Envelope, ErrorCode, is_client, json};
 use glomers_runtime::guest::{self, Level};
 use glomers_runtime::node::{Environment, Node, declared_problem, withdraw_rehearsal};
 use glomers_stdio::process::{
@@ -36,6 +36,7 @@ use super::inbox::Inbox;
 use super::membership::{self, Membership};
 use super::metrics::{self, Metrics};
 use super::names::{Names, awaits_reply};
+use super::outcomes::ErrorReply;
 use super::requests::Requests;
 use super::services::{self, JetStream, ServiceReply, Services};
 use super::status::{LastSwap, Plugin};
@@ -123,6 +124,7 @@ pub(super) async fn serve(
         plugin: options.plugin,
         bundled: deployment.is_bundled.then(|| plugin.version().into()),
         last_swap: None,
+        rejected_earlier: None,
         version_changed: None,
         upgrade_request: None,
         last_outcome: None,
@@ -194,6 +196,8 @@ struct Server {
     /// For a bundled plugin, the hash of the version that each start unpacks to the plugin's file.
     bundled: Option<blake3::Hash>,
     last_swap: Option<LastSwap>,
+    /// The version of the plugin's file, if the node started with its fallback and has not swapped since.
+    rejected_earlier: Option<String>,
     version_changed: Option<Instant>,
     upgrade_request: Option<OpenUpgrade>,
     /// The subject and the outcome of the last upgrade request, which the command may repeat.
@@ -235,8 +239,11 @@ impl Server {
         let version = async_socket(version_ready(&self.reload))?;
         let mut disk = None;
         let mut ends_at = None;
-        let mut handled = self.start();
+        let (file, mut handled) = (self.plugin.version.clone(), self.start());
         self.report_swaps().await;
+        if self.plugin.version != file {
+            self.report_earlier_rollback(file);
+        }
         loop {
             self.record_replies();
             self.send().await;
@@ -432,16 +439,23 @@ impl Server {
             self.requests.open(now_ns, src, message.body);
         }
         if is_client(src) && message.fields.in_reply_to.is_none() {
-            self.health.lock().request_types.open(src, message.body);
+            self.health.lock().request_types.open(Instant::now(), src, message.body);
+        }
+        if message.fields.in_reply_to.is_some() && self.member.nodes.iter().any(|node| node == src) {
+            let call = (&**src, json::field(message.body, "in_reply_to").unwrap_or_default());
+            self.health.lock().calls.close(Instant::now(), call, ErrorReply::parse(message.body).as_ref());
         }
         self.node.receive(now_ns, message).map_err(|trap| (format!("on a message from {src}"), trap))
     }
 
     /// Sends the messages in the node's outbox, and counts those that are lost.
     async fn send(&mut self) {
-        let Server { node, wire, services, metrics, health, .. } = self;
+        let Server { node, member, wire, services, metrics, health, .. } = self;
         let (outbox, mut lost) = (node.outbox(), Vec::new());
         for (dest, body) in outbox.messages() {
+            if member.nodes.iter().any(|node| node == dest) {
+                health.lock().calls.open_call(Instant::now(), dest, body);
+            }
             if services.call(dest, body) {
                 metrics.sent(metrics::SERVICE);
             } else if let Err(reason) = wire.send(dest, body).await {

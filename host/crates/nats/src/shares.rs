@@ -8,14 +8,19 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::lateness::Waits;
+
 /// The errors that describe the data: a missing or existing key, a failed comparison and a conflict.
 pub(super) const DATA_CODES: [u32; 4] = [20, 21, 22, 30];
 
 /// Stands for all other errors together, because a rise can be spread over several codes.
 pub(super) const ANY_FAILURE: u32 = u32::MAX;
 
+/// Stands for a request that got its reply late, or has none yet.
+pub(super) const LATE: u32 = u32::MAX - 1;
+
 /// The errors that a working plugin does not give: a timeout, an unknown type and a crash.
-const FAULT_CODES: [u32; 3] = [0, 10, 13];
+pub(super) const FAULT_CODES: [u32; 4] = [0, 10, 13, LATE];
 
 /// The most that is tolerated of such an error if it is new, however few requests preceded the upgrade.
 const MAX_NEW_FAULT_SHARE: f64 = 0.05;
@@ -40,6 +45,8 @@ pub(super) struct Tally {
     pub requests: u64,
     /// The number of errors by code.
     pub errors: BTreeMap<u32, u64>,
+    #[serde(default, skip_serializing_if = "Waits::is_empty")]
+    pub waits: Waits,
 }
 
 impl Tally {
@@ -63,11 +70,13 @@ impl Tally {
         let errors =
             self.errors.iter().map(|(code, count)| (*code, count.saturating_sub(earlier.count(*code))));
         let requests = self.requests.saturating_sub(earlier.requests);
-        Tally { requests, errors: errors.filter(|(_, count)| *count > 0).collect() }
+        let waits = self.waits.combined(&earlier.waits, u64::saturating_sub);
+        Tally { requests, errors: errors.filter(|(_, count)| *count > 0).collect(), waits }
     }
 
     pub fn add(&mut self, other: &Tally) {
         self.requests += other.requests;
+        self.waits = self.waits.combined(&other.waits, u64::saturating_add);
         other.errors.iter().for_each(|(code, count)| *self.errors.entry(*code).or_default() += count);
     }
 

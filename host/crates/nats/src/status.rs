@@ -87,6 +87,9 @@ pub struct Report {
     /// and does not recognize a repeated upgrade request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) requests: Option<BTreeMap<String, Counters>>,
+    /// The outcomes of the node's calls to other nodes, by type.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) calls: BTreeMap<String, Counters>,
     /// The types of request that worked before the last swap, and have only failed since.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) regressions: Vec<String>,
@@ -177,6 +180,11 @@ pub fn last_swap(report: &Report) -> Option<&LastSwap> {
     report.last_swap.as_ref()
 }
 
+/// The version that has crashed on a node. If the node has not rolled back, that is its running version.
+pub fn crashed_version(report: &Report) -> Option<&str> {
+    report.crashed_version.as_deref()
+}
+
 /// Whether a node's version is on probation.
 pub fn is_on_probation(report: &Report) -> bool {
     report.on_probation
@@ -196,6 +204,7 @@ impl Report {
             failures: Vec<String>,
             errors: Errors,
             requests: Option<BTreeMap<String, Counters>>,
+            calls: BTreeMap<String, Counters>,
             regressions: Vec<String>,
             awaits_evidence: bool,
             file: Option<PluginFile>,
@@ -211,6 +220,7 @@ impl Report {
             failures: more.failures,
             errors: more.errors,
             requests: more.requests,
+            calls: more.calls,
             regressions: more.regressions,
             awaits_evidence: more.awaits_evidence,
             file: more.file,

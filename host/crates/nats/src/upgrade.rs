@@ -25,6 +25,9 @@ pub(super) const MAX_SILENCE: Duration = Duration::from_secs(5);
 /// The outcome of a request that waits for the plugin's work.
 pub(super) const PENDING: &str = "pending";
 
+/// The outcome of a trial start whose state lacks some of the live one.
+pub const UNRECOVERED: &str = "unrecovered";
+
 /// What a node is asked to do with its file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

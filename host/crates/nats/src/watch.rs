@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
 use super::connection::{Connection, Poll};
 use super::regressions::{GRACE, Period, Regressions};
 use super::rises::{Rise, Rises};
+use super::shares::ANY_FAILURE;
 use super::status::{Report, last_swap};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -22,6 +24,64 @@ const RECOVERY: Duration = Duration::from_secs(20);
 /// More interruptions than this after one swap stop the upgrade, because the new version may cause them.
 const MAX_INTERRUPTIONS: usize = 3;
 
+/// Why an upgrade has stopped. The names are the reason codes of `--json`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Reason {
+    /// The command could not reach the server or a node.
+    Unreachable,
+    /// Not exactly one process has the name of a chosen node.
+    UnknownNode,
+    /// The chosen nodes have different files.
+    DifferentFiles,
+    /// The file has crashed on a node before.
+    CrashedBefore,
+    /// A node has refused the swap or its check.
+    Refused,
+    /// A swap has happened, and has failed its audit.
+    FailedAudit,
+    /// A version has crashed during the upgrade.
+    Crashed,
+    /// A node has become unhealthy, or has restarted.
+    Unhealthy,
+    /// Clients get more errors or late replies.
+    FailingRequests,
+    /// The calls between nodes get more errors or late replies.
+    FailingCalls,
+    /// A node could not restart, or would lose data if it did.
+    FailingRestart,
+}
+
+/// The problem that has stopped an upgrade.
+pub struct Stop {
+    /// Its kind.
+    pub reason: Reason,
+    /// Its description.
+    pub text: String,
+}
+
+impl Reason {
+    /// A stop for this reason.
+    pub fn with(self, text: String) -> Stop {
+        Stop { reason: self, text }
+    }
+
+    fn with_any(self, texts: &[String]) -> Option<Stop> {
+        (!texts.is_empty()).then(|| self.with(texts.join("; ")))
+    }
+}
+
+/// What the operator accepts during an upgrade.
+#[derive(Clone, Copy)]
+pub struct Tolerance {
+    /// A rise in the errors that describe the data.
+    pub data_errors: bool,
+    /// Any failure of requests until the last node has swapped.
+    pub mixed_failures: bool,
+    /// A request is never late before this time.
+    pub late_after: Duration,
+}
+
 /// The state of a cluster at the last poll, and the progress of its upgrade.
 pub struct Watch {
     reports: Vec<Report>,
@@ -29,22 +89,30 @@ pub struct Watch {
     reported_at: Instant,
     /// The version that each upgraded node must run.
     upgraded: BTreeMap<String, String>,
+    /// Those of them that ran this version already.
+    skipped: BTreeSet<String>,
     /// The versions that had crashed before the upgrade. Their further crashes must not stop the upgrade that
     /// replaces them.
     faulty_versions: BTreeSet<String>,
     /// The nodes whose requests kept failing before their swap. They may recover only when most nodes have
     /// the fix.
     failing: BTreeSet<String>,
+    /// How many nodes had such failures before the first swap.
+    failing_at_first: usize,
+    accepts_mixed_failures: bool,
     regressions: Regressions,
     rises: Rises,
+    /// Describes the errors that have only moved between nodes.
+    moved: Vec<String>,
 }
 
 impl Watch {
     /// Starts a watch with fresh reports as the baseline. An existing problem stops the upgrade only if it
     /// persists after its node's swap.
-    pub async fn begin(connection: &Connection, reports: Vec<Report>, is_forced: bool) -> Result<Watch> {
-        let mut watch = Watch::new(reports);
-        watch.rises.accepts_data_errors = is_forced;
+    pub async fn begin(connection: &Connection, reports: Vec<Report>, tolerance: Tolerance) -> Result<Watch> {
+        let mut watch = Watch::new(reports, tolerance.late_after);
+        watch.rises.accepts_data_errors = tolerance.data_errors;
+        watch.accepts_mixed_failures = tolerance.mixed_failures;
         while !watch.regressions.do_all_work() && watch.reported_at.elapsed() < BASELINE_WAIT {
             for report in connection.poll(&watch.reports).await?.reports {
                 watch.regressions.update(&report, false, Duration::ZERO, Period::Over);
@@ -53,17 +121,21 @@ impl Watch {
         Ok(watch)
     }
 
-    fn new(reports: Vec<Report>) -> Watch {
-        let regressions = Regressions::new(&reports);
+    fn new(reports: Vec<Report>, late_after: Duration) -> Watch {
+        let regressions = Regressions::new(&reports, late_after);
         let faulty_versions = reports.iter().filter_map(|report| report.crashed_version.clone()).collect();
-        let failing =
+        let failing: BTreeSet<_> =
             reports.iter().filter(|it| !it.failures.is_empty()).map(|it| it.status.node.clone()).collect();
         Watch {
-            rises: Rises::new(&reports),
+            rises: Rises::new(&reports, late_after),
             reports,
             reported_at: Instant::now(),
             upgraded: BTreeMap::new(),
+            skipped: BTreeSet::new(),
             faulty_versions,
+            failing_at_first: failing.len(),
+            accepts_mixed_failures: false,
+            moved: Vec::new(),
             failing,
             regressions,
         }
@@ -75,6 +147,20 @@ impl Watch {
             self.failing.insert(node.to_owned());
         }
         self.upgraded.insert(node.to_owned(), version);
+    }
+
+    /// Records that a node runs `version` already.
+    pub fn add_skipped(&mut self, node: &str, version: String) {
+        self.skipped.insert(node.to_owned());
+        self.add_upgraded(node, version);
+    }
+
+    /// Polls the cluster once, and returns a crash or a similar problem. It does not judge requests.
+    pub async fn glance(&mut self, connection: &Connection) -> Result<Option<Stop>> {
+        let (stop, _) = self.poll(connection, true).await?;
+        self.rises.update(&self.reports, Duration::ZERO, Period::Over);
+        self.reports.iter().for_each(|it| self.regressions.update(it, false, Duration::ZERO, Period::Over));
+        Ok(stop)
     }
 
     /// Each node's lasting failures at the last poll.
@@ -90,17 +176,20 @@ impl Watch {
     ///
     /// The period is extended while it is undecided whether a type of request has stopped working. It leaves
     /// out the time during which a server or a node is away.
-    pub async fn run(&mut self, connection: &Connection, period: Duration) -> Result<Vec<String>> {
+    pub async fn run(&mut self, connection: &Connection, period: Duration) -> Result<Option<Stop>> {
         let (mut time, mut stage, mut reported_since) = (Duration::ZERO, Period::Running, None);
         let mut interruptions = 0;
+        if self.accepts_mixed_failures {
+            self.regressions.excuse_none();
+        }
         self.regressions.restart();
         self.rises.restart();
         loop {
             let (began, is_last) = (Instant::now(), time >= period);
-            let (problems, was_interrupted) = self.poll(connection, is_last).await?;
+            let (stop, was_interrupted) = self.poll(connection, is_last).await?;
             self.rises.update(&self.reports, time, stage);
-            if !problems.is_empty() {
-                return Ok(problems);
+            if stop.is_some() {
+                return Ok(stop);
             }
             for report in &self.reports {
                 let may_fail = self.runs_faulty_version(report);
@@ -123,9 +212,8 @@ impl Watch {
                     (time.min(period.saturating_sub(GRACE)), Period::Running, None);
                 continue;
             }
-            let found = self.found(time);
-            if !found.is_empty() {
-                return Ok(found);
+            if let Some(stop) = self.found(time) {
+                return Ok(Some(stop));
             }
             let reported = self.reported_regressions();
             reported_since = (!reported.is_empty()).then(|| reported_since.unwrap_or(time));
@@ -133,7 +221,9 @@ impl Watch {
                 || self.rises.is_undecided(time)
                 || self.older_hosts().any(|it| it.awaits_evidence) && time < period.saturating_add(GRACE);
             if reported_since.map_or(is_last && !is_undecided, |since| time >= since + GRACE) {
-                return Ok(reported);
+                let moved: Vec<_> = self.rises.moved(time).into_iter().map(|it| self.describe(it)).collect();
+                self.moved.extend(moved);
+                return Ok(Reason::FailingRequests.with_any(&reported));
             }
             sleep(POLL_INTERVAL).await;
             time += began.elapsed();
@@ -143,40 +233,63 @@ impl Watch {
 
     /// Renews the reports. Returns the nodes' problems, and whether a server or a node was away. In that
     /// case, the nodes get time to become healthy again.
-    async fn poll(&mut self, connection: &Connection, is_last: bool) -> Result<(Vec<String>, bool)> {
+    async fn poll(&mut self, connection: &Connection, is_last: bool) -> Result<(Option<Stop>, bool)> {
         let mut returned_at = None;
         loop {
             let elapsed = self.reported_at.elapsed();
             let Poll { reports, was_interrupted } = connection.poll(&self.reports).await?;
             returned_at = returned_at.or(was_interrupted.then(Instant::now));
-            let problems = self.reports.iter().filter_map(|before| {
+            let (mut problems, mut reason) = (Vec::new(), None);
+            for before in &self.reports {
                 let node = &before.status.node;
                 let now = reports.iter().filter(|it| it.status.node == *node).max_by_key(|it| it.status.up);
-                self.problem(before, now, elapsed, is_last).map(|problem| self.about(node, &problem))
-            });
-            let problems: Vec<_> = problems.collect();
+                let Some(problem) = self.problem(before, now, elapsed, is_last) else { continue };
+                reason = reason.or(Some(match now {
+                    Some(now) if now.failures.contains(&problem) => Reason::FailingRequests,
+                    Some(now) if now.crashed_version.is_some() => Reason::Crashed,
+                    _ => Reason::Unhealthy,
+                }));
+                problems.push(self.about(node, &problem));
+            }
             let may_recover = returned_at.is_some_and(|at| at.elapsed() < RECOVERY)
                 && reports.len() >= self.reports.len()
                 && reports.iter().any(|report| !report.problems.is_empty());
             if problems.is_empty() || !may_recover {
                 (self.reports, self.reported_at) = (reports, Instant::now());
-                return Ok((problems, returned_at.is_some()));
+                return Ok((reason.and_then(|it| it.with_any(&problems)), returned_at.is_some()));
             }
             sleep(POLL_INTERVAL).await;
         }
     }
 
     /// The types of request that have stopped working, or else those that fail more often.
-    fn found(&self, time: Duration) -> Vec<String> {
+    fn found(&self, time: Duration) -> Option<Stop> {
         let stopped: Vec<_> =
             self.regressions.found(time).map(|(node, text)| self.about(node, &text)).collect();
-        let describe = |Rise { node, text }| node.map(|node| self.about(node, &text)).unwrap_or(text);
-        if stopped.is_empty() { self.rises.found(time).into_iter().map(describe).collect() } else { stopped }
+        let mut rises = self.rises.found(time);
+        rises.retain(|Rise { subject, code, .. }| {
+            let moved = self.regressions.moved_error(&subject.name).filter(|_| !subject.is_call);
+            moved.is_none_or(|moved| ![moved, ANY_FAILURE].contains(code))
+        });
+        let are_calls = rises.iter().all(|rise| rise.subject.is_call);
+        let reason = if are_calls { Reason::FailingCalls } else { Reason::FailingRequests };
+        let rises: Vec<_> = rises.into_iter().map(|it| self.describe(it)).collect();
+        Reason::FailingRequests.with_any(&stopped).or_else(|| reason.with_any(&rises))
+    }
+
+    fn describe(&self, Rise { node, text, .. }: Rise<'_>) -> String {
+        node.map(|node| self.about(node, &text)).unwrap_or(text)
+    }
+
+    /// Whether any client's request has ended since the command began.
+    pub fn has_seen_requests(&self) -> bool {
+        self.rises.has_seen_requests()
     }
 
     /// Lines with the outcomes of each type of request, if a node has been upgraded.
     pub fn summary(&self) -> Vec<String> {
-        if self.upgraded.len() > self.older_hosts().count() { self.rises.summary() } else { Vec::new() }
+        let lines = self.rises.summary().into_iter().chain(self.moved.iter().cloned());
+        if self.upgraded.len() > self.older_hosts().count() { lines.collect() } else { Vec::new() }
     }
 
     fn about(&self, node: &str, problem: &str) -> String {
@@ -187,6 +300,7 @@ impl Watch {
     /// Whether a node still runs a version that crashed or kept failing somewhere before the upgrade.
     fn runs_faulty_version(&self, Report { status, .. }: &Report) -> bool {
         !self.upgraded.contains_key(&status.node)
+            && !self.accepts_mixed_failures
             && (!self.failing.is_empty() || self.faulty_versions.contains(&status.version))
     }
 
@@ -214,13 +328,16 @@ impl Watch {
     ) -> Option<String> {
         let Some(now) = now else { return Some("it has stopped responding".to_owned()) };
         let expected = self.upgraded.get(&now.status.node);
-        let has_swapped = expected.is_some() || last_swap(before).is_some();
+        let is_skipped = self.skipped.contains(&now.status.node);
+        let has_swapped = expected.is_some() && !is_skipped || last_swap(before).is_some();
         // One second allows for the drift between two machines' clocks.
         let least_uptime = before.status.up.saturating_add(elapsed.as_secs().saturating_sub(1));
         if now.status.up < least_uptime || has_swapped && last_swap(now).is_none() {
             return Some("it has restarted".to_owned());
         }
-        let (health, swap) = (self.health_problem(now), last_swap(now));
+        // The last swap of a skipped node may be an earlier rollback.
+        let swap = last_swap(now).filter(|swap| !is_skipped || Some(*swap) != last_swap(before));
+        let health = self.health_problem(now);
         let (health, swap) = match expected {
             // After an immediate rollback, an older host reports the swap with the previous version.
             Some(version) => (health, swap.filter(|swap| swap.is_crash() || now.status.version != *version)),
@@ -246,6 +363,9 @@ impl Watch {
         } else {
             !self.failing.is_empty()
         };
+        // The failures may have moved here from a node that has recovered, as those of a follower do.
+        let others = self.reports.iter().filter(|it| it.status.node != *node && !it.failures.is_empty());
+        let may_fail = may_fail || self.accepts_mixed_failures || others.count() < self.failing_at_first;
         report.problems.iter().find(|problem| !(may_fail && report.failures.contains(problem)))
     }
 
@@ -275,7 +395,7 @@ mod tests {
     #[test]
     fn a_restart_and_a_pending_rollback_stop_the_upgrade() {
         let before = report("n1", &json!({}));
-        let mut watch = Watch::new(vec![before.clone()]);
+        let mut watch = Watch::new(vec![before.clone()], Duration::ZERO);
         watch.add_upgraded("n1", "v".to_owned());
         let problem = |changes, seconds, is_last| {
             watch.problem(&before, Some(&report("n1", &changes)), Duration::from_secs(seconds), is_last)
@@ -303,7 +423,7 @@ mod tests {
             (&failing, &failing, &stuck, [true, true]),
         ] {
             let before = [report("n1", n1), report("n2", n2)];
-            let mut watch = Watch::new(before.to_vec());
+            let mut watch = Watch::new(before.to_vec(), Duration::ZERO);
             watch.add_upgraded("n1", "v".to_owned());
             let stops = before.map(|it| {
                 watch.problem(&it, Some(&report(&it.status.node, later)), Duration::ZERO, true).is_some()

@@ -47,6 +47,9 @@ struct DeclareBody<'b> {
     /// Only the health check of a real node uses this.
     #[serde(default, rename = "problem")]
     _problem: Option<String>,
+    /// The node itself handles the disk format.
+    #[serde(default, rename = "disk")]
+    _disk: Option<Value>,
     #[serde(default)]
     actions: Vec<String>,
     #[serde(default)]

@@ -6,16 +6,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use clap::Args;
 use glomers_nats::connection::Connection;
 use glomers_nats::runtime;
 use glomers_nats::status::{self, Report};
-use glomers_nats::upgrade::{Action, Outcome};
-use glomers_nats::watch::Watch;
+use glomers_nats::upgrade::{Action, Outcome, UNRECOVERED};
+use glomers_nats::watch::{Reason, Stop, Tolerance, Watch};
 use signal_hook::consts::SIGINT;
 use signal_hook::{flag, low_level};
 
+use super::summary::{Progress, Summary};
 use super::versions;
 use crate::cli::nats::Nats;
 use crate::cli::terminal::{note, print_line};
@@ -24,8 +25,8 @@ use crate::cli::terminal::{note, print_line};
 ///
 /// Copy the new file to each machine first; this command sends no code. It stops with exit status 1 if the
 /// files differ, at the first refusal, when any node rolls back or fails, or when a type of request fails
-/// more often. Nodes that were swapped before keep the new version. After a refusal it checks the remaining
-/// nodes, so that one run with --force can finish the upgrade.
+/// or is late more often. Nodes that were swapped before keep the new version, and the next run skips them.
+/// After a refusal it checks the remaining nodes, so that one run with --force can finish the upgrade.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// The nodes to upgrade, in this order [default: all].
@@ -49,9 +50,25 @@ pub(super) struct Arguments {
 
     /// Abandon pending work, and accept the loss of state that the last refusal or check of this file named.
     ///
-    /// Also accept stored keys that a restart would not read, and a rise in errors 20, 21, 22 and 30.
+    /// Also accept data that a restart would not recover, and a rise in errors 20, 21, 22 and 30.
     #[arg(long)]
     force: bool,
+
+    /// Swap the remaining nodes although requests fail, and judge the requests only after the last swap.
+    ///
+    /// Use it if the two versions cannot work together. It abandons no work, but it can spread a faulty version.
+    #[arg(long, conflicts_with = "check")]
+    finish: bool,
+
+    /// Count no request as late before this time.
+    ///
+    /// A late request must also take ten times as long as 99% of its type did before the upgrade.
+    #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = humantime::parse_duration)]
+    late_after: Duration,
+
+    /// Print the result and each node's versions as one line of JSON. All other lines go to standard error.
+    #[arg(long)]
+    json: bool,
 
     #[command(flatten)]
     nats: Nats,
@@ -61,12 +78,21 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     runtime()?.block_on(upgrade_nodes(arguments))
 }
 
-/// Runs the rolling upgrade or its check, and says what a restart would change.
-async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
-    let nats = &arguments.nats;
+async fn connect(nats: &Nats) -> Result<(Connection, Vec<Report>)> {
     let connection = Connection::open(&nats.access(), nats.handshake(), nats.names()).await?;
     let reports = connection.reports_with_files().await?;
     super::ensure_found(&reports, &nats.names())?;
+    Ok((connection, reports))
+}
+
+/// Runs the rolling upgrade or its check, and says what a restart would change.
+async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
+    let connected = connect(&arguments.nats).await;
+    if let (Err(error), true) = (&connected, arguments.json) {
+        let stop = Reason::Unreachable.with(format!("{error:#}"));
+        Summary::new(Some(&stop), &Progress::default(), &[], &[]).print()?;
+    }
+    let (connection, reports) = connected?;
     let members = status::members(&reports);
     let nodes: Vec<_> = if arguments.nodes.is_empty() {
         members.into_iter().collect()
@@ -76,64 +102,95 @@ async fn upgrade_nodes(arguments: &Arguments) -> Result<ExitCode> {
     let may_exit = Arc::new(AtomicBool::new(true));
     flag::register_conditional_default(SIGINT, Arc::clone(&may_exit))?;
     flag::register(SIGINT, Arc::clone(&may_exit))?;
-    let mut cluster = Cluster { connection, may_exit, has_failed_restart: false };
-    let problem = cluster.upgrade(&nodes, &reports, arguments).await;
-    let problem = problem.unwrap_or_else(|error| Some(format!("{error:#}")));
+    let progress = Progress { is_check: arguments.check, ..Progress::default() };
+    let mut cluster = Cluster { connection, arguments, may_exit, progress };
+    let stop = cluster.upgrade(&nodes, &reports).await;
+    let stop = stop.unwrap_or_else(|error| Some(Reason::Unreachable.with(format!("{error:#}"))));
     let after = cluster.connection.reports_with_files().await.unwrap_or_default();
-    let advice = match &problem {
-        // The previous file may not read the new data either, so the problem has its own advice.
-        Some(_) if cluster.has_failed_restart => None,
+    let chosen = || after.iter().filter(|it| nodes.contains(&&it.status.node));
+    let advice = match stop.as_ref().map(|stop| stop.reason) {
+        // The previous file may not read the new data either, so that problem has its own advice.
+        Some(Reason::FailingRestart) => None,
+        Some(Reason::UnknownNode) if nodes.iter().any(|it| !status::members(&reports).contains(it)) => None,
         Some(_) => versions::advice_after_failure(&reports, &after),
         None if arguments.check => None,
-        None => versions::advice_after_success(after.iter().filter(|it| nodes.contains(&&it.status.node))),
+        None => versions::advice_after_success(chosen()),
     };
-    for line in problem.iter().map(|problem| format!("the upgrade failed: {problem}")).chain(advice) {
+    let may_finish = stop.as_ref().is_some_and(|stop| stop.reason == Reason::FailingRequests)
+        && versions::mixture(&after).is_some();
+    let finish = "if requests fail only because two versions run, run this command with --finish for all nodes. It \
+        swaps the remaining ones, abandons no work, and judges the requests at the end";
+    let failure = stop.as_ref().map(|stop| format!("the upgrade failed: {}", stop.text));
+    for line in failure.into_iter().chain(advice).chain(may_finish.then(|| finish.to_owned())) {
         note(format_args!("{}", line.replace(char::is_control, " ")));
     }
-    Ok(if problem.is_none() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    if arguments.json {
+        Summary::new(stop.as_ref(), &cluster.progress, &reports, &after).print()?;
+    }
+    Ok(if stop.is_none() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-struct Cluster {
+struct Cluster<'a> {
     connection: Connection,
+    arguments: &'a Arguments,
     /// Whether Ctrl-C ends the command at once. During a request, the first Ctrl-C only sets this.
     may_exit: Arc<AtomicBool>,
-    /// Whether an upgraded node has failed its trial start.
-    has_failed_restart: bool,
+    progress: Progress,
 }
 
-impl Cluster {
+impl Cluster<'_> {
     /// Returns the problem that stopped the upgrade or its check, if any.
-    async fn upgrade(
-        &mut self,
-        nodes: &[&String],
-        reports: &[Report],
-        arguments: &Arguments,
-    ) -> Result<Option<String>> {
+    async fn upgrade(&mut self, nodes: &[&String], reports: &[Report]) -> Result<Option<Stop>> {
+        let Arguments { check, force, finish, late_after, wait_for, .. } = *self.arguments;
         for node in nodes {
             let count = reports.iter().filter(|report| report.status.node == **node).count();
-            ensure!(
-                count == 1,
-                "{count} processes respond as {node:?}, so no node was upgraded; to upgrade only some nodes, name them"
-            );
+            if count != 1 {
+                return Ok(Some(Reason::UnknownNode.with(format!(
+                    "{count} processes respond as {node:?}, so no node was upgraded; to upgrade only some nodes, name them"
+                ))));
+            }
         }
-        let chosen = reports.iter().filter(|report| nodes.contains(&&report.status.node));
-        let mismatch =
-            versions::mismatch(chosen.filter_map(|it| Some((&*it.status.node, versions::in_file(it)?))));
         let nodes: &Vec<_> =
             &nodes.iter().filter_map(|node| reports.iter().find(|it| it.status.node == **node)).collect();
-        if arguments.check {
-            let refusals = self.check(nodes, arguments.wait_for).await?;
-            return Ok((refusals > 0)
-                .then(|| format!("{refusals} of the nodes would refuse it"))
-                .or(mismatch));
+        let mismatch = versions::mismatch(
+            nodes.iter().filter_map(|it| Some((&*it.status.node, versions::in_file(it)?))),
+        );
+        let obstacle = mismatch.map(|text| Reason::DifferentFiles.with(text)).or_else(|| {
+            versions::earlier_crash(nodes, reports)
+                .filter(|_| !force)
+                .map(|it| Reason::CrashedBefore.with(it))
+        });
+        if check {
+            let refusals = self.check(nodes, wait_for).await?;
+            let text = format!("{refusals} of the nodes would refuse it");
+            return Ok((refusals > 0).then(|| Reason::Refused.with(text)).or(obstacle));
         }
-        if mismatch.is_some() {
-            return Ok(mismatch);
+        if obstacle.is_some() {
+            return Ok(obstacle);
         }
-        let mut watch = Watch::begin(&self.connection, reports.to_vec(), arguments.force).await?;
-        let problem = self.swap(nodes, &mut watch, arguments).await;
+        let tolerance = Tolerance { data_errors: force, mixed_failures: finish, late_after };
+        let mut watch = Watch::begin(&self.connection, reports.to_vec(), tolerance).await?;
+        // Nodes that an earlier run has upgraded count as such, even if this run does not name them.
+        let file = nodes.first().and_then(|it| versions::in_file(it));
+        for Report { status, .. } in
+            reports.iter().filter(|it| versions::is_current(it) && versions::in_file(it) == file)
+        {
+            watch.add_skipped(&status.node, status.version.clone());
+        }
+        let stop = self.swap(nodes, &mut watch).await;
         watch.summary().iter().for_each(|line| note(format_args!("{line}")));
-        problem
+        self.progress.has_seen_requests = watch.has_seen_requests();
+        stop
+    }
+
+    /// Prints a line about a node, and keeps the node's outcome for `--json`.
+    fn report(&mut self, node: &Report, outcome: &str, line: &str) -> Result<()> {
+        self.progress.outcomes.insert(node.status.node.clone(), outcome.to_owned());
+        if self.arguments.json {
+            note(format_args!("{line}"));
+            return Ok(());
+        }
+        print_line(line)
     }
 
     /// After Ctrl-C, this withdraws the request, prints its outcome, and ends the process.
@@ -158,84 +215,107 @@ impl Cluster {
     }
 
     /// Repeats the trial start on these nodes, and returns the first failure.
-    async fn failed_restart(&mut self, nodes: &[&Report]) -> Result<Option<String>> {
+    async fn failed_restart(&self, nodes: &[&Report]) -> Result<Option<Stop>> {
         for node in nodes {
-            if let Some(reason) = self.connection.failed_restart(node).await? {
-                self.has_failed_restart = true;
-                return Ok(Some(format!("{}: {reason}", node.status.node)));
+            let Some(trial) = self.connection.failed_restart(node).await? else { continue };
+            let mut text = format!("{}: {}", node.status.node, trial.text.replace(char::is_control, " "));
+            if trial.outcome == UNRECOVERED && self.arguments.force {
+                note(format_args!("--force accepts a loss on {text}"));
+                continue;
+            } else if trial.outcome == UNRECOVERED {
+                text += ". If the plugin writes this data later, pass --force";
             }
+            return Ok(Some(Reason::FailingRestart.with(text)));
         }
         Ok(None)
     }
 
     /// Prints the outcome of each node's check, and returns the number of refusals.
-    async fn check(&self, nodes: &[&Report], patience: Duration) -> Result<usize> {
+    async fn check(&mut self, nodes: &[&Report], patience: Duration) -> Result<usize> {
         let mut refusals = 0;
-        for node in nodes {
+        for node in self.skip_current(nodes)?.1 {
             let outcome = self.request(node, Action::Check, patience).await?;
             refusals += usize::from(outcome.swap.outcome != "checked");
-            print_line(&describe(node, &outcome))?;
+            self.report(node, &outcome.swap.outcome, &describe(node, &outcome))?;
         }
         Ok(refusals)
     }
 
+    /// Names the nodes that run their file already. Returns them, and the others.
+    fn skip_current<'r>(&mut self, nodes: &[&'r Report]) -> Result<(Vec<&'r Report>, Vec<&'r Report>)> {
+        let (current, others): (Vec<&Report>, _) = nodes.iter().partition(|it| versions::is_current(it));
+        for node @ Report { status, .. } in &current {
+            let line = format!("{} already runs {}, the version in its file", status.node, status.version);
+            self.report(node, "skipped", &line.replace(char::is_control, " "))?;
+        }
+        Ok((current, others))
+    }
+
     /// Swaps the nodes in turn, and returns the problem at which that stopped.
-    async fn swap(
-        &mut self,
-        nodes: &[&Report],
-        watch: &mut Watch,
-        arguments: &Arguments,
-    ) -> Result<Option<String>> {
-        let action = if arguments.force { Action::Force } else { Action::Swap };
-        let (mut accepted, mut swapped) = (BTreeSet::new(), Vec::new());
-        for (index, node) in nodes.iter().enumerate() {
-            let mut outcome = self.request(node, action, arguments.wait_for).await?;
+    async fn swap(&mut self, nodes: &[&Report], watch: &mut Watch) -> Result<Option<Stop>> {
+        let Arguments { force, wait_for, .. } = *self.arguments;
+        let action = if force { Action::Force } else { Action::Swap };
+        let (current, remaining) = self.skip_current(nodes)?;
+        // An earlier run may have stopped because of these nodes.
+        if !current.is_empty()
+            && let Some(stop) = self.observe(watch, &current, remaining.is_empty()).await?
+        {
+            return Ok(Some(stop));
+        }
+        let mut accepted = BTreeSet::new();
+        let mut swapped =
+            Vec::from_iter(current.iter().map(|it| (&*it.status.node, it.status.version.clone())));
+        for (index, node) in remaining.iter().enumerate() {
+            let mut outcome = self.request(node, action, wait_for).await?;
             // A field that was empty during this node's check may now hold data. Retry if an earlier node has
             // already accepted its loss.
             let lost = lost_fields(&outcome.swap.text);
-            if arguments.force
-                && outcome.swap.outcome == "refused"
-                && !lost.is_empty()
-                && lost.is_subset(&accepted)
-            {
-                outcome = self.request(node, action, arguments.wait_for).await?;
+            if force && outcome.swap.outcome == "refused" && !lost.is_empty() && lost.is_subset(&accepted) {
+                outcome = self.request(node, action, wait_for).await?;
             }
-            let line = describe(node, &outcome);
+            let (line, later) = (describe(node, &outcome), &remaining[index + 1..]);
+            self.progress.outcomes.insert(node.status.node.clone(), outcome.swap.outcome.clone());
             match outcome.swap.outcome.as_str() {
-                "swapped" | "unverified" => print_line(&line)?,
+                "swapped" | "unverified" => self.report(node, &outcome.swap.outcome, &line)?,
                 // `--force` accepts only a loss that the node has already reported. Check the remaining nodes
                 // now, so that one forced run covers them all.
                 "refused" => {
-                    return Ok(Some(match self.check(&nodes[index + 1..], Duration::ZERO).await {
+                    return Ok(Some(Reason::Refused.with(match self.check(later, Duration::ZERO).await {
                         Ok(0) => line,
                         Ok(count) => format!("{line}. {count} of the remaining nodes would refuse it too"),
                         Err(error) => format!("{line}. The check of the remaining nodes failed: {error:#}"),
-                    }));
+                    })));
                 }
-                _ => return Ok(Some(line)),
+                "failed-audit" => return Ok(Some(Reason::FailedAudit.with(line))),
+                _ => return Ok(Some(Reason::Crashed.with(line))),
             }
             accepted.extend(lost_fields(&outcome.swap.text));
             swapped.push((node.status.node.as_str(), outcome.version.clone()));
             watch.add_upgraded(&node.status.node, outcome.version);
-            let problems = watch.run(&self.connection, arguments.watch_for).await?;
-            if !problems.is_empty() {
-                return Ok(Some(problems.join("; ")));
-            }
             // A node may write the new format only once its peers have the new version, so the last trial covers all.
-            let tried = if index + 1 == nodes.len() { nodes } else { &nodes[index..=index] };
-            if let Some(problem) = self.failed_restart(tried).await? {
-                return Ok(Some(problem));
+            let tried = if later.is_empty() { nodes } else { &remaining[index..=index] };
+            if let Some(stop) = self.observe(watch, tried, later.is_empty()).await? {
+                return Ok(Some(stop));
             }
             // An older host does not report its file, and a file can change during the upgrade.
             if let Some(mismatch) = versions::mismatch(swapped.iter().map(|(node, it)| (*node, it.as_str())))
             {
-                return Ok(Some(mismatch));
+                return Ok(Some(Reason::DifferentFiles.with(mismatch)));
             }
         }
         for (node, failure) in watch.failures() {
             note(format_args!("{node} has not recovered yet: {}", failure.replace(char::is_control, " ")));
         }
         Ok(None)
+    }
+
+    /// Watches the cluster, and then makes the trial starts of these nodes.
+    async fn observe(&self, watch: &mut Watch, nodes: &[&Report], is_last: bool) -> Result<Option<Stop>> {
+        let stop = match self.arguments.finish && !is_last {
+            true => watch.glance(&self.connection).await?,
+            false => watch.run(&self.connection, self.arguments.watch_for).await?,
+        };
+        if stop.is_some() { Ok(stop) } else { self.failed_restart(nodes).await }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use glomers_nats::status::{Report, plugin_file};
+use glomers_nats::status::{Report, crashed_version, plugin_file};
 
 const UNREADABLE: &str = "an unreadable file";
 
@@ -17,6 +17,26 @@ fn grouped<'a>(versions: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<String
 pub(super) fn mismatch<'a>(files: impl Iterator<Item = (&'a str, &'a str)>) -> Option<String> {
     let groups = Some(grouped(files)).filter(|groups| groups.len() > 1)?.join("; ");
     Some(format!("the nodes have different plugin files ({groups}); copy the new file to every machine"))
+}
+
+/// Names the running versions, if there are several.
+pub(super) fn mixture(reports: &[Report]) -> Option<String> {
+    let groups = grouped(reports.iter().map(|it| (&*it.status.node, &*it.status.version)));
+    (groups.len() > 1).then(|| groups.join("; "))
+}
+
+/// Whether a node runs the version in its file, and has not crashed with it.
+pub(super) fn is_current(report: &Report) -> bool {
+    let running = Some(&*report.status.version);
+    in_file(report) == running && crashed_version(report) != running
+}
+
+/// Describes the crash, if the file of the `chosen` nodes has crashed on any node.
+pub(super) fn earlier_crash(chosen: &[&Report], all: &[Report]) -> Option<String> {
+    let file = chosen.iter().find(|it| !is_current(it)).and_then(|it| in_file(it))?;
+    let crashed = all.iter().find(|it| crashed_version(it) == Some(file))?;
+    let sequel = if crashed.status.version == file { "" } else { " and was rolled back" };
+    Some(format!("{}: this file crashed{sequel}; fix the plugin and build it again", crashed.status.node))
 }
 
 /// The version in a node's file. An older host does not report it.

@@ -61,14 +61,18 @@ fn every_generated_bad_upgrade_fails_and_names_a_node_that_it_broke() {
 
 /// Runs `action` while a client keeps trying to flip key 1 from the bit `from`.
 ///
-/// The client chooses its nodes and pauses at random. With a fixed order and period, the phase between two
-/// clients would decide which node wins, and one node could really begin to fail almost every request.
-fn contend(cluster: &Cluster, from: u64, action: impl FnOnce()) {
+/// With a fixed rhythm, the phase between two clients decides which node wins, so one node can begin to fail
+/// almost every request.
+fn contend(cluster: &Cluster, from: u64, has_rhythm: bool, action: impl FnOnce()) {
     let client = Client::connect(&cluster.servers);
     let flip = |node| drop(client.call(node, json!({"type": "cas", "key": 1, "from": from, "to": 1 - from})));
     NODES.into_iter().for_each(flip);
     let mut random = ChaCha8Rng::seed_from_u64(from);
     let step = || {
+        if has_rhythm {
+            NODES.into_iter().for_each(flip);
+            return Duration::from_millis(40);
+        }
         flip(NODES.choose(&mut random).unwrap());
         Duration::from_millis(*[0, 10, 40].choose(&mut random).unwrap())
     };
@@ -89,7 +93,11 @@ fn forty_good_upgrades_pass_under_contention() {
             let text = cluster.upgrade("--watch-for 200ms", 0);
             assert!(text.contains(r#""cas" before: "#) && text.contains("with error 22"), "{text}");
         };
-        contend(&cluster, 0, || contend(&cluster, 1, || (0..40).for_each(upgrade)));
+        for (has_rhythm, numbers) in [(false, 0..40), (true, 0..10)] {
+            contend(&cluster, 0, has_rhythm, || {
+                contend(&cluster, 1, has_rhythm, || numbers.for_each(upgrade))
+            });
+        }
     });
 }
 

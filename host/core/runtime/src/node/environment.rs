@@ -20,6 +20,10 @@ pub trait Environment: 'static {
     fn disk(&mut self, _node: &str) -> Result<&mut dyn Disk, String> {
         Err("its environment does not provide one".to_owned())
     }
+    /// Whether the node's disk can hold data. If not, the node opens it only when its plugin uses it.
+    fn may_have_data(&mut self, _node: &str) -> bool {
+        true
+    }
     /// Receives an assertion that the guest declared or checked. The default only logs a failed assertion as
     /// an error.
     fn assert(&mut self, node: &str, assertion: &Assertion<'_>) {

@@ -42,9 +42,9 @@ use self::runner::Runner;
 pub use self::runner::observer::{is_changed_by_inspection, isolate_inspection};
 pub use self::runner::subprocess::{BackgroundTask, Child, Subprocess, Task, Tick};
 pub use self::swap::{
-    FailedAudit, Handover, Otherwise, SwapEvent, SwapModel, SwapOptions, Swapped, check_swap_invariants,
-    final_state_warnings, has_pending_upgrade, poll_audit, replace_request, require_restartable, shell,
-    try_restart, withdraw_rehearsal, withdraw_upgrade,
+    FailedAudit, FailedRestart, Handover, Otherwise, SwapEvent, SwapModel, SwapOptions, Swapped,
+    check_swap_invariants, final_state_warnings, has_pending_upgrade, poll_audit, replace_request,
+    require_restartable, shell, try_restart, withdraw_rehearsal, withdraw_upgrade,
 };
 use self::swap::{History, Swapper, hooks};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
@@ -325,16 +325,18 @@ impl<E: Environment> Node<E> {
         let now_ns = core.now_ns;
         let request = core.open_request(src, fields.msg_id.clone(), now_ns);
         let before = core.outbox.mark();
+        self.runner.node_ids =
+            intern_node_ids(json::field(message.body, "node_ids").expect("it has just been read"));
+        let readable = self.runner.check_format(&self.runner.plugin.clone());
         let settings = std::mem::take(&mut self.runner.settings);
         self.core().calls.begin_incarnation(src);
         let started = with_context(&init.node_id, &init.node_ids, &settings, |context| {
             self.call_guest(|guest| {
+                readable.map_err(|reason| Trap::new(format!("the plugin {reason}")))?;
                 let started = guest.init(context)?;
                 started.map_err(|reason| guest.refusal(format!("the plugin refused to start: {reason}")))
             })
         });
-        self.runner.node_ids =
-            intern_node_ids(json::field(message.body, "node_ids").expect("it has just been read"));
         self.runner.settings = settings;
         started?;
         self.runner.note_init();

@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 use std::hash::{BuildHasher, Hash};
 use std::ops::Range;
 
-use rustc_hash::{FxBuildHasher, FxHashSet};
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use wasmtime::{Result, format_err};
 
 use super::calls::{JobName, Wakeup};
-use super::core::Core;
+use super::core::{Core, Values};
 use super::environment::Environment;
 use crate::guest::{
     Assertion, Change, DiskError, Entries, Failure, Host, Level, Origin, Store, Surroundings,
@@ -46,6 +46,10 @@ pub(super) struct Tape {
     undo_keys: FxHashSet<Vec<u8>>,
     /// Whether any completed event has written to the disk.
     pub has_written: bool,
+    /// The values that the written keys had when the recording began, if the node stages writes.
+    pub originals: Values,
+    /// If set, the instance is another version than the recorded one, and uses a scratch disk.
+    pub guide: Option<Guide>,
     /// The length of `imports` after the last completed event.
     committed: usize,
     /// Whether the instance is temporary, so that its log and its assertions are dropped.
@@ -57,6 +61,33 @@ pub(super) struct Tape {
     pub hides_disk: bool,
     /// If set, it collects the existing keys that the instance reads.
     pub keys_read: Option<BTreeSet<Vec<u8>>>,
+}
+
+/// Answers the imports of a version that may call other ones than the recorded version did.
+#[derive(Default)]
+pub(super) struct Guide {
+    /// The recorded imports of the current event that this version has not called.
+    pub unused: Vec<Import>,
+    /// The latest result of each clock, by the hash of its import.
+    clocks: FxHashMap<u64, Value>,
+    invented: u64,
+}
+
+impl Guide {
+    /// Prefers an equal import, and then one of the same kind. An invented call or timer never ends.
+    fn answer<T: ImportResult>(&mut self, kind: Kind, arguments: u64) -> Option<T> {
+        let is_alike = |it: &Import| it.kind == kind && it.wakeup().is_some();
+        let equal = self.unused.iter().position(|it| it.arguments == arguments);
+        let Some(index) = equal.or_else(|| self.unused.iter().position(is_alike)) else {
+            self.invented += 1;
+            let number =
+                self.clocks.get(&arguments).cloned().unwrap_or(Value::Number((1 << 50) + self.invented));
+            return T::from_value(Value::None).or_else(|| T::from_value(number));
+        };
+        let Import { result, .. } = self.unused.remove(index);
+        self.clocks.extend((kind == Kind::ReadClock).then(|| (arguments, result.clone())));
+        T::from_value(result)
+    }
 }
 
 /// A call of an import.
@@ -108,6 +139,10 @@ impl Kind {
 impl Import {
     pub fn sets_timer_of(&self, after_ms: u32) -> bool {
         self.arguments == FxBuildHasher.hash_one(("set-timer", after_ms))
+    }
+
+    pub fn uses_disk(&self) -> bool {
+        !matches!(self.result, Value::None | Value::Number(_))
     }
 
     /// The call or the timer that this import started, if any.
@@ -218,6 +253,7 @@ impl Tape {
             imports,
             bytes: self.bytes,
             has_written: self.has_written,
+            originals: self.originals.clone(),
             ..Tape::default()
         }
     }
@@ -262,6 +298,10 @@ impl Tape {
         arguments: u64,
         import: impl FnOnce() -> Result<T>,
     ) -> Result<T> {
+        if let Some(guide) = &mut self.guide {
+            // The guide has no result for a read or a write of the disk, so those reach the scratch disk.
+            return guide.answer(kind, arguments).map_or_else(import, Ok);
+        }
         let Some(position) = self.position else {
             let result = import()?;
             let value = result.to_value();
@@ -284,8 +324,9 @@ impl Tape {
 impl<E: Environment> Recorder<E> {
     /// Commits the staged writes, and notes on the tape if there were any.
     pub fn commit_writes(&mut self) {
-        let has_written = self.core.commit_writes();
-        self.tape.iter_mut().for_each(|tape| tape.has_written |= has_written);
+        let mut unrecorded = None;
+        let tape = self.tape.as_deref_mut().unwrap_or_else(|| unrecorded.insert(Tape::default()));
+        tape.has_written |= self.core.commit_writes(&mut tape.originals);
     }
 
     fn is_muted(&self) -> bool {

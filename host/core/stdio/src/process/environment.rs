@@ -105,6 +105,10 @@ impl Environment for Process {
         getrandom::u64().expect("the operating system has random numbers")
     }
 
+    fn may_have_data(&mut self, node: &str) -> bool {
+        self.disk.is_some() || self.data.directory.as_ref().is_some_and(|it| has_disk(it, node))
+    }
+
     fn disk(&mut self, node: &str) -> Result<&mut dyn Disk, String> {
         if self.disk.is_none() {
             let Data { directory, limits } = &self.data;

@@ -71,6 +71,8 @@ impl Session<'_, '_> {
                 let time = time.context("`wait` takes a time with a unit, such as 2s or 500ms, up to 24h")?;
                 self.wait(self.live.now_ns() + time.as_nanos() as u64);
             }
+            // The fault of this name applies only to programs.
+            ("reset", _) => self.reset(shlex::split(rest).context("a quote is not closed")?),
             _ if faults::is_fault(verb, &words) => {
                 let fault = FaultCommand::parse(verb, &words, names, Capabilities::NONE)?;
                 let victims = fault.action.targets(names.len());
@@ -101,7 +103,6 @@ impl Session<'_, '_> {
                     self.swap(build?, nodes, if is_forced { SwapMode::Force } else { SwapMode::Plain });
                 }
             }
-            ("reset", _) => self.reset(shlex::split(rest).context("a quote is not closed")?),
             ("save", [_, ..]) => {
                 let file = expand_home(rest.trim_matches(['"', '\'']));
                 self.save(&file)?;

@@ -1,5 +1,7 @@
 //! Prints what happens in a live run: logs, traced messages, failures, crashes, and one line for the swaps of all nodes.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use glomers_protocol::excerpt;
 use glomers_simulator::Swap;
 use glomers_simulator::journal::{Happening, Journal, Moment};
@@ -21,16 +23,22 @@ pub(super) struct Reporter {
     swaps: Vec<Swap>,
     /// The first warning about one of these swaps that succeeded.
     warning: Option<Line>,
-    /// What these swaps have reset, without repetitions.
-    resets: Vec<String>,
+    /// The nodes of these swaps, by the fields that they have reset.
+    resets: BTreeMap<String, Vec<String>>,
+    /// The plugin's warnings since the checks of a swap began. The swap itself repeats them.
+    pub checked_warnings: Option<BTreeSet<(String, String)>>,
 }
 
 impl Reporter {
     pub fn report(&mut self, news: News, live: &mut Live<'_>, nodes: &[String], console: &mut dyn Console) {
         let News { mut logs, moments, swaps, resets, failures, offences, deaths, breaches, activity, .. } =
             news;
-        for (_, fields) in resets {
-            self.resets.extend((!self.resets.contains(&fields)).then_some(fields));
+        for (node, fields) in resets {
+            self.resets.entry(fields).or_default().push(node);
+        }
+        if let Some(seen) = &mut self.checked_warnings {
+            let is_warning = |line: &Line| line.origin != Origin::Host && line.level == Level::Warn;
+            logs.retain(|line| !is_warning(line) || seen.insert((line.node.to_string(), line.text.clone())));
         }
         self.window.add(live.now_ns(), activity);
         let failures =
@@ -71,6 +79,7 @@ impl Reporter {
         let (done, refused): (Vec<_>, Vec<_>) = self.swaps.drain(..).partition(|swap| swap.outcome.is_ok());
         let names = |swaps: &[Swap]| Vec::from_iter(swaps.iter().map(|swap| &*swap.node)).join(", ");
         if let Some(Err(reason)) = refused.first().map(|swap| &swap.outcome) {
+            self.checked_warnings = None;
             let (nodes, scope) = (names(&refused), if is_check { " on all nodes" } else { "" });
             console.inform(&format!(
                 "{nodes} refused the swap, so the old plugin keeps running{scope}: {reason}"
@@ -78,7 +87,12 @@ impl Reporter {
         }
         if !done.is_empty() {
             let warning = self.warning.take().map(|line| format!("; warning: {} {}", line.node, line.text));
-            let resets: String = self.resets.drain(..).map(|fields| format!("; reset {fields}")).collect();
+            let describe = |(fields, nodes): (String, Vec<String>)| match nodes.len() == done.len() {
+                true => format!("; reset {fields}"),
+                false => format!("; reset {fields} on {}", nodes.join(", ")),
+            };
+            let resets: String = std::mem::take(&mut self.resets).into_iter().map(describe).collect();
+            self.checked_warnings = None;
             console.inform(&format!("swapped {}{resets}{}", names(&done), warning.unwrap_or_default()));
         }
         refused.into_iter().map(|swap| swap.node).collect()

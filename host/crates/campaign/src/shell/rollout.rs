@@ -44,6 +44,7 @@ impl Session<'_, '_> {
         let unchecked = (may_refuse && nodes.len() > 1 && !running.is_empty())
             .then(|| running.iter().map(|node| (*node, false)).collect());
         self.rollout = Rollout { build, nodes, number, unchecked };
+        self.reporter.checked_warnings = self.rollout.is_checking().then(Default::default);
         if self.rollout.is_checking() { self.order(running, SwapMode::Check) } else { self.install(mode) }
     }
 

@@ -117,7 +117,7 @@ impl<'s, 't> Session<'s, 't> {
             Some(Input::Configured(Err(error))) => self.console.inform(&format!("{error:#}")),
             Some(Input::Configured(Ok(shell))) => {
                 self.console.inform(match shell.request.spec.to_string() == self.shell.request.spec.to_string() {
-                    true => "host.toml has changed, but not in the workload or the settings that these nodes use",
+                    true => "host.toml has changed, but the shell takes only its workload and settings; pass other flags to the shell",
                     false => "host.toml has changed; type `fresh` to start nodes with its workload and settings",
                 });
                 self.sources.shell = shell;

@@ -74,6 +74,7 @@ impl Source for PluginSource {
             Some(4) => SwapModel::Forecasting,
             Some(5) => SwapModel::Quiescing,
             Some(6) => SwapModel::Staging,
+            Some(7) => SwapModel::Bounded,
             _ => SwapModel::CURRENT,
         };
         let subject = PluginSubject { name, plugin, successor, setup, swap_model, optimizer: None };

@@ -65,7 +65,7 @@ fn give_back_memory() {
 }
 
 /// The swap model of new runs.
-const SWAP_MODEL: u8 = 7;
+const SWAP_MODEL: u8 = 8;
 
 impl Keeping {
     /// Stores runs of `spec` in `store`, with reports. `file` is the plugin or program under test.

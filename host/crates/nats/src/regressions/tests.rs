@@ -28,7 +28,7 @@ fn report(counters: &mut Counters, event: char) -> Report {
 fn is_regression(before: &str, watched: &str, later: &str, may_fail: bool) -> bool {
     let mut counters = Counters::default();
     before.chars().for_each(|event| drop(report(&mut counters, event)));
-    let mut regressions = Regressions::new(&[report(&mut counters, '.')]);
+    let mut regressions = Regressions::new(&[report(&mut counters, '.')], Duration::from_secs(1));
     for (second, event) in watched.chars().chain(later.chars().cycle().take(60)).enumerate() {
         let time = Duration::from_secs(second as u64);
         let period = if second < watched.len() { Period::Running } else { Period::Over };
@@ -88,5 +88,41 @@ fn only_the_latest_changes_to_the_version_in_the_files_belong_to_this_upgrade() 
         ("a repeated return", [(Some(1), "v"), (Some(3), "w"), (Some(9), "v")], Some(1)),
     ] {
         assert_eq!(age_of_upgrade_ms(&nodes.each_ref().map(node)), expected, "{case}");
+    }
+}
+
+#[test]
+fn one_blocked_client_is_found_unless_its_type_usually_waits() {
+    for (usual_ms, is_found) in [(5, true), (3000, false)] {
+        let mut counters = Counters::default();
+        (counters.ok, counters.waits.begun) = (1, 1);
+        counters.waits.age(&mut 0, Duration::from_millis(usual_ms));
+        let mut regressions = Regressions::new(&[report(&mut counters, '.')], Duration::from_secs(1));
+        let mut counted = 0;
+        for time in (0..=10).map(Duration::from_secs) {
+            counters.waits.age(&mut counted, time);
+            regressions.update(&report(&mut counters, 'o'), false, time, Period::Running);
+        }
+        assert_eq!(regressions.found(GRACE).count(), usize::from(is_found), "{usual_ms}");
+    }
+}
+
+#[test]
+fn a_refusal_that_moves_from_a_former_follower_is_no_regression() {
+    for (had_refused, expected) in [(true, 0), (false, 1)] {
+        let (mut leader, mut follower) = (Counters::default(), Counters::default());
+        let of_n2 = |mut report: Report| {
+            report.status.node = "n2".to_owned();
+            report.errors.replies.extend(had_refused.then(|| ("12".to_owned(), 9)));
+            report
+        };
+        let before =
+            [report(&mut leader, '+'), of_n2(Report { requests: None, ..report(&mut follower, '.') })];
+        let mut regressions = Regressions::new(&before, Duration::from_secs(1));
+        for time in (0..=10).map(Duration::from_secs) {
+            regressions.update(&report(&mut leader, 'd'), false, time, Period::Running);
+            regressions.update(&of_n2(report(&mut follower, '+')), false, time, Period::Running);
+        }
+        assert_eq!(regressions.found(GRACE).count(), expected);
     }
 }

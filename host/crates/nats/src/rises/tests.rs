@@ -14,6 +14,8 @@ use super::*;
 /// The error of a node in a second, and its share.
 type Behaviour<'a> = &'a dyn Fn(usize, u64) -> (u32, f64);
 
+const LATE_AFTER: Duration = Duration::from_secs(1);
+
 const HEALTHY: Behaviour<'_> = &|_, _| (0, 0.0);
 
 struct Cluster {
@@ -48,7 +50,7 @@ impl Cluster {
                 let (code, share) = behaviour(index, second);
                 let error = ErrorReply { code: ErrorCode(code), text: String::new() };
                 for _ in 0..self.rate {
-                    node.open("c1", r#"{"type":"write","msg_id":1}"#);
+                    node.open(self.now, "c1", r#"{"type":"write","msg_id":1}"#);
                     node.close(self.now, ("c1", "1"), self.random.random_bool(share).then_some(&error));
                 }
             }
@@ -71,7 +73,7 @@ impl Cluster {
 
     /// Watches for at least ten seconds, and returns whether a rise was found.
     fn fails(&mut self, behaviour: Behaviour<'_>) -> bool {
-        let mut rises = Rises::new(&self.reports(true));
+        let mut rises = Rises::new(&self.reports(true), LATE_AFTER);
         rises.accepts_data_errors = self.is_forced;
         self.swapped.get_or_insert(self.now);
         rises.restart();
@@ -177,9 +179,19 @@ fn a_new_code_for_an_old_error_and_contention_after_a_bulk_load_are_no_rise() {
 #[test]
 fn the_summary_has_the_counts_or_says_that_there_were_no_requests() {
     let mut cluster = Cluster::new(0);
-    let mut rises = Rises::new(&cluster.serve(0..1, HEALTHY).reports(true));
+    let mut rises = Rises::new(&cluster.serve(0..1, HEALTHY).reports(true), LATE_AFTER);
     assert!(rises.summary()[1].starts_with("no requests were seen"));
     let reports = cluster.serve(0..1, &|node, _| (20, f64::from(node == 0))).reports(false);
     rises.update(&reports, Duration::ZERO, Period::Running);
     assert_eq!(rises.summary(), [r#""write" before: 12 ok; since: 8 ok, 4 with error 20"#]);
+}
+
+#[test]
+fn an_error_that_only_changes_its_node_is_no_rise() {
+    for (seed, code) in [11, 22, 30, 1000, 13, 20].into_iter().enumerate() {
+        let won_by_n0 = |node, _| (code, f64::from(node != 0));
+        let shared = |_, _| (code, 0.67);
+        assert!(!Cluster::new(seed as u64).serve(0..30, &shared).fails(&won_by_n0), "{code}");
+        assert!(Cluster::new(seed as u64).serve(0..30, &shared).fails(&|_, _| (code, 1.0)), "{code}");
+    }
 }

@@ -9,6 +9,7 @@ use serde_json::value::{RawValue, to_raw_value};
 
 use super::{FLUSH_TIMEOUT, Server};
 use crate::access::server_name;
+use crate::request_types::RequestTypes;
 use crate::status::{Report, Status, WITH_FILE};
 use crate::{duplicates, wire};
 
@@ -93,7 +94,12 @@ impl Server {
             (health.problems(now), health.failures(now), types.regressions(), types.awaits_evidence())
         };
         let is_for_upgrade = request.payload == WITH_FILE;
-        let requests = Some(self.health.lock().request_types.counters(Instant::now(), is_for_upgrade));
+        let count = |types: &mut RequestTypes| {
+            types.age_open(Instant::now());
+            types.counters(Instant::now(), is_for_upgrade)
+        };
+        let requests = Some(count(&mut self.health.lock().request_types));
+        let calls = count(&mut self.health.lock().calls);
         let mut report = Report {
             status,
             problems,
@@ -102,6 +108,7 @@ impl Server {
             crashed_version: self.crashed_version(),
             failures,
             requests,
+            calls,
             version_age_ms: self.version_changed.map(|at| at.elapsed().as_millis() as u64),
             regressions,
             awaits_evidence,

@@ -8,14 +8,17 @@ use futures_util::{FutureExt, StreamExt};
 use glomers_protocol::ErrorCode;
 use glomers_runtime::guest::Level;
 use glomers_runtime::node::{
-    Environment, Node, SwapEvent, SwapOptions, has_pending_upgrade, try_restart, withdraw_upgrade,
+    Environment, FailedRestart, Node, SwapEvent, SwapOptions, has_pending_upgrade, try_restart,
+    withdraw_upgrade,
 };
 use glomers_stdio::process::{Fatal, Process, audit, fallback, request_reload, swap};
 use tokio::task::JoinSet;
 
 use super::{FLUSH_TIMEOUT, Server};
 use crate::status::{LastSwap, PluginFile, version_of};
-use crate::upgrade::{Action, MAX_SILENCE, Outcome, PENDING, Receipt, UpgradeRequest, send_heartbeats};
+use crate::upgrade::{
+    Action, MAX_SILENCE, Outcome, PENDING, Receipt, UNRECOVERED, UpgradeRequest, send_heartbeats,
+};
 
 /// An upgrade request that has no outcome yet.
 pub(super) struct OpenUpgrade {
@@ -50,10 +53,19 @@ impl OpenUpgrade {
 
 /// Continues the check of a restart, and returns its outcome when it has ended.
 fn trial(node: &mut Node<Process>) -> Option<LastSwap> {
+    const ADVICE: &str = "Keep the node running, and upgrade it to a version that reads this data";
     let (outcome, text) = match try_restart(node) {
         Poll::Pending => return None,
-        Poll::Ready(Ok(())) => ("checked", String::new()),
-        Poll::Ready(Err(reason)) => ("refused", reason),
+        Poll::Ready(None) => ("checked", String::new()),
+        Poll::Ready(Some(FailedRestart::Crash(reason))) => {
+            let text =
+                "its plugin cannot start from the disk that it has written, so the next restart would fail";
+            ("refused", format!("{text}: {reason}. {ADVICE}"))
+        }
+        Poll::Ready(Some(FailedRestart::Loss(parts))) => (
+            UNRECOVERED,
+            format!("a restart would not recover what its plugin has written: {parts}. {ADVICE}"),
+        ),
     };
     Some(LastSwap { outcome: outcome.to_owned(), text })
 }
@@ -165,7 +177,7 @@ impl Server {
             let is_check = matches!(event, SwapEvent::Checked { .. });
             let is_same_version = self.plugin.version == version_of(self.node.running_version().into());
             if !is_same_version {
-                self.version_changed = Some(Instant::now());
+                (self.version_changed, self.rejected_earlier) = (Some(Instant::now()), None);
             }
             if matches!(event, SwapEvent::Swapped { .. }) {
                 self.health.lock().record_swap(Instant::now(), is_same_version);
@@ -215,9 +227,17 @@ impl Server {
         })
     }
 
+    /// Reports that the node has started with its fallback instead of this version.
+    pub(super) fn report_earlier_rollback(&mut self, rejected: String) {
+        let text = format!("{rejected} crashed before the node's last restart; see the earlier log");
+        self.last_swap = Some(LastSwap { outcome: "rolled-back".to_owned(), text });
+        (self.rejected_earlier, self.version_changed) = (Some(rejected), None);
+    }
+
     pub(super) fn crashed_version(&self) -> Option<String> {
         let running = self.node.first_crash().map(|_| self.node.running_version());
-        running.or(self.node.rejected_version()).map(|hash| version_of(hash.into()))
+        let version = running.or(self.node.rejected_version()).map(|hash| version_of(hash.into()));
+        version.or_else(|| self.rejected_earlier.clone())
     }
 
     pub(super) fn plugin_file(&mut self) -> PluginFile {

@@ -15,6 +15,8 @@
 //! | `I` | replies to `generate` with the error of the setting `code` |
 //! | `J` | cannot start on a disk with data; the setting `start` has the variants of [`start_from_disk`] |
 //! | `K` | `after-ms` after its start, fails `percent` of what the nodes in `victims` relay to it, with `code`; 0 means no reply |
+//! | `L` | replies to `generate` after `delay-ms` |
+//! | `M` | relays with a message that only this version knows |
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -78,6 +80,12 @@ enum Request {
         to: String,
     },
     Relayed,
+    /// Like `Relayed`, in version `M`.
+    Forwarded,
+    /// Like `Relay`, but succeeds whatever the other node replies.
+    Notify {
+        to: String,
+    },
     /// Adds this many strings of 1 MB to the state.
     Grow {
         megabytes: usize,
@@ -215,8 +223,16 @@ impl Handler for Unstable {
             (b'I', Request::Generate) => {
                 return Err(Error::new(node.settings().get_or("code", 13_u32)?, "no ID"));
             }
-            (_, Request::Relay { to }) => {
-                let relayed = node.call::<(), _>(to, &Request::Relayed).await;
+            (b'L', Request::Generate) => {
+                node.sleep(Duration::from_millis(node.settings().get_or("delay-ms", 0)?)).await;
+            }
+            (b'M', Request::Relayed) | (..b'M', Request::Forwarded) => {
+                return Err(Error::new(10_u32, "this version does not know the message"));
+            }
+            (_, Request::Notify { to }) => drop(node.call::<(), _>(to, &Request::Relayed).await),
+            (version, Request::Relay { to }) => {
+                let message = if version == b'M' { Request::Forwarded } else { Request::Relayed };
+                let relayed = node.call::<(), _>(to, &message).await;
                 relayed.map_err(|error| Error::new(error.code, "the peer failed"))?;
             }
             (b'K', Request::Relayed) => fail_victims(&node, origin.src()).await?,
@@ -241,7 +257,9 @@ impl Handler for Unstable {
                 data.values.extend(values);
                 Response::GossipOk
             }
-            Request::Relay { .. } | Request::Relayed => Response::RelayOk,
+            Request::Relay { .. } | Request::Notify { .. } | Request::Relayed | Request::Forwarded => {
+                Response::RelayOk
+            }
             Request::Store { .. } => Response::StoreOk,
             Request::Read => Response::ReadOk { messages: data.values.clone() },
             Request::Generate => {

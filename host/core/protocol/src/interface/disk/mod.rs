@@ -11,6 +11,9 @@ use wasmtime::component::{ComponentType, Lift, Lower};
 
 pub use self::overlay::Overlay;
 
+/// The key under which the host lists the formats of a disk's data. A guest's scan skips it.
+pub const FORMAT_KEY: &[u8] = b"\xffglomers:formats";
+
 /// Why a disk operation failed (`disk.error` in the WIT interface).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "wasm", derive(ComponentType, Lower), component(enum))]

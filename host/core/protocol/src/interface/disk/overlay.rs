@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-use super::{Change, Contents, DiskError, stored_bytes};
+use super::{Change, Contents, DiskError, FORMAT_KEY, stored_bytes};
 
 /// Uncommitted changes to a disk. Every operation has the result that it would have on that disk, which must
 /// not change meanwhile.
@@ -33,7 +33,8 @@ impl Overlay {
             return Ok(Vec::new());
         }
         let range = (Bound::Included(start), end.map_or(Bound::Unbounded, Bound::Excluded));
-        let kept = disk.entries.range::<[u8], _>(range).filter(|(key, _)| !self.values.contains_key(*key));
+        let stored = disk.entries.range::<[u8], _>(range);
+        let kept = stored.filter(|(key, _)| *key != FORMAT_KEY && !self.values.contains_key(*key));
         let written = self.values.range::<[u8], _>(range).filter(|(_, value)| value.is_some());
         let mut entries: Vec<_> = kept.take(limit).chain(written.take(limit)).collect();
         entries.sort_by_key(|(key, _)| *key);

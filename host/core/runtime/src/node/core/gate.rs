@@ -10,12 +10,15 @@ use super::super::Environment;
 use super::super::calls::{CallKind, Jobs, UNSENT_NS, is_service};
 use super::super::outbox::{Mark, Outbox};
 use super::Core;
+use super::disk_format::DiskFormat;
 
 /// Belongs to one instance: a successor begins with a new gate, and a refusal restores the old one.
 #[derive(Clone, Default)]
 pub(in crate::node) struct Gate {
     /// Why this instance has declared itself unable to serve, if it has.
     pub(super) problem: Option<String>,
+    pub disk_format: Option<DiskFormat>,
+    pub(super) has_stored_format: bool,
     /// The calls that are kept back instead of sent, or `None` if the node is not withholding. A swap can
     /// safely drop them, because no receiver has seen them.
     withheld: Option<Vec<Unsent>>,
@@ -52,9 +55,10 @@ impl Gate {
         Gate { withheld: self.withheld.clone(), ..Gate::default() }
     }
 
-    /// Lets everything pass, and keeps only the declared problem.
+    /// Lets everything pass, and keeps only the declarations.
     pub fn reset(&mut self) {
-        *self = Gate { problem: self.problem.take(), ..Gate::default() };
+        *self =
+            Gate { problem: self.problem.take(), disk_format: self.disk_format.take(), ..Gate::default() };
     }
 
     pub fn problem(&self) -> Option<&str> {

@@ -45,6 +45,12 @@ impl<E: Environment> Host for Core<E> {
                     .map_err(|_| format_err!("`problem` in a `declare` message must be a string or null"))?;
                 self.gate.problem = text.map(|text| text.chars().take(MAX_PROBLEM_CHARS).collect());
             }
+            if let Some(format) = json::field(body, "disk") {
+                let example = r#"{"writes": 2, "reads": [1]}"#;
+                let format = serde_json::from_str(format)
+                    .map_err(|_| format_err!("`disk` in a `declare` message must look like {example}"))?;
+                (self.gate.disk_format, self.gate.has_stored_format) = (Some(format), false);
+            }
             if self.world.is_none() {
                 self.environment.declare(body);
             }
@@ -168,6 +174,9 @@ impl<E: Environment> Host for Core<E> {
         if let Some(scratch) = &mut self.scratch_disk {
             scratch.write(changes);
             return Ok(Ok(()));
+        }
+        if self.staged.is_none() {
+            self.store_format();
         }
         Ok(match self.disk()? {
             (disk, Some(staged)) => staged.overlay.write(disk.contents(), changes),

@@ -19,10 +19,13 @@ impl<E> Core<E> {
     }
 }
 
+/// Keys of a disk with their values. `None` marks a key that does not exist.
+pub(in crate::node) type Values = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
+
 /// An in-memory overlay on the real disk. It receives all writes, and reads consult it first.
 #[derive(Default)]
 pub(in crate::node) struct ScratchDisk {
-    pub values: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
+    pub values: Values,
     /// The writes in order. The search for lost work drains this log to compare two instances.
     pub log: Vec<Change>,
 }

@@ -1,6 +1,7 @@
 //! The part of a node that the guest's [`imports`] can access: the outbox, and pending calls, timers and
 //! requests.
 
+pub(super) mod disk_format;
 mod gate;
 mod imports;
 mod isolation;
@@ -15,7 +16,7 @@ use glomers_protocol::{ErrorCode, MsgId, Stamp, is_client};
 use smol_str::SmolStr;
 
 pub(super) use self::gate::{Barrier, Deferral, Gate, StoppedClock, Withholding};
-pub(super) use self::isolation::{ScratchDisk, VirtualWorld};
+pub(super) use self::isolation::{ScratchDisk, Values, VirtualWorld};
 use self::staging::Staged;
 use super::calls::{self, Calls, Replies};
 use super::environment::Environment;

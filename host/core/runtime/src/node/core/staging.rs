@@ -2,8 +2,8 @@
 //! an event of a version on probation has ended without a crash.
 
 use super::super::Environment;
-use super::super::disk::Overlay;
-use super::Core;
+use super::super::disk::{Change, Overlay};
+use super::{Core, Values};
 
 /// The writes and the syncs that the disk has not seen. Dropping them leaves the disk as it was.
 #[derive(Clone, Default)]
@@ -21,17 +21,23 @@ impl<E: Environment> Core<E> {
     }
 
     /// Writes the staged changes as one atomic batch, and starts their syncs. Returns whether there were any
-    /// changes.
-    pub(in crate::node) fn commit_writes(&mut self) -> bool {
+    /// changes. `originals` gets the value of each key before its first change.
+    pub(in crate::node) fn commit_writes(&mut self, originals: &mut Values) -> bool {
         let Some(Staged { overlay, syncs }) = self.staged.take() else { return false };
         let changes = overlay.into_changes();
         let has_changes = !changes.is_empty();
         if !has_changes && syncs.is_empty() {
             return false;
         }
+        if has_changes {
+            self.store_format();
+        }
         let disk = self.environment.disk(&self.id).expect("the staged imports have opened the disk");
         if has_changes {
-            changes.iter().for_each(|change| disk.contents().apply(change));
+            for change @ Change { key, .. } in &changes {
+                originals.entry(key.clone()).or_insert_with(|| disk.contents().read(key).ok().flatten());
+                disk.contents().apply(change);
+            }
             disk.write(changes, true);
         }
         for call in syncs {

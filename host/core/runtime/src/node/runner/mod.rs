@@ -8,6 +8,7 @@
 
 mod background_start;
 pub(super) mod copies;
+mod disk_format;
 pub(super) mod observer;
 mod omission;
 pub(super) mod recorded_outcomes;

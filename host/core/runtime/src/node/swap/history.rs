@@ -3,6 +3,7 @@
 use super::background::Background;
 use super::handover::Baseline;
 use super::handover::restart::DiskChecks;
+use super::handover::watched::FailedRestart;
 use super::model::{Rules, SwapModel};
 use super::request::audit::Audit;
 use crate::node::Environment;
@@ -16,9 +17,11 @@ pub(in crate::node) struct History {
     /// The recent replies, which are kept only for a plugin with protected jobs.
     pub(super) replies: Option<Box<Replies>>,
     pub(super) disk_checks: DiskChecks,
+    /// The versions that have run since the last disk write before the recording began.
+    pub(super) disk_readers: Vec<blake3::Hash>,
     pub(super) audit: Option<Audit>,
     /// The running check of a restart, with the version that it checks. Its result is the failure.
-    pub(super) restart_check: Option<([u8; 32], Background<Option<String>>)>,
+    pub(super) restart_check: Option<([u8; 32], Background<Option<FailedRestart>>)>,
     /// When the node last stopped serving for an attempt or a crash, on the environment's clock.
     pub(super) paused_ns: u64,
 }
@@ -30,6 +33,7 @@ impl History {
             baseline: None,
             replies: None,
             disk_checks: DiskChecks::default(),
+            disk_readers: Vec::new(),
             audit: None,
             restart_check: None,
             paused_ns: u64::MAX,

@@ -92,8 +92,9 @@ mod state;
 mod wait;
 
 pub use self::api::{has_pending_upgrade, replace_request, withdraw_rehearsal, withdraw_upgrade};
-pub use self::handover::restart::{require_restartable, try_restart};
+pub use self::handover::restart::require_restartable;
 pub use self::handover::state_warnings::final_state_warnings;
+pub use self::handover::watched::{FailedRestart, try_restart};
 pub(super) use self::history::History;
 pub use self::invariants::check_swap_invariants;
 pub use self::model::SwapModel;

@@ -25,6 +25,8 @@ pub enum SwapModel {
     Staging,
     /// Model 7: a waiting swap does bounded harm, and a correction ends only the job that crashed.
     Bounded,
+    /// Model 8: a rollback after a disk write needs evidence that the previous version can read it.
+    Proving,
 }
 
 #[derive(Clone, Copy)]
@@ -65,6 +67,8 @@ pub(super) struct Rules {
     /// Whether a correction waits for the jobs that have not crashed, and a swap warns of each handler that it
     /// ends.
     pub spares_healthy_work: bool,
+    /// Whether a rollback after a disk write needs a replay or a declared format.
+    pub needs_disk_evidence: bool,
 }
 
 /// The code that waits for the guest and recovers from its crashes. All but the current one are in `compat`.
@@ -75,7 +79,7 @@ pub(super) enum Procedure {
     Current,
 }
 
-const MODEL_7: Rules = Rules {
+const MODEL_8: Rules = Rules {
     procedure: Procedure::Current,
     is_verified: true,
     withholding: Withholding::Polls,
@@ -91,7 +95,9 @@ const MODEL_7: Rules = Rules {
     exempts_saves: true,
     bounds_waiting: true,
     spares_healthy_work: true,
+    needs_disk_evidence: true,
 };
+const MODEL_7: Rules = Rules { needs_disk_evidence: false, ..MODEL_8 };
 const MODEL_6: Rules = Rules { bounds_waiting: false, spares_healthy_work: false, ..MODEL_7 };
 const MODEL_5: Rules = Rules {
     stages_writes: false,
@@ -116,7 +122,7 @@ const MODEL_1: Rules = Rules { is_verified: false, ..MODEL_2 };
 
 impl SwapModel {
     /// The model of real nodes and of new simulations.
-    pub const CURRENT: SwapModel = SwapModel::Bounded;
+    pub const CURRENT: SwapModel = SwapModel::Proving;
 
     pub(super) fn rules(self) -> Rules {
         match self {
@@ -127,6 +133,7 @@ impl SwapModel {
             SwapModel::Quiescing => MODEL_5,
             SwapModel::Staging => MODEL_6,
             SwapModel::Bounded => MODEL_7,
+            SwapModel::Proving => MODEL_8,
         }
     }
 

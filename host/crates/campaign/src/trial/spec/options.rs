@@ -323,7 +323,7 @@ pub struct TestOptions {
     pub swap_fresh: bool,
 
     /// Version of the swap model. Schedules record it, so that they replay with the rules of their release.
-    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=7))]
+    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=8))]
     pub(crate) swap_model: Option<u8>,
 
     /// Minimum fraction of operations that must succeed.

@@ -11,8 +11,8 @@ use crate::node::runner::Runner;
 
 pub(super) struct DiskLoss {
     pub text: String,
-    /// Whether keys go unread and values are missing too. Either sign alone is often harmless.
-    pub is_likely: bool,
+    /// Whether values are missing. Unread keys alone are harmless if the version reads them on demand.
+    pub lacks_values: bool,
 }
 
 /// Compares a trial start of the running version with one of `incoming`.
@@ -24,7 +24,7 @@ pub(super) fn disk_loss<E: Environment>(
 ) -> Option<DiskLoss> {
     if new.is_loading {
         let text = "may lack data: the trial start was still reading the disk at its time limit";
-        return Some(DiskLoss { text: text.to_owned(), is_likely: false });
+        return Some(DiskLoss { text: text.to_owned(), lacks_values: false });
     }
     // A key that the start hook has removed counts as converted.
     let is_stored = |key: &&Vec<u8>| matches!(runner.core().disk_read(key), Ok(Ok(Some(_))));
@@ -33,12 +33,14 @@ pub(super) fn disk_loss<E: Environment>(
     let states = old.state.as_ref().zip(new.state.as_ref()).filter(|(before, after)| before != after);
     let values = states.and_then(|states| missing(runner, incoming, states, !unread.is_empty()));
     let keys = format!("would not read {} of the stored keys ({})", unread.len(), list(&unread));
-    let (text, is_likely) = match (unread.is_empty(), values) {
-        (true, values) => (format!("would lose data from the disk: {}", values?), false),
-        (false, None) => (keys, false),
+    let (text, lacks_values) = match (unread.is_empty(), values) {
+        (true, values) => (format!("would lose data from the disk: {}", values?), true),
+        (false, None) => {
+            (format!("{keys} while it starts, which is harmless if it reads them on demand"), false)
+        }
         (false, Some(values)) => (format!("{keys}, and would lose their data: {values}"), true),
     };
-    Some(DiskLoss { text, is_likely })
+    Some(DiskLoss { text, lacks_values })
 }
 
 fn missing<E: Environment>(

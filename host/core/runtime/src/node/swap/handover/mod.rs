@@ -11,6 +11,7 @@ mod trial;
 mod type_table;
 pub(super) mod variables;
 pub(super) mod verification;
+pub(super) mod watched;
 
 use std::sync::Arc;
 
@@ -167,6 +168,11 @@ pub(super) fn replace_guest<E: Environment>(
     initial: InitialState,
     criteria: Criteria<'_>,
 ) -> Result<Installation, Refusal> {
+    if !matches!(initial, InitialState::BeforeInit) {
+        let refusal =
+            |reason| Refusal { is_final: true, ..Refusal::failure(format!("the new plugin {reason}")) };
+        runner.check_format(plugin).map_err(refusal)?;
+    }
     let InitialState::Saved(saved) = &initial else {
         return replace_without_state(runner, history, plugin, initial);
     };
@@ -198,7 +204,7 @@ pub(super) fn replace_guest<E: Environment>(
         let checked = resaved.map_err(Refusal::failure).and_then(|resaved| {
             // A version that resumes gets the disk as it left it.
             let disk = (criteria.direction != Direction::Resume)
-                .then(|| restart::check_restart(runner, history, plugin, criteria.kind));
+                .then(|| restart::check_restart(runner, history, plugin, criteria.kind, resaved.as_ref()));
             let state = start_checks::check_start(
                 runner,
                 history.rules,
@@ -290,11 +296,23 @@ pub(super) fn install<E: Environment>(
     resaved: Option<&Saved>,
 ) -> Handover {
     runner.guest.replace_instance(instance);
-    runner.plugin = plugin.clone();
+    let outgoing = std::mem::replace(&mut runner.plugin, plugin.clone()).digest;
+    let has_written = checkpoint.tape.as_ref().is_none_or(|tape| tape.has_written);
+    history.disk_readers.retain(|it| !has_written && *it != outgoing);
+    history.disk_readers.push(outgoing);
     let (pause_ns, host) = (history.pause_ns(runner), runner.guest.host());
     // The successor's deadlines count from the start of the attempt. After a long pause, its timers would
     // be early, and its calls would time out before they are sent.
     host.core.calls.postpone_since(&checkpoint.outstanding.calls, pause_ns);
+    let has_run_init = steps.iter().any(|it| matches!(it, Step::Init | Step::Prepare { with_init: true }));
+    if !has_run_init
+        && host.core.gate.disk_format.is_none()
+        && history.rules.needs_disk_evidence
+        && plugin.has_disk()
+    {
+        runner.core().gate.disk_format = runner.declared_format(plugin);
+    }
+    let host = runner.guest.host();
     host.commit_writes();
     let (state, start) = match initial {
         InitialState::Saved(saved) => (migrated(&saved), Some(saved)),

@@ -4,10 +4,9 @@
 use std::sync::Arc;
 
 use super::crashed::Risk;
-use super::probation;
+use super::{probation, rollback};
 use crate::guest::{Level, Plugin, Saved, Trap};
 use crate::node::swap::attempt::Attempt;
-use crate::node::swap::handover::restart::{self, SwapKind};
 use crate::node::swap::handover::{Direction, InitialState, OnLoss};
 use crate::node::swap::saving::{self, SaveOutcome};
 use crate::node::swap::state::{Contact, Health, Retry};
@@ -18,8 +17,7 @@ use crate::node::swap::wait::{hold, readiness};
 use crate::node::swap::{dispatch, recovery, reports};
 use crate::node::{Environment, Node};
 
-const KEEP_THE_FILE: &str =
-    ". Do not restore the old file, because it would not recover the data on the disk";
+const KEEP_THE_FILE: &str = ". Do not restore the old file, because it may not recover the data on the disk";
 
 /// What the crashes have done to the guest's background loops.
 #[derive(Clone, Copy, Debug)]
@@ -48,9 +46,7 @@ pub fn begin<E: Environment>(
     retry: Retry,
 ) -> Result<(), Trap> {
     let previous = node.swapper.previous_version();
-    let is_stranded = previous.is_some_and(|it| {
-        restart::check_restart(&mut node.runner, &mut node.history, &it, SwapKind::Rollback).is_err()
-    });
+    let is_stranded = previous.is_some_and(|it| !rollback::can_have_disk(node, &it));
     declare(node, &format!("{reason}{}", if is_stranded { KEEP_THE_FILE } else { "" }), retry);
     limit_damage(node)?;
     hold::end(node, now_ns)?;

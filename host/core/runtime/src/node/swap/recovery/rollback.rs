@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use super::crashed::{self, Risk};
-use super::{degraded, probation};
-use crate::guest::{Saved, Trap};
+use super::{degraded, disk_evidence, probation};
+use crate::guest::{Plugin, Saved, Trap};
 use crate::node::swap::attempt::Attempt;
 use crate::node::swap::handover::{self, restart};
 use crate::node::swap::handover::{Direction, InitialState, OnLoss, hash};
@@ -153,6 +153,10 @@ pub fn state_for_previous<E: Environment>(node: &mut Node<E>, save: SaveOutcome)
 pub fn install_previous<E: Environment>(node: &mut Node<E>, state: CurrentState) -> Result<Restored, String> {
     let previous = node.swapper.previous_version().ok_or("its probation is over")?;
     let (failed, before) = (node.runner.plugin.digest, node.core().outbox.mark());
+    let otherwise = node.swapper.probation().map(|probation| probation.otherwise);
+    if matches!(state, CurrentState::Known(..)) || otherwise == Some(Otherwise::StartCold) {
+        disk_evidence::check(node, &previous)?;
+    }
     let installed = match state {
         CurrentState::Known(saved, direction) => {
             dispatch::hand_over(node, &previous, InitialState::Saved(saved), direction, OnLoss::Refuse)
@@ -161,7 +165,7 @@ pub fn install_previous<E: Environment>(node: &mut Node<E>, state: CurrentState)
         CurrentState::Unsaved => Err("it is busy".to_owned()),
         CurrentState::Lost(reason) => Err(reason),
     };
-    let installation = match (installed, node.swapper.probation().map(|probation| probation.otherwise)) {
+    let installation = match (installed, otherwise) {
         (Err(reason), Some(Otherwise::StartCold)) => {
             upgrade::start_cold(node, &previous, &reason).map_err(|refusal| refusal.reason)?
         }
@@ -176,14 +180,18 @@ pub fn install_previous<E: Environment>(node: &mut Node<E>, state: CurrentState)
 pub fn install_by_replay<E: Environment>(node: &mut Node<E>) -> Result<Option<Restored>, Trap> {
     let Some(previous) = node.swapper.previous_version() else { return Ok(None) };
     let Some(replayed) = recovery::replay_in(node, &previous)? else { return Ok(None) };
-    let Ok(warning) =
-        restart::check_restart(&mut node.runner, &mut node.history, &previous, node.swapper.kind())
-    else {
+    if !can_have_disk(node, &previous) {
         return Ok(None);
-    };
+    }
     let failed =
         handover::continue_with(&mut node.runner, &mut node.history, &previous, replayed.replica).digest;
-    Ok(Some(Restored { failed, warning }))
+    Ok(Some(Restored { failed, warning: None }))
+}
+
+/// Whether the disk allows a rollback to `previous`.
+pub fn can_have_disk<E: Environment>(node: &mut Node<E>, previous: &Plugin) -> bool {
+    disk_evidence::check(node, previous).is_ok()
+        && restart::check_rollback(&mut node.runner, &mut node.history, previous).is_ok()
 }
 
 /// Completes a rollback: the previous version gets the events that crashed, and then the held requests.

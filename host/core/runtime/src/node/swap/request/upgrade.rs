@@ -76,7 +76,8 @@ pub fn start_cold<E: Environment>(
     reason: &str,
 ) -> Result<Installation, Refusal> {
     debug_assert!(!matches!(node.phase, Phase::Waiting(_)), "only an initialised node has a state");
-    let warning = restart::check_restart(&mut node.runner, &mut node.history, plugin, node.swapper.kind())?;
+    let warning =
+        restart::check_restart(&mut node.runner, &mut node.history, plugin, node.swapper.kind(), None)?;
     node.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
     dispatch::hand_over(node, plugin, InitialState::Fresh, Direction::Forward, OnLoss::Refuse)
         .map(|it| Installation { warning, ..it })
@@ -94,9 +95,13 @@ pub fn install_by_replay<E: Environment>(
     }
     node.swapper.request_mut().was_replayed = true;
     let Some(replayed) = recovery::replay_in(node, &request.plugin)? else { return Ok(None) };
-    let Ok(warning) =
-        restart::check_restart(&mut node.runner, &mut node.history, &request.plugin, node.swapper.kind())
-    else {
+    let Ok(warning) = restart::check_restart(
+        &mut node.runner,
+        &mut node.history,
+        &request.plugin,
+        node.swapper.kind(),
+        None,
+    ) else {
         return Ok(None);
     };
     if !request.options.is_check {

@@ -1,0 +1,53 @@
+//! The disk format that a plugin declares, and the list of formats that the host stores with the disk.
+
+use std::collections::BTreeSet;
+
+use serde::Deserialize;
+
+use super::super::Environment;
+use super::super::disk::{Change, FORMAT_KEY};
+use super::Core;
+
+/// The key `disk` of a `declare` message.
+#[derive(Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::node) struct DiskFormat {
+    pub writes: u32,
+    /// The other formats that the plugin reads.
+    #[serde(default)]
+    reads: Vec<u32>,
+}
+
+impl DiskFormat {
+    /// The format of a plugin that declares none.
+    pub const FIRST: DiskFormat = DiskFormat { writes: 1, reads: Vec::new() };
+
+    pub fn reads(&self, format: u32) -> bool {
+        format == self.writes || self.reads.contains(&format)
+    }
+}
+
+impl<E: Environment> Core<E> {
+    /// The formats that the disk's data may have. It is empty if no plugin with a declaration has written.
+    pub(in crate::node) fn stored_formats(&mut self) -> BTreeSet<u32> {
+        let disk = self.environment.may_have_data(&self.id).then(|| self.environment.disk(&self.id).ok());
+        let list = disk.flatten().and_then(|disk| disk.contents().read(FORMAT_KEY).ok().flatten());
+        list.and_then(|list| serde_json::from_slice(&list).ok()).unwrap_or_default()
+    }
+
+    /// Stores the guest's format before a write reaches the disk. The guest is responsible for the data in
+    /// lower formats, so only the higher ones stay in the list.
+    pub(super) fn store_format(&mut self) {
+        if std::mem::replace(&mut self.gate.has_stored_format, true) {
+            return;
+        }
+        let stored = self.stored_formats();
+        let undeclared = (!stored.is_empty()).then_some(DiskFormat::FIRST);
+        let Some(DiskFormat { writes, .. }) = self.gate.disk_format.clone().or(undeclared) else { return };
+        let formats: BTreeSet<u32> = stored.range(writes..).copied().chain([writes]).collect();
+        let (true, Ok(disk)) = (formats != stored, self.environment.disk(&self.id)) else { return };
+        let change = Change { key: FORMAT_KEY.to_vec(), value: serde_json::to_vec(&formats).ok() };
+        disk.contents().apply(&change);
+        disk.write(vec![change], true);
+    }
+}

@@ -1,0 +1,185 @@
+//! A new version writes, with or without a change of the disk's format, and then crashes. No acknowledged write may
+//! be lost or revived, either at once or after a restart. The settings choose the design and the edit.
+
+use std::collections::BTreeMap;
+use std::task::Poll;
+use std::time::Duration;
+
+use glomers_runtime::guest::{Limits, Plugin};
+use glomers_runtime::node::{
+    CopyMethod, FailedRestart, SwapModel, Timeouts, check_swap_invariants, new_node, require_restartable,
+    try_restart,
+};
+use glomers_test_support::driver::Driver;
+use glomers_toolchains::Language;
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use serde_json::json;
+
+use super::support::{load_text, read_source};
+
+const DESIGNS: [&str; 4] = ["records", "log", "tombstones", "on-demand"];
+const CHANGES: [&str; 4] = ["prefix", "nesting", "marker", "conversion"];
+const EDITS: [&str; 8] = ["none", "timer", "call", "read", "pause", "cache", "sync", "reply"];
+const KEYS: u64 = 5;
+
+struct Store<'a> {
+    plugins: &'a [Plugin],
+    settings: Vec<(String, String)>,
+    model: SwapModel,
+    driver: Driver,
+    acknowledged: BTreeMap<u64, Option<u64>>,
+}
+
+impl<'a> Store<'a> {
+    fn new(plugins: &'a [Plugin], model: SwapModel, settings: &[(&str, &str)]) -> Self {
+        let settings = settings.iter().map(|&(key, value)| (key.to_owned(), value.to_owned())).collect();
+        let driver = Driver::new(&plugins[0], Timeouts::default(), &[]);
+        let mut store = Store { plugins, settings, model, driver, acknowledged: BTreeMap::new() };
+        store.restart(&plugins[0]).unwrap();
+        store
+    }
+
+    fn restart(&mut self, plugin: &Plugin) -> Result<(), String> {
+        let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..Timeouts::default() };
+        let (settings, rules) = (self.settings.clone(), (self.model, CopyMethod::Replay));
+        let node = new_node(plugin, Default::default(), Limits::default(), timeouts, settings, rules);
+        let mut next: Driver = Driver::from_node(node.unwrap());
+        next.world().disk = std::mem::take(&mut self.driver.world().disk);
+        require_restartable(&mut next.node);
+        self.driver = next;
+        let init = json!({"type": "init", "msg_id": 0, "node_id": "n1", "node_ids": ["n1", "n2"]});
+        let line = json!({"src": "c1", "dest": "n1", "body": init}).to_string();
+        self.driver.try_say(&line).map_err(|trap| trap.reason)
+    }
+
+    fn running(&self) -> usize {
+        self.plugins.iter().position(|it| it.version() == self.driver.node.running_version()).unwrap()
+    }
+
+    fn write(&mut self, key: u64, value: Option<u64>) -> &mut Self {
+        let request = self.driver.request(json!({"type": "write", "key": format!("k{key}"), "value": value}));
+        self.driver.pass_ms(12);
+        assert_eq!(self.driver.reply_to(request)["type"], "write_ok");
+        self.acknowledged.insert(key, value);
+        self
+    }
+
+    fn write_some(&mut self, random: &mut ChaCha8Rng) -> &mut Self {
+        for _ in 0..random.random_range(1..6) {
+            let value = random.random_bool(0.7).then(|| random.random_range(2..1000));
+            self.write(random.random_range(0..KEYS), value).is_whole();
+        }
+        self
+    }
+
+    fn swap(&mut self, generation: usize) -> &mut Self {
+        assert_eq!(self.driver.try_swap(&self.plugins[generation], false), Ok(()), "{:?}", self.settings);
+        self
+    }
+
+    fn crash(&mut self) -> &mut Self {
+        let generation = self.running();
+        self.driver.request(json!({"type": "crash", "generation": generation}));
+        self.driver.pass_ms(1500);
+        check_swap_invariants(&mut self.driver.node).unwrap();
+        self
+    }
+
+    fn is_whole(&mut self) -> bool {
+        self.acknowledged.clone().into_iter().all(|(key, value)| {
+            let request = self.driver.request(json!({"type": "read", "key": format!("k{key}")}));
+            self.driver.reply_to(request)["value"] == json!(value)
+        })
+    }
+
+    /// Whether the node has every write now, and after a restart with the version that it runs.
+    fn survives(&mut self) -> bool {
+        let (plugins, running) = (self.plugins, self.running());
+        self.is_whole() && self.restart(&plugins[running]).is_ok() && self.is_whole()
+    }
+}
+
+/// Returns whether the node kept every write, and whether it was degraded.
+fn run_sequence(plugins: &[Plugin], model: SwapModel, seed: u64) -> (bool, bool) {
+    let random = &mut ChaCha8Rng::seed_from_u64(seed);
+    let change = if seed % 5 < 2 { "none" } else { CHANGES.choose(random).unwrap() };
+    let declares = if seed.is_multiple_of(7) { "yes" } else { "no" };
+    let (design, edit) = (DESIGNS[seed as usize % 4], *EDITS.choose(random).unwrap());
+    let settings = [("design", design), ("change", change), ("edit", edit), ("declares", declares)];
+    let mut store = Store::new(plugins, model, &settings);
+    store.write_some(random).swap(1).write_some(random);
+    // A second version may crash first, so that the first one begins a new recording.
+    let is_chained = random.random_bool(0.25);
+    if is_chained {
+        assert_eq!(store.swap(2).write_some(random).crash().running(), 1, "{seed}: {}", store.driver.log());
+    }
+    let is_degraded = store.crash().driver.node.degradation().is_some();
+    let must_roll_back = change == "none" && !is_chained || change != "none" && declares == "yes";
+    assert!(!(is_degraded && must_roll_back), "{seed}, {settings:?}: {}", store.driver.log());
+    assert_eq!(store.running(), usize::from(is_degraded), "{seed}");
+    (store.is_whole() && store.write_some(random).survives(), is_degraded)
+}
+
+fn a_declared_format_keeps_an_old_file_away(plugins: &[Plugin], undeclared: &Plugin) {
+    let settings = [("design", "on-demand"), ("change", "prefix"), ("declares", "yes")];
+    let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+    assert_eq!(store.write(0, Some(5)).driver.try_swap(undeclared, false), Ok(()));
+    store.swap(1).write(1, Some(6));
+    for _ in ["with the new version", "after its rollback"] {
+        for is_forced in [false, true] {
+            let refusal = store.driver.try_swap(undeclared, is_forced).unwrap_err();
+            assert!(
+                refusal.contains("does not read format 2") && refusal.contains(r#""reads": [2]"#),
+                "{refusal}"
+            );
+        }
+        assert!(store.restart(undeclared).unwrap_err().contains("does not read format 2"));
+        store.restart(&plugins[0]).unwrap();
+        assert_eq!(store.swap(1).write(2, Some(7)).crash().write(1, Some(8)).running(), 0);
+    }
+    assert!(store.survives());
+}
+
+fn a_trial_start_finds_writes_that_a_version_cannot_read(plugins: &[Plugin]) {
+    for design in ["records", "log", "tombstones"] {
+        for (change, value) in [("prefix", Some(9)), ("nesting", Some(9)), ("marker", None)] {
+            for forgets in ["yes", "no"] {
+                let settings = [("design", design), ("change", change), ("forgets", forgets)];
+                let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+                store.write(0, Some(5)).write(1, Some(6)).swap(1).write(1, value);
+                let Poll::Ready(failure) = try_restart(&mut store.driver.node) else {
+                    panic!("it cannot fork")
+                };
+                let is_found = matches!(failure, Some(FailedRestart::Loss(text)) if text.contains("alues"));
+                assert_eq!((is_found, store.survives()), (forgets == "yes", forgets == "no"), "{settings:?}");
+            }
+        }
+    }
+}
+
+fn check(language: &Language) {
+    let source = read_source("disk_formats", language);
+    let build = |generation: &str| load_text(language, &source.replace("GENERATION = 0", generation));
+    let plugins = ["GENERATION = 0", "GENERATION = 1", "GENERATION = 2"].map(build);
+    a_declared_format_keeps_an_old_file_away(
+        &plugins,
+        &load_text(language, &source.replace("declares", "never")),
+    );
+    a_trial_start_finds_writes_that_a_version_cannot_read(&plugins);
+    let mut degraded = 0;
+    for seed in 0..200 {
+        let (is_whole, is_degraded) = run_sequence(&plugins, SwapModel::CURRENT, seed);
+        assert!(is_whole, "seed {seed}");
+        degraded += usize::from(is_degraded);
+    }
+    println!("{degraded} of 200 nodes were degraded");
+    // Stored schedules keep the rules of swap model 7, which rolls back without evidence.
+    assert!(
+        (0..200).filter(|seed| seed % 7 != 0).any(|seed| !run_sequence(&plugins, SwapModel::Bounded, seed).0)
+    );
+}
+
+crate::each_language!(@test check js #[ignore = "suite: js-workers"]);
+crate::each_language!(@test check go #[ignore = "suite: go-workers"]);
