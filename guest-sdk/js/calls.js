@@ -73,7 +73,8 @@ export function settle(call, outcome) {
   if (open === undefined) return;
   const { promise, asText } = open;
   waiting.delete(call);
-  if (outcome.tag === 'err') return reject(promise, new RpcError(outcome.val.code, outcome.val.text));
+  // The error's own stack would have no line of the author's.
+  if (outcome.tag === 'err') return reject(promise, Object.assign(new RpcError(outcome.val.code, outcome.val.text), { stack: open.stack }));
   if (asText) return resolve(promise, outcome.val);
   let value;
   try {

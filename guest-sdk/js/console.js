@@ -1,5 +1,6 @@
 /** `console`, on the node's log. */
 import { host, isConnected } from './contract.js';
+import { format } from './inspect.js';
 import { authored } from './places.js';
 
 /** What JSON leaves out or refuses. */
@@ -35,7 +36,8 @@ export function log(level, text) {
   host.log(level, text.toWellFormed());
 }
 
-const printer = (level) => (...values) => log(level, values.map(describe).join(' '));
+/** Prints values as Node.js does, but an error's stack has only the author's places. */
+const printer = (level) => (...values) => log(level, format(...values.map((it) => (it instanceof Error ? describe(it) : it))));
 
 const info = printer('info');
 const error = printer('error');

@@ -3,7 +3,7 @@ import { MAX, natural, object, string, uint8Array } from './arguments.js';
 import { outcomeOf } from './calls.js';
 import { disk as host } from './contract.js';
 import { ErrorCode, RpcError } from './errors.js';
-import { parse, stringify } from './json.js';
+import { parse, stringifyData } from './json.js';
 import { decode, encode } from './utf8.js';
 
 const TEXTS = {
@@ -68,7 +68,7 @@ class Batch {
 
   /** Sets the value of a key. */
   write(key, value) {
-    this.#changes.push({ key: keyOf(key), value: encode(stringify(value)) });
+    this.#changes.push({ key: keyOf(key), value: encode(stringifyData(value, 'a value for the disk')) });
     return this;
   }
 

@@ -1,6 +1,8 @@
 /** JSON text to values and back. */
 import { object } from './arguments.js';
+import { log } from './console.js';
 import { ErrorCode, RpcError } from './errors.js';
+import { captureStack, placesIn } from './places.js';
 
 /** Far deeper than the bodies of any protocol. Much deeper ones would not fit on the engine's stack. */
 const MAX_DEPTH = 544;
@@ -80,9 +82,48 @@ export function stringify(value, replacer) {
   return text;
 }
 
+/** The searches for an emptied collection that may still find nothing. Many plugins send empty objects all the time. */
+let searchesLeft = 2000;
+
+/** @type {Set<string>} */
+const warnings = new Set();
+
+/**
+ * The text of a value that leaves the plugin. Warns of a `Map` or a `Set` that JSON writes as `{}`.
+ * @param {unknown} value
+ * @param {string} destination
+ * @returns {string}
+ */
+export function stringifyData(value, destination) {
+  const text = stringify(value);
+  if (searchesLeft > 0 && text.split('{}', 2).length > 1) {
+    searchesLeft -= 1 + (text.length >> 10);
+    const path = pathOfCollection(value);
+    const place = path && placesIn(captureStack(12))[0];
+    const type = /^\{"type":"([\w-]+)"/.exec(text)?.[1];
+    const warning = path && `${destination}${type ? ` of type ${type}` : ''}${place ? ` at ${place}` : ''} has ${path}, which JSON writes as {}; convert it with Object.fromEntries(map) or [...set]`;
+    const kind = warning?.replace(/`.*`/, '');
+    if (warning && !warnings.has(kind) && warnings.add(kind)) log('warn', warning);
+  }
+  return text;
+}
+
+/** @type {(value: any, key?: string) => string | undefined} Names the first collection whose entries JSON would drop. */
+function pathOfCollection(value, key = '') {
+  if (typeof value !== 'object' || value === null || value.toJSON) return undefined;
+  if (value instanceof Map || value instanceof Set) {
+    return value.size > 0 ? `a ${value instanceof Map ? 'Map' : 'Set'}${key && ` in \`${key.slice(1)}\``}` : undefined;
+  }
+  for (const name of Object.keys(value)) {
+    const path = pathOfCollection(value[name], `${key}.${name}`);
+    if (path) return path;
+  }
+  return undefined;
+}
+
 /** The text of a message's body. */
 export function stringifyBody(body) {
-  return stringify(object(body, 'the body of a message'));
+  return stringifyData(object(body, 'the body of a message'), 'a message');
 }
 
 /**

@@ -1,7 +1,7 @@
 /** The key-value services. Keys and values are any JSON values. */
 import { outcomeOf } from './calls.js';
 import { kv } from './contract.js';
-import { stringify } from './json.js';
+import { stringify, stringifyData } from './json.js';
 
 class Store {
   #name;
@@ -26,7 +26,7 @@ class Store {
    * @param {import('./calls.js').Waiting} [how]
    */
   write(key, value, how) {
-    return outcomeOf((timeoutMs) => kv.write(this.#name, stringify(key), stringify(value), timeoutMs), how);
+    return outcomeOf((timeoutMs) => kv.write(this.#name, stringify(key), stringifyData(value, 'a value for a service'), timeoutMs), how);
   }
 
   /**
@@ -38,7 +38,7 @@ class Store {
    * @param {import('./calls.js').Waiting & { create?: boolean }} [how]
    */
   cas(key, from, to, how = {}) {
-    const texts = [key, from, to].map((value) => stringify(value));
+    const texts = [key, from, to].map((value) => stringifyData(value, 'a value for a service'));
     return outcomeOf((timeoutMs) => kv.cas(this.#name, ...texts, Boolean(how.create), timeoutMs), how);
   }
 }

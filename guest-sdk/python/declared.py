@@ -148,7 +148,8 @@ class DeclaredState(Migration):
             *parent, name = default[0]
             loaded = value_at(self.root, parent)
             # The decoder has completed the instances of classes.
-            if (parent and kinds.is_record(type(loaded)) and name in dict(kinds.annotations_of(type(loaded)))) or not literals.fits(loaded, holder, name):
+            kind: Any = type(loaded)
+            if (parent and kinds.is_record(kind) and name in dict(kinds.annotations_of(kind))) or not literals.fits(loaded, holder, name):
                 defaults.values = [it for it in defaults.values if it is not default]
                 if isinstance(loaded, dict):
                     logger.warning("%s%s", path_of(parent), literals.lack_of(name))

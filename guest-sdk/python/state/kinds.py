@@ -166,9 +166,9 @@ def initial_value(kind: Any, name: str, example: Any) -> Any:
     if is_named_tuple(kind):
         return kind._field_defaults.get(name, MISSING)
     # `__post_init__` may only normalize the default.
-    if (it := template_of(kind).get(name)) and it.inputs != {"self", f".{name}"}:
-        if (value := constant_value(it._replace(code=it.code or it.fallback))) is not MISSING:
-            return value
+    it = template_of(kind).get(name)
+    if it and it.inputs != {"self", f".{name}"} and (value := constant_value(it._replace(code=it.code or it.fallback))) is not MISSING:
+        return value
     field = getattr(kind, "__dataclass_fields__", {}).get(name)
     if field and callable(field.default_factory):
         return field.default_factory()

@@ -16,7 +16,7 @@ use clap::{ArgAction, ArgGroup, Args};
 use glomers_campaign::project_file;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_grading::list::{self, CHALLENGES, Challenge};
-use glomers_grading::{Origin, Pipeline, Row, Solution, Summary, lessons};
+use glomers_grading::{Origin, Pipeline, Row, Solution, Summary, lessons, project};
 use glomers_protocol::HOST;
 use glomers_toolchains::part_of_workspace;
 
@@ -27,7 +27,7 @@ use super::plugin::setting;
 use super::plugin::{self, Location, Rebuild};
 use super::status::{self, BAD_ARGUMENTS};
 use super::terminal::{note, note_details, print_line, print_verbatim, shows_progress, with_spinner};
-use super::{demo, host_test, junit};
+use super::{demo, host_test, junit, project_test};
 
 /// The name of the JUnit test suite.
 const SUITE: &str = "host challenges";
@@ -164,12 +164,21 @@ impl Arguments {
 /// Suggests the equivalent `host test` command, for a user who passed one of its flags to `host challenges`.
 pub(super) fn suggest_test_command(words: &[String]) -> String {
     let challenge = words.iter().find_map(|word| CHALLENGES.iter().find(|challenge| challenge.id == word));
-    let challenge = challenge.unwrap_or(&CHALLENGES[0]);
     let given =
         ["--bin", "--program", "--plugin"].into_iter().find_map(|flag| Some((flag, value_of(words, flag)?)));
-    let (flag, subject) = given.unwrap_or(("--plugin", challenge.plugin));
-    let (subject, flags) = (quoted(subject), challenge.spec());
-    format!("each challenge has fixed flags; to change them, run: {HOST} test {flag} {subject} {flags:#}")
+    let here = Path::new(".");
+    let challenge =
+        challenge.or_else(|| Some(project::pinned(here).ok()?.first()?.0)).unwrap_or(&CHALLENGES[0]);
+    let advice = "each challenge has fixed flags; to change them,";
+    let (flag, subject) = match given {
+        Some(given) => given,
+        None if project_test::of_challenge(challenge).is_ok() => {
+            return format!("{advice} run: {HOST} test {}", challenge.id);
+        }
+        None if matches!(project::candidates(here, challenge), Ok(None)) => ("--plugin", challenge.plugin),
+        None => return format!("{advice} edit the `replay:` command of a graded challenge"),
+    };
+    format!("{advice} run: {HOST} test {flag} {} {:#}", quoted(subject), challenge.spec())
 }
 
 fn ids() -> PossibleValuesParser {
@@ -228,6 +237,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         return Ok(if summary.has_passed() && has_swapped { ExitCode::SUCCESS } else { ExitCode::FAILURE });
     }
     summary.notes().iter().for_each(note);
+    if let Some((test, true)) = summary.shown_test() {
+        match host_test::output::store_again(&test.into()) {
+            Ok(Some(next)) if !arguments.json => note_details(next.trim_end()),
+            Ok(_) => {}
+            Err(error) => note(format_args!("the failing run was not stored: {error:#}")),
+        }
+    }
     if arguments.save {
         if let Err(error) = summary.save(Path::new(project_file::NAME)) {
             return Ok(status::failed(BAD_ARGUMENTS, &error));

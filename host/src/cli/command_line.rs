@@ -56,6 +56,11 @@ pub(super) fn equivalent(subcommand: &str) -> Option<String> {
         "analyze" => {
             "`host check store/latest` checks a stored run again, including one that Maelstrom stored"
         }
+        "replay" => {
+            return Some(with_command_name(
+                "to replay a run on your current code, run `host test --schedule store/latest`",
+            ));
+        }
         _ => return None,
     };
     Some(format!("`{subcommand}` is a Maelstrom command; here, {}", with_command_name(instead)))
@@ -79,6 +84,8 @@ fn with_maelstrom_syntax(test: Command, words: &[String]) -> Command {
     // A flag pasted with a typographic dash must stay an error, and not become an argument of the node.
     let has_dash = words.iter().any(|word| advice::with_hyphens(word).is_some());
     if has_program && !has_dash {
+        // Every other word is then an argument of the node.
+        let test = test.mut_arg("challenge", |challenge| challenge.long("challenge").hide(true));
         test.mut_arg(NODE_ARGUMENTS, |arguments| arguments.last(false))
     } else {
         test

@@ -39,6 +39,7 @@ mod node;
 mod output_file;
 mod plugin;
 mod program;
+mod project_test;
 mod report;
 mod runs;
 #[cfg_attr(not(unix), path = "elsewhere/command.rs")]
@@ -176,7 +177,15 @@ fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Some(Command::Debug(debug)) => debug::run(&debug),
         Some(Command::Dev(dev)) => dev::run(&dev),
         Some(Command::Doctor(doctor)) => doctor::run(&doctor),
-        Some(Command::Hunt(hunt)) => Ok(hunt::run(&hunt)),
+        Some(Command::Hunt(mut hunt)) => {
+            Ok(match project_test::complete(&hunt.test, project_test::Command::Hunt) {
+                Ok(test) => {
+                    hunt.test = test;
+                    hunt::run(&hunt)
+                }
+                Err(error) => status::failed(status::BAD_ARGUMENTS, &error),
+            })
+        }
         Some(Command::Inspect(inspect)) => inspect::run(&inspect),
         Some(Command::Man(man)) => man::run(&man),
         Some(Command::New(new)) => new::run(&new),
@@ -186,7 +195,10 @@ fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Some(Command::Serve(serve)) => serve::run(*serve),
         Some(Command::Shell(shell)) => shell::run(&shell),
         Some(Command::Shrink(shrink)) => Ok(shrink::run(&shrink)),
-        Some(Command::Test(test)) => Ok(host_test::run(&test)),
+        Some(Command::Test(test)) => Ok(match project_test::complete(&test, project_test::Command::Test) {
+            Ok(test) => host_test::run(&test),
+            Err(error) => status::failed(status::BAD_ARGUMENTS, &error),
+        }),
         Some(Command::Why(why)) => Ok(why::run(&why)),
         None => node::run(arguments.node, &arguments.stdio),
     }

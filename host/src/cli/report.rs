@@ -236,7 +236,7 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
 /// Replays a shell's run that is not valid, to record the node states. A test has done that before it stored its run.
 fn add_states(recording: &mut Recording, folder: &Path) -> Result<()> {
     let is_shell = recording.about.flags.split(' ').any(|flag| flag == "--shell");
-    if is_shell && recording.turns.is_empty() && json::field(&recording.results, "valid") != Some("true") {
+    if is_shell && recording.turns.is_empty() && json::field(&recording.results, "valid?") != Some("true") {
         let Ready { plan, scenario, .. } =
             scenarios::prepare(&Default::default(), &store::file::find(&folder.join(store::SCHEDULE)))?;
         if plan.trial.subject.can_inspect() {

@@ -116,5 +116,6 @@ fn prune(store: &Path, runs: &[Stored], count: usize) -> Result<()> {
             note(format_args!("kept the files in {} that are not part of the run", folder.display()));
         }
     }
+    store::components::prune(store, runs.len() - old.len());
     print_line(&format!("{} deleted, {} left", counted(old.len(), "run"), runs.len() - old.len()))
 }

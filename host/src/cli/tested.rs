@@ -25,6 +25,11 @@ pub(super) fn add(path: &Path) {
     });
 }
 
+/// Notes that the command runs the component that a stored run has kept.
+pub(super) fn add_recorded(name: &str) {
+    lock(&TESTED).insert(format!("{name} (the build that the run recorded)"));
+}
+
 /// The line for a verdict, without its line break.
 pub(super) fn line() -> String {
     format!("  tested: {}", printable(&Vec::from_iter(lock(&TESTED).clone()).join(", ")))

@@ -105,6 +105,8 @@ fn rounded_ids_and_a_silent_cluster_are_named() {
     with_language("js", |_| {
         let ids = "let count = 0; on('generate', () => ({ id: 2 ** 62 + 2 ** 50 * node.ids.indexOf(node.id) + count++ }));";
         assert!(grade("2", ids, 1).contains("look rounded"));
+        let exact = "on('generate', () => ({ id: JSON.rawJSON(String((1n << 62n) + (5n << 22n))) }));";
+        assert!(!grade("2", exact, 1).contains("look rounded"));
         let silence = "no node sent a message";
         assert!(grade("3b", &BROADCAST.replace("FORWARD", ""), 1).contains(silence));
         let one_hop = "if (src[0] === 'c') send(neighbours[0], { type: 'broadcast', message });";

@@ -1,6 +1,7 @@
 //! Plugins in every language: from an empty directory to a tested plugin, and the guests of the tree in their challenges.
 
 mod adoption;
+mod advice;
 mod assertions;
 mod builds;
 mod busy_swaps;
@@ -49,6 +50,7 @@ mod programs;
 mod projects;
 mod protocol;
 mod python;
+mod python_packages;
 mod recoveries;
 mod releases;
 mod remembering;

@@ -3,7 +3,11 @@
 
 use crate::Plan;
 use crate::trial::Outcome;
+use crate::trial::spec::TestSpec;
 use crate::verdict::is_limitation;
+
+/// The flags with which a native command ends, before its executable.
+pub(crate) const NATIVE_FLAG: &str = "--run-here --bin";
 
 /// The advice for a run that has failed, if the nodes are simulated programs and had no fault.
 pub fn advice(Plan { spec, trial, .. }: &Plan, Outcome { run, results, .. }: &Outcome) -> Option<String> {
@@ -17,4 +21,14 @@ pub fn advice(Plan { spec, trial, .. }: &Plan, Outcome { run, results, .. }: &Ou
         return None;
     }
     Some(format!("confirm: this run had no faults. {}", trial.subject.native_advice()?))
+}
+
+/// Like [`advice`], with the checks that `spec` has added to the plan's.
+pub fn advice_with(plan: &Plan, outcome: &Outcome, spec: &TestSpec) -> Option<String> {
+    let mut added = TestSpec::default();
+    added.protocol_violations =
+        spec.protocol_violations.filter(|it| Some(*it) != plan.spec.protocol_violations);
+    added.strict = spec.strict.filter(|it| Some(*it) != plan.spec.strict);
+    let flags = format!("{added} {NATIVE_FLAG}");
+    advice(plan, outcome).map(|text| text.replacen(NATIVE_FLAG, flags.trim_start(), 1))
 }

@@ -19,6 +19,7 @@ pub(crate) mod hunt_defaults;
 mod load_limit;
 mod loader;
 mod plan;
+pub mod polling;
 mod preparation;
 pub mod project_file;
 pub mod shell;

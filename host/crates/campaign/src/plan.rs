@@ -189,9 +189,14 @@ fn note_other_version(scenario: &Scenario, subject: &dyn Subject, loader: &dyn L
         && scenario.header.expect.as_deref() != Some("valid")
     {
         let (path, recorded, current) = (scenario.path.display(), &recorded.name, &current.name);
-        loader.note(&format!(
-            "{path} was recorded with a different version of {recorded}; {current} may behave differently"
-        ));
+        loader.note(&match recorded == "." && current == "." {
+            true => format!(
+                "{path} was recorded with a different version of this project; this is its current code"
+            ),
+            false => format!(
+                "{path} was recorded with a different version of {recorded}; {current} may behave differently"
+            ),
+        });
     }
 }
 

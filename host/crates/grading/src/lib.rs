@@ -18,6 +18,7 @@ mod partitions;
 mod pins;
 mod pipeline;
 mod probe;
+pub mod project;
 mod row;
 mod run;
 mod selection;

@@ -443,7 +443,8 @@ fn warnings(runs: &[Arc<Run>]) -> Vec<String> {
             results.errors.findings.iter().chain(results.warnings.iter().filter(is_shown)),
         );
     }
-    let of_runs = [Run::stall, Run::clock_ids].map(|warning| runs.iter().find_map(|run| warning(run)));
+    let of_runs = [Run::stall, Run::clock_ids, |run: &Run| run.polling.clone()]
+        .map(|warning| runs.iter().find_map(|run| warning(run)));
     coverage.lines().into_iter().chain(of_runs.into_iter().flatten()).collect()
 }
 

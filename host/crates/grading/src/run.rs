@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use glomers_campaign::targets::{self, Figure, Target};
 use glomers_campaign::trial::Outcome;
-use glomers_campaign::{Campaign, Plan, confirmation};
+use glomers_campaign::{Campaign, Plan, confirmation, polling};
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_checker::history::Kind;
@@ -47,6 +47,8 @@ pub(super) struct Run {
     pub evidence: Vec<String>,
     /// Advice on reproducing the failure natively, if the run had no faults.
     pub confirmation: Option<String>,
+    /// Why the run was slow, if the nodes poll.
+    pub polling: Option<String>,
     /// The explanation of each challenge's missed targets, by challenge ID.
     pub misses: BTreeMap<&'static str, Vec<String>>,
     /// Whether the cluster had several nodes that ran without failing, but never tried to contact each other
@@ -122,7 +124,9 @@ impl Run {
             && !log::has_exception(&run.logs);
         Run {
             series,
-            confirmation: confirmation::advice(plan, &outcome).filter(|_| verdict > Grade::Missed),
+            confirmation: confirmation::advice_with(plan, &outcome, &arguments.spec)
+                .filter(|_| verdict > Grade::Missed),
+            polling: polling::note(test, run),
             test: arguments,
             verdict,
             evidence: if verdict > Grade::Missed { evidence(&outcome) } else { Vec::new() },

@@ -18,6 +18,7 @@ use std::ffi::OsString;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::time::{Duration, Instant};
 use std::{io, thread};
@@ -61,6 +62,13 @@ pub const DATA: &str = "GLOMERS_DATA";
 
 /// The environment variable that names the directory in which the test was started. Nodes run in another one.
 pub const START_DIRECTORY: &str = "GLOMERS_START_DIR";
+
+static STARTS_HERE: AtomicBool = AtomicBool::new(false);
+
+/// Makes all nodes start in the working directory, instead of the temporary one.
+pub fn start_nodes_here() {
+    STARTS_HERE.store(true, Relaxed);
+}
 
 /// A [`Cluster`] whose nodes are child processes.
 pub struct Processes {
@@ -160,7 +168,7 @@ impl Processes {
             .args(&self.program.arguments)
             .args(&self.nodes[node].arguments)
             .args(version.into_iter().flatten())
-            .current_dir(std::env::temp_dir())
+            .current_dir(if STARTS_HERE.load(Relaxed) { ".".into() } else { std::env::temp_dir() })
             .envs(std::env::current_dir().iter().flat_map(|here| [(START_DIRECTORY, here), ("PWD", here)]))
             .envs(self.data.as_ref().map(|data| (DATA, data.path())))
             .stdin(Stdio::piped())

@@ -137,7 +137,7 @@ fn evidence(finding: &Finding, history: Option<&History>) -> String {
 }
 
 /// Formats the operations involved in a finding as a table, one per row.
-fn operations(involved: &[Involved], history: &History) -> String {
+pub(crate) fn operations(involved: &[Involved], history: &History) -> String {
     let rows: Vec<[String; 5]> =
         involved.iter().take(MAX_OPERATIONS).filter_map(|part| row(part, history)).collect();
     // Ignore very long cells when sizing a column, so that one long operation does not widen every row.

@@ -5,6 +5,7 @@ pub mod abort;
 pub mod browse;
 mod columns;
 mod counted;
+pub mod diagnosis;
 pub mod findings;
 pub mod imported;
 mod lamport;

@@ -80,8 +80,14 @@ pub fn write(recording: &Recording, folder: &Path) -> io::Result<PathBuf> {
         out.flush()
     };
     let (page, drawings) = rayon::join(write_page, draw_all);
+    // Maelstrom's tutorial opens this file. The link is only a convenience, so it may fail.
+    #[cfg(unix)]
+    let _ = std::os::unix::fs::symlink(NAME, folder.join(TIMELINE));
     page.and(drawings).map(|()| path)
 }
+
+/// A link to the report.
+pub(crate) const TIMELINE: &str = "timeline.html";
 
 fn create(path: &Path) -> io::Result<BufWriter<File>> {
     Ok(BufWriter::with_capacity(1 << 18, File::create(path)?))

@@ -6,7 +6,7 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use super::recording::About;
-use super::store::{self, HISTORY, JOURNAL, RESULTS, SCHEDULE, SPANS, TEST, TURNS, edn};
+use super::store::{self, HISTORY, JOURNAL, RESULTS, SCHEDULE, SPANS, TEST, TURNS, components, edn, elle};
 use super::{page, why};
 
 /// Deletes a run's files, and its folder if that leaves it empty. Returns whether the folder is gone.
@@ -17,13 +17,26 @@ pub fn remove_run(folder: &Path) -> io::Result<bool> {
         about.nodes.iter().try_for_each(|node| remove_file(&folder.join(store::log_name(node))))?;
         remove_if_empty(&logs)?;
     }
+    let (cycles, timeline) = (folder.join(elle::DIRECTORY), folder.join(page::TIMELINE));
+    if cycles.symlink_metadata().is_ok_and(|it| it.is_dir()) {
+        let is_own = |name: &str| elle::is_anomaly(name) && name.ends_with(".txt");
+        let entries =
+            fs::read_dir(&cycles)?.flatten().filter(|it| it.file_name().to_str().is_some_and(is_own));
+        entries.into_iter().try_for_each(|entry| remove_file(&entry.path()))?;
+        remove_if_empty(&cycles)?;
+    }
+    if fs::read_link(&timeline).is_ok_and(|target| target == Path::new(page::NAME)) {
+        fs::remove_file(timeline)?;
+    }
     // Delete `test.json` (`TEST`) last. `remove_run` reads that file first, so the file must still exist if
     // the deletion fails partway and is retried.
     let data = [
         page::NAME,
         why::NAME,
         edn::HISTORY,
+        edn::TEXT_HISTORY,
         edn::RESULTS,
+        components::LINK,
         HISTORY,
         JOURNAL,
         RESULTS,

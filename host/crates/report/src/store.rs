@@ -1,6 +1,10 @@
 //! Stores the files of each run in `store/<workload>/<time>/` (spec §14).
 
+#[doc(hidden)]
+pub mod components;
 pub mod edn;
+#[doc(hidden)]
+pub mod elle;
 pub mod file;
 
 use std::fs;
@@ -130,10 +134,12 @@ pub fn prepare(store: &Path) -> io::Result<()> {
     tempfile::tempfile_in(store).map(drop)
 }
 
-/// Points the links `<store>/latest` and `<store>/<workload>/latest` at the run in `folder`. Call this after
+/// Points the links `<store>/latest`, `<store>/current` and `<store>/<workload>/latest` at the run in `folder`. Call this after
 /// all of the run's files are written.
 pub fn make_latest(store: &Path, workload: &str, folder: &Path) -> io::Result<()> {
     link(&store.join("latest"), folder)?;
+    // Maelstrom has this link too. A user's file of that name stays.
+    let _ = link(&store.join("current"), folder);
     link(&store.join(workload).join("latest"), folder)
 }
 

@@ -104,7 +104,10 @@ pub fn describe_as(
         false => format!("simulated {seconds:.1} s in {wall_seconds:.2} s"),
     });
     lines.extend(figures(results));
-    let is_outage = results.unjudged.iter().any(|finding| finding.kind == Anomaly::NoSuccess);
+    // A crash or a lack of replies explains a low rate by itself.
+    let is_outage =
+        results.violations.iter().any(|it| it.kind == Anomaly::NodeDied || it.kind.is_mere_unavailability())
+            || results.unjudged.iter().any(|finding| finding.kind == Anomaly::NoSuccess);
     if let Some(wanted) =
         wanted.filter(|wanted| !is_outage && *wanted > 2.0 * results.stats.total.count as f64)
     {

@@ -15,6 +15,8 @@ pub(crate) struct Metadata {
     pub packages: Vec<Package>,
     pub workspace_root: PathBuf,
     pub target_directory: PathBuf,
+    /// Where Cargo keeps its intermediate files. An older Cargo uses the target directory.
+    pub build_directory: Option<PathBuf>,
 }
 
 #[derive(Deserialize)]

@@ -31,24 +31,22 @@ const CACHE_TAG: &str = "Signature: 8a477f597d28d172789f06886806bc55\n";
 /// the lock until it has read the WebAssembly components that Cargo builds there.
 pub(super) struct Claim {
     pub backdating: Backdating,
-    _lock: FileLock,
+    _locks: Vec<FileLock>,
 }
 
 impl Claim {
     /// Locks the target directory and removes stale builds. Returns `None` if Cargo cannot list the workspace
     /// members; the build then reports that error.
     pub fn new(root: &Path, profile: &CargoProfile) -> Result<Option<Claim>> {
-        let Ok(Metadata { packages, target_directory, .. }) = Metadata::of_workspace(root)? else {
+        let Ok(Metadata { packages, target_directory, build_directory, .. }) = Metadata::of_workspace(root)?
+        else {
             return Ok(None);
         };
-        let (directory, is_new) = (target_directory.join(TARGET), !target_directory.exists());
-        let purpose = "to finish its build in Cargo's target directory";
-        let lock = fs::create_dir_all(&directory)
-            .and_then(|()| FileLock::acquire(&directory.join("glomers.lock"), purpose))
-            .with_context(|| format!("cannot write to {}; check CARGO_TARGET_DIR", directory.display()))?;
-        if is_new {
-            fs::write(target_directory.join("CACHEDIR.TAG"), CACHE_TAG)?;
-        }
+        // Projects can share either directory. Cargo decides from the build directory what is up to date.
+        let build_directory = build_directory.unwrap_or_else(|| target_directory.clone());
+        let directories = BTreeSet::from([&target_directory, &build_directory]);
+        let locks = directories.into_iter().map(PathBuf::as_path).map(lock).collect::<Result<_>>()?;
+        let directory = build_directory.join(TARGET);
         let record = directory.join(format!("glomers-{}.json", profile.name));
         let workspace = blake3::hash(root.as_os_str().as_encoded_bytes());
         let backdating = Backdating::check(record.with_extension("").join(workspace.to_string()));
@@ -74,8 +72,20 @@ impl Claim {
         }
         owners.extend(packages.into_iter().map(|member| (member.name, member.manifest_path)));
         write_json(&record, &owners);
-        Ok(Some(Claim { backdating, _lock: lock }))
+        Ok(Some(Claim { backdating, _locks: locks }))
     }
+}
+
+fn lock(root: &Path) -> Result<FileLock> {
+    let (directory, is_new) = (root.join(TARGET), !root.exists());
+    let purpose = "to finish its build in Cargo's target directory";
+    let lock = fs::create_dir_all(&directory)
+        .and_then(|()| FileLock::acquire(&directory.join("glomers.lock"), purpose))
+        .with_context(|| format!("cannot write to {}; check CARGO_TARGET_DIR", directory.display()))?;
+    if is_new {
+        fs::write(root.join("CACHEDIR.TAG"), CACHE_TAG)?;
+    }
+    Ok(lock)
 }
 
 /// Returns the names of the local packages that may depend on a backdated file, which is a file that has

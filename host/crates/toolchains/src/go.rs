@@ -2,6 +2,7 @@
 //! host converts that library to a WebAssembly component.
 
 mod links;
+mod missing_files;
 mod settings;
 mod timers;
 mod variables;
@@ -110,7 +111,8 @@ impl Compiler {
     /// give the SDK access to the plugin's global variables. Returns the path of the JSON file that every
     /// build must pass to `go` with `-overlay`.
     pub fn write_overlay(&mut self, scratch: &Path) -> Result<PathBuf> {
-        let files = self.patch_timers(scratch)?.into_iter().chain(variables::files(&self.directory));
+        let patches = [self.patch_timers(scratch)?, self.patch_files(scratch)?];
+        let files = patches.into_iter().flatten().chain(variables::files(&self.directory));
         let mut overlay = serde_json::json!({"Replace": {}});
         for (number, (path, text)) in files.enumerate() {
             // The file name does not end in `.go`, so that the user's `go vet ./...` ignores the file.

@@ -34,11 +34,25 @@ pub(super) fn components_of(dir: &Path) -> Result<Vec<PathBuf>> {
         root != dir && is_inside && owner.is_none_or(|owner| owner == dir)
     };
     Ok(match root.filter(may_share) {
-        None => vec![file_in(dir)],
+        None => [Some(file_in(dir)), released_component(dir, &name).filter(|_| !is_crate)]
+            .into_iter()
+            .flatten()
+            .collect(),
         Some(root) if !dir.starts_with(root.join("plugins")) => vec![file_in(dir), file_in(&root)],
         Some(root) if is_crate && !cargo::has_sdk(&root) => vec![file_in(&root), file_in(dir)],
         Some(root) => vec![file_in(&root)],
     })
+}
+
+/// The path to which release 0.1.1 built the plugin in `plugins/NAME` or `plugins/GROUP/NAME`, unless another
+/// plugin claims it. Outside the plugin's repository, that file is only refreshed.
+fn released_component(dir: &Path, name: &str) -> Option<PathBuf> {
+    let plugins = dir.ancestors().skip(1).take(2).find(|it| it.ends_with("plugins"))?;
+    let file = plugins.join(format!("{name}.wasm"));
+    let mut rivals =
+        files::entries(plugins).map(|group| group.join(name)).chain(owners(plugins.parent()?, name));
+    let is_inside = repository::root_of(dir).is_some_and(|root| plugins.starts_with(root));
+    ((is_inside || file.is_file()) && !rivals.any(|it| it != dir && has_name(&it, name))).then_some(file)
 }
 
 /// Returns the directories from which `root/plugins/NAME.wasm` may be built, in order of precedence.

@@ -32,6 +32,13 @@ use crate::cli::workload::WorkloadName;
 #[command(group = ArgGroup::new("node_program").args(["bin", "program"]))]
 #[command(mut_arg("workload", |flag| flag.value_parser(WorkloadName)))]
 pub(in crate::cli) struct Arguments {
+    /// Take the code and the flags of this challenge, such as `3c`.
+    ///
+    /// Other flags override the challenge's. Without a challenge and without code, the test is the first one in
+    /// host.toml, or else the challenge that this file pins.
+    #[arg(value_name = "CHALLENGE", value_parser = challenge, conflicts_with = "schedule")]
+    pub challenge: Option<String>,
+
     #[command(flatten)]
     pub spec: TestSpec,
 
@@ -52,6 +59,20 @@ pub(in crate::cli) struct Arguments {
     /// When the plugins and the workload are built.
     #[arg(skip)]
     pub rebuild: Rebuild,
+
+    /// The component that a stored run has kept. It replaces the current build of `plugin`.
+    #[arg(skip)]
+    pub recorded: Option<PathBuf>,
+}
+
+fn challenge(word: &str) -> Result<String, String> {
+    match glomers_grading::list::named(word).next() {
+        Some(_) => Ok(word.to_owned()),
+        None => Err(
+            "this is no challenge such as `3c`; name code with --plugin or --program, and a workload with -w"
+                .to_owned(),
+        ),
+    }
 }
 
 impl Deref for Arguments {
@@ -97,6 +118,12 @@ pub(in crate::cli) struct RunOptions {
     #[serde(with = "notation")]
     pub bin: Option<PathBuf>,
 
+    /// Start the nodes of --bin in the working directory.
+    ///
+    /// By default they start in the temporary directory, as under Maelstrom.
+    #[arg(long, requires = "bin", help_heading = "Run")]
+    pub run_here: bool,
+
     /// Run the test up to N times, and stop at the first failure.
     ///
     /// Each run uses a different seed.
@@ -119,8 +146,9 @@ pub(in crate::cli) struct RunOptions {
 
     /// Replay a stored run or a scenario.
     ///
-    /// FILE is the schedule.json of a stored run, or a scenario that you wrote. Several files, or a pattern
+    /// FILE is the directory or the schedule.json of a stored run, or a scenario that you wrote. Several files, or a pattern
     /// such as `'scenarios/*.json'`, run in order, and each is checked against its expected result.
+    /// A replay runs your current code.
     #[arg(long, value_name = "FILE", num_args = 1.., help_heading = "Run", conflicts_with_all = ["seeds", "test_count"])]
     pub schedule: Vec<String>,
 

@@ -10,14 +10,14 @@ use glomers_campaign::swap_traffic::SwapTraffic;
 use glomers_campaign::targets::{self, Target};
 use glomers_campaign::trial::Kept;
 use glomers_campaign::verdict::{RunResult, Verdict};
-use glomers_campaign::{Campaign, Plan, confirmation};
+use glomers_campaign::{Campaign, Goal, Plan, confirmation, polling};
 use glomers_checker::checker::Valid;
 use glomers_protocol::printable;
 use glomers_report::findings::{self, counted};
 use glomers_report::recording::Recording;
 use glomers_report::targets::results_json;
 use glomers_report::trace::{self, Shown};
-use glomers_report::{abort, verdict};
+use glomers_report::{abort, diagnosis, verdict};
 use glomers_simulator::{Progress, Test, log};
 use glomers_toolchains::from_here;
 use serde_json::json;
@@ -65,6 +65,8 @@ pub(in crate::cli) fn store_and_print(
     // In the simulator, a separate run of each version gives exact figures.
     let traffic = arguments.is_real_time().then(|| SwapTraffic::of(test, &outcome.run)).flatten();
     let description = description + &traffic.map(|traffic| format!("  {traffic}\n")).unwrap_or_default();
+    let polling = polling::note(test, &outcome.run).filter(|_| !arguments.is_real_time());
+    let description = description + &polling.map(|text| format!("  note: {text}\n")).unwrap_or_default();
     let conclusion = verdict::last_words(valid, outcome.results.doubt.as_deref());
     let (description, conclusion) = match missed[..] {
         [] => (description, conclusion),
@@ -76,7 +78,9 @@ pub(in crate::cli) fn store_and_print(
     };
     let answer = match (valid, description.lines().next()) {
         (Valid::False | Valid::Unknown, Some(title)) => {
-            format!("{title}\n{}", findings::reason("  ", &outcome.results, &outcome.run.history))
+            let challenge =
+                arguments.challenge.as_ref().map(|id| format!("challenge {id}, ")).unwrap_or_default();
+            format!("{challenge}{title}\n{}", diagnosis::brief(&outcome.results, &outcome.run.history))
         }
         _ => description.clone(),
     };
@@ -162,6 +166,24 @@ pub(in crate::cli) fn store_and_print(
         print_next_steps(&next_steps)?;
     }
     Ok(())
+}
+
+/// Repeats a simulated run that has failed elsewhere, and stores it. Returns the line with the next command.
+pub(in crate::cli) fn store_again(arguments: &Arguments) -> Result<Option<String>> {
+    if arguments.is_real_time() {
+        return Ok(None);
+    }
+    let plan = arguments.plan(Goal::Test)?;
+    let (trial, test) = (&plan.trial, &plan.trial.test);
+    plan.keeping.prepare()?;
+    let (kept, command) = with_spinner("storing the failing run", || {
+        let mut run = Campaign::new(&plan).run(test, &mut |_| {});
+        let can_shrink = what_is_wrong(&run.outcome).is_some_and(|problem| why_large(&problem).is_none());
+        trial.look_inside(test, &mut run.outcome);
+        let kept = run.store(&plan.keeping, test, test.seed, arguments.replay(test.seed), &[]);
+        (kept, if can_shrink { "shrink" } else { "debug" })
+    });
+    Ok(Some(next_step(command, &kept?.folder)))
 }
 
 /// Adds the key `schedule` to the start of a JSON object.

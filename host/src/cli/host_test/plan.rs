@@ -19,7 +19,7 @@ use glomers_toolchains::program::{Native, Program};
 
 use super::Arguments;
 use crate::cli::terminal::{note, with_spinner};
-use crate::cli::{self, plugin};
+use crate::cli::{self, plugin, tested};
 
 impl Arguments {
     /// The plan that the command line describes.
@@ -41,6 +41,11 @@ impl Arguments {
         plan.keeping.is_looked_at =
             self.log_stderr || self.log_net_send || self.log_net_recv || self.trace.trace;
         Ok(plan)
+    }
+
+    /// Whether a flag names the code under test.
+    pub(in crate::cli) fn has_code(&self) -> bool {
+        self.plugin.is_some() || self.program.is_some() || self.bin.is_some()
     }
 
     /// Whether the nodes run as real processes instead of in the simulator.
@@ -83,7 +88,13 @@ impl Loader for Arguments {
     }
 
     fn find_plugin(&self, name: &str) -> Result<PathBuf> {
-        plugin::find(name, self.rebuild)
+        match self.recorded.as_ref().filter(|_| self.plugin.as_deref() == Some(name)) {
+            Some(component) => {
+                tested::add_recorded(name);
+                Ok(component.clone())
+            }
+            None => plugin::find(name, self.rebuild),
+        }
     }
 
     fn compile_plugin(&self, path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {

@@ -18,6 +18,9 @@ impl Arguments {
         let arguments = self.program_arguments.clone();
         let program = Program { file, arguments, echo_stderr: self.log_stderr, engine: None };
         program.check()?;
+        if self.run_here {
+            glomers_processes::start_nodes_here();
+        }
         tested::add(&program.file);
         // A node runs a name's component as it is, and only its log would say that the component is old.
         let words: Vec<_> = program.arguments.iter().map(|word| word.display().to_string()).collect();

@@ -7,13 +7,13 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use glomers_campaign::counterexample::what_is_wrong;
-use glomers_campaign::trial::Outcome;
 use glomers_campaign::trial::scenario::{self, PluginName, Scenario};
 use glomers_campaign::trial::spec::shell;
+use glomers_campaign::trial::{Outcome, components};
 use glomers_campaign::verdict::{RunResult, Verdict};
 use glomers_campaign::{Goal, Plan, targets};
 use glomers_checker::checker::{Anomaly, Problem, Valid};
-use glomers_protocol::HOST;
+use glomers_protocol::{HOST, json};
 use glomers_report::{findings, store};
 use glomers_simulator::Test;
 use glomers_simulator::nemesis::{Action, Episode};
@@ -27,7 +27,9 @@ use super::replay::replay;
 use super::{Arguments, output};
 use crate::cli::junit::{self, Case, Report};
 use crate::cli::plugin::{Rebuild, as_argument};
-use crate::cli::terminal::{mark_answer, note, print_line, print_next_steps, print_verbatim, set_next_step};
+use crate::cli::terminal::{
+    add_caveat, mark_answer, note, print_line, print_next_steps, print_verbatim, set_next_step,
+};
 use crate::cli::{divergence, status, tested};
 
 /// The maximum number of unused schedule entries to list.
@@ -103,9 +105,22 @@ fn replay_one(typed: &Arguments, ready: &Ready, is_only: bool) -> Result<(Verdic
     single.schedule = vec![path.display().to_string()];
     let command = single.replay(test.seed);
     let run = output::run_with_progress(arguments, plan, test);
-    warn_unused_entries(scenario, test, &run.outcome);
-    if plan.trial.subject.is_deterministic() {
+    // On other code a replay differs anyway, and the plan has said so.
+    let recorded = scenario.header.plugin.as_ref().and_then(|plugin| plugin.hash.as_ref());
+    let is_edited =
+        recorded.is_some() && recorded != plan.trial.subject.name().and_then(|it| it.hash.as_ref());
+    if !is_edited {
+        warn_unused_entries(scenario, test, &run.outcome);
+    }
+    if !is_edited && plan.trial.subject.is_deterministic() {
         divergence::warn(scenario, &run.outcome.run);
+    }
+    let stored = store::file::read_json(&path.with_file_name(store::RESULTS)).unwrap_or_default();
+    if is_edited
+        && run.outcome.results.valid == Valid::True
+        && json::field(&stored, "valid?") == Some("false")
+    {
+        add_caveat("The stored run no longer fails with your current code.".to_owned());
     }
     let (verdict, problem) = (run.verdict, junit::Problem::of(&plan.criteria, test, &run, &command));
     let case = Case { name: path.display().to_string(), seconds: run.outcome.wall.as_secs_f64(), problem };
@@ -157,7 +172,8 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
         ),
         _ if !verdict.is_failure() => reason(format!("{}: no verdict: ", path.display())),
         _ if outcome.results.valid == Valid::True => {
-            format!("{}: expected {expected}, got valid\n", path.display())
+            let advice = "it no longer reproduces. If the bug is fixed, change `expect` to `valid`";
+            format!("{}: expected {expected}, got valid\n  {advice}\n", path.display())
         }
         _ => reason(format!("{}: expected {expected}, got ", path.display())),
     };
@@ -230,11 +246,13 @@ impl Stored {
         let mut overrides = Arguments::default();
         (overrides.store, overrides.plugin) = (store.to_owned(), plugin.clone());
         overrides.program.clone_from(program);
+        overrides.rebuild = Rebuild::Never;
         prepare(&overrides, &file)
     }
 }
 
-/// Reads a scenario and plans its replay. Flags on the command line override those in the file.
+/// Reads a scenario and plans its replay. Flags on the command line override those in the file. If they
+/// forbid a build, a stored run gets the component that it ran.
 pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
     let scenario = Scenario::read(path)?;
     let header = &scenario.header;
@@ -272,7 +290,9 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
     // A recorded run has the hash of its plugin. A scenario that expects `valid` is a test of later versions.
     let is_recorded = header.plugin.as_ref().is_some_and(|plugin| plugin.hash.is_some());
     if is_recorded && header.expect.as_deref() != Some("valid") && typed.plugin.is_none() {
-        arguments.rebuild = Rebuild::Never;
+        arguments.rebuild = typed.rebuild;
+        arguments.recorded =
+            (typed.rebuild == Rebuild::Never).then(|| components::recorded(&scenario)).flatten();
     }
     let mut overrides = typed.run.clone();
     overrides.schedule.clear();

@@ -14,11 +14,10 @@ use std::{fs, thread};
 use anyhow::{Context, Result};
 use clap::Args;
 use glomers_campaign::Request;
-use glomers_campaign::project_file::{self, ProjectFile};
+use glomers_campaign::project_file;
 use glomers_campaign::shell::{Concluder, Input, Shell};
 use glomers_campaign::subject::plugin::PluginSource;
-use glomers_campaign::trial::spec::{self, TestSpec};
-use glomers_grading::list;
+use glomers_campaign::trial::spec::TestSpec;
 use glomers_protocol::watch::{self, DEBOUNCE, Stamp};
 use glomers_simulator::random::Seed;
 
@@ -26,8 +25,10 @@ use self::builder::Builder;
 use self::console::Stdio;
 use self::verdicts::Verdicts;
 use super::plugin::{self, LogLevel};
+use super::project_test::{self, ProjectTest};
 use super::workload::WorkloadName;
 use super::{host_test, status, terminal};
+use glomers_campaign::trial::spec::shell::quoted;
 
 const WORKLOAD_HELP: &str = "Workload for `load` and the verdict; by default, the first in host.toml";
 
@@ -73,7 +74,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let scratch = tempfile::tempdir().context("cannot create a temporary directory")?;
     let configuration =
         Configuration { arguments: arguments.clone(), project, scratch: scratch.path().to_owned() };
-    let (text, shell) = (configuration.text(), configuration.shell()?);
+    let (text, shell) = (configuration.text(), configuration.shell(true)?);
     let builder = Builder { nodes: shell.nodes.len(), scratch: scratch.path().to_owned() };
     let (first, inputs) = builder.build(&arguments.plugin);
     let first = if terminal::has_keyboard() {
@@ -100,10 +101,17 @@ struct Configuration {
 }
 
 impl Configuration {
-    fn shell(&self) -> Result<Shell> {
+    fn shell(&self, is_first: bool) -> Result<Shell> {
         let Arguments { plugin, seed, store, log_level, no_report, spec } = &self.arguments;
         let defaults = (!spec.is_set("workload")).then(|| project_workload(&self.project)).transpose()?;
-        let spec = defaults.map_or_else(|| Ok(spec.clone()), |defaults| defaults.overlay(spec))?;
+        let (mut defaults, title) = defaults.unwrap_or_default();
+        if ["node-count", "nodes", "node", "nodes-file"].iter().any(|flag| spec.is_set(flag)) {
+            defaults.nodes.clear();
+        }
+        let spec = defaults.overlay(spec)?;
+        if let Some(title) = title.filter(|_| is_first) {
+            terminal::note_details(&format!("the workload is that of {title}: {defaults:#}"));
+        }
         let mut request = Request::new(Arc::new(PluginSource(plugin.clone())), spec, store);
         (request.seed, request.log_level, request.has_report) = (*seed, (*log_level).into(), !no_report);
         // Loading a workload may build it.
@@ -122,37 +130,29 @@ impl Configuration {
             stamp = watch::until(|_| Some(Stamp::of(&file)).filter(|current| *current != stamp));
             thread::sleep(DEBOUNCE);
             if std::mem::replace(&mut text, self.text()) != text {
-                events.send(Ok(Input::Configured(self.shell().map(Arc::new)))).ok()?;
+                events.send(Ok(Input::Configured(self.shell(false).map(Arc::new)))).ok()?;
             }
         }
     }
 }
 
-/// The workload of the project's first test that has one, or else that of its first challenge, with its
-/// options and the plugin's settings.
-fn project_workload(project: &Path) -> Result<TestSpec> {
-    let file = project.join(project_file::NAME);
-    let ProjectFile { tests, challenges, .. } = ProjectFile::read(&file)?;
-    let challenges = challenges.iter().filter_map(|(name, pins)| {
-        let is_own = |plugin: &str| Path::new(plugin) == Path::new(".");
-        let pin = pins.0.iter().find(|pin| pin.plugin.as_deref().is_some_and(is_own))?;
-        let settings = pin.set.iter().map(|(key, value)| spec::shell::quoted(&format!("{key}={value}")));
-        let flags = list::named(name).next()?.flags.to_owned();
-        Some(settings.fold(flags, |flags, setting| format!("{flags} --set {setting}")))
-    });
-    for flags in tests.into_iter().flatten().chain(challenges) {
-        let test: host_test::Arguments =
-            spec::shell::parse(&flags).with_context(|| format!("{}: {flags}", file.display()))?;
-        if test.spec.is_set("workload") {
-            let mut defaults: TestSpec =
-                format!("-w {}", spec::shell::quoted(&test.spec.workload)).parse()?;
-            (defaults.settings, defaults.workload_flags) =
-                (test.spec.settings.clone(), test.spec.workload_flags.clone());
-            defaults.workload_flags.awkward_values.clear();
-            return Ok(defaults);
-        }
+/// The workload of the project's test with its options and the plugin's settings, and that test's title. A
+/// challenge for one node also keeps that count.
+fn project_workload(project: &Path) -> Result<(TestSpec, Option<String>)> {
+    let is_own = |test: &ProjectTest| {
+        let code = test.flags.plugin.as_ref().and_then(|plugin| dunce::canonicalize(plugin).ok());
+        test.challenge.is_none() || code == dunce::canonicalize(project).ok()
+    };
+    let tests = if project.is_dir() { project_test::choices(project)? } else { Vec::new() };
+    let Some(test) = tests.into_iter().find(is_own) else { return Ok(Default::default()) };
+    let spec = &test.flags.spec;
+    let mut defaults: TestSpec = format!("-w {}", quoted(&spec.workload)).parse()?;
+    (defaults.settings, defaults.workload_flags) = (spec.settings.clone(), spec.workload_flags.clone());
+    defaults.workload_flags.awkward_values.clear();
+    if test.challenge.is_some() && spec.node_count == Some(1) {
+        defaults.nodes = vec!["n1".to_owned()];
     }
-    Ok(TestSpec::default())
+    Ok((defaults, Some(test.title())))
 }
 
 #[cfg(test)]
@@ -164,7 +164,7 @@ mod tests {
         let workload = |text: &str| {
             let project = tempfile::tempdir().unwrap();
             std::fs::write(project.path().join(project_file::NAME), text).unwrap();
-            let spec = project_workload(project.path()).unwrap();
+            let (spec, _) = project_workload(project.path()).unwrap();
             spec.is_set("workload").then(|| (spec.workload.clone(), spec.settings.len()))
         };
         let challenges = "[challenges]\n1 = { plugin = 'other' }\n3c = { plugin = '.', set = { a = 'b c' } }";

@@ -6,7 +6,7 @@ use glomers_test_support::process::Process;
 
 use super::hear;
 use super::project::Project;
-use crate::support::{host_ok, new_project};
+use crate::support::new_project;
 
 /// A plugin with a type error, and with an empty stand-in for the SDK.
 fn broken_plugin() -> Project {
@@ -78,7 +78,13 @@ fn build_and_dev_share_their_dependencies() {
 
 #[test]
 #[ignore = "suite: rust"]
-fn projects_of_one_name_that_share_a_target_directory_get_their_own_plugins() {
+fn projects_of_one_name_that_share_a_directory_of_cargo_get_their_own_plugins() {
+    twins_get_their_own_plugins(["CARGO_TARGET_DIR", "CARGO_BUILD_BUILD_DIR"]);
+    twins_get_their_own_plugins(["CARGO_BUILD_BUILD_DIR", "CARGO_TARGET_DIR"]);
+}
+
+/// The two variables name a directory that the projects share, and one that each has for itself.
+fn twins_get_their_own_plugins([shared, own]: [&str; 2]) {
     // Both exist before the first build, so that Cargo finds no file newer than its output.
     let projects = ["the first twin", "the second twin"].map(|text| {
         let place = tempfile::tempdir().unwrap();
@@ -92,7 +98,11 @@ fn projects_of_one_name_that_share_a_target_directory_get_their_own_plugins() {
         (place, text)
     });
     for (place, text) in &projects {
-        host_ok(&place.path().join("twin"), &["build"]);
+        let mut build = std::process::Command::new(glomers_test_support::host_executable());
+        build.arg("build").current_dir(place.path().join("twin"));
+        build.env(shared, glomers_test_support::scratch().join("projects"));
+        build.envs((own == "CARGO_TARGET_DIR").then(|| (own, place.path().join("target"))));
+        assert!(build.status().unwrap().success());
         let wasm = fs::read(place.path().join("twin/plugins/twin.wasm")).unwrap();
         assert!(memchr::memmem::find(&wasm, text.as_bytes()).is_some(), "{text}");
     }

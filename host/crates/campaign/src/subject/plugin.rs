@@ -18,7 +18,7 @@ use super::{Capabilities, Optimizer, Source, Subject};
 use crate::code_coverage::BUILD_ACTIVITY;
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::TestSpec;
-use crate::trial::{Keeping, load};
+use crate::trial::{Keeping, components, load};
 use crate::{Loader, Request};
 
 const CAPABILITIES: Capabilities =
@@ -106,8 +106,9 @@ pub fn is_bare_name(plugin: &str) -> bool {
 fn load_plugin(name: &str, nodes: usize, loader: &dyn Loader) -> Result<(Plugin, PluginName)> {
     let path = loader.find_plugin(name)?;
     let wasm = load::read(&path)?;
-    let name = PluginName { name: name.to_owned(), hash: Some(blake3::hash(&wasm).to_string()) };
-    Ok((loader.compile_plugin(&path, &wasm, nodes)?, name))
+    let (hash, plugin) = (blake3::hash(&wasm).to_string(), loader.compile_plugin(&path, &wasm, nodes)?);
+    components::remember(&hash, wasm);
+    Ok((plugin, PluginName { name: name.to_owned(), hash: Some(hash) }))
 }
 
 impl Subject for PluginSubject {

@@ -21,6 +21,7 @@ use super::server::ServerSource;
 use super::stack_traces::WithSourcePaths;
 use super::{Capabilities, Optimizer, Source, Subject};
 use crate::code_coverage::BUILD_ACTIVITY;
+use crate::confirmation::NATIVE_FLAG;
 use crate::trial::Keeping;
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::shell::quoted;
@@ -220,7 +221,7 @@ fn native_test(native: &Native, spec: &TestSpec, arguments: &[OsString]) -> Stri
     let given = arguments.iter().map(|word| quoted(&word.to_string_lossy()));
     let arguments: String = own.iter().cloned().chain(given).map(|word| format!(" {word}")).collect();
     format!(
-        "To test it natively, in real time{}: {}{}{HOST} test {flags}{}--bin {executable}{}{arguments}",
+        "To test it natively, in real time{}: {}{}{HOST} test {flags}{}{NATIVE_FLAG} {executable}{}{arguments}",
         if native.is_placeholder() { ", build an executable and run" } else { "" },
         native.build.as_ref().map_or_else(String::new, |build| format!("{build} && ")),
         variables.collect::<String>(),

@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use glomers_checker::checker::Valid;
 use glomers_report::recording::{About, Recording};
 use glomers_report::targets::{Measurement, results_json};
 use glomers_report::{page, store};
@@ -187,12 +188,14 @@ impl RunResult {
         targets: &[Measurement],
     ) -> Result<Kept> {
         let RunResult { outcome: Outcome { run, results, .. }, verdict } = self;
-        let results = results_json(&results, verdict, targets)?;
+        let (findings, results) = (&results, results_json(&results, verdict, targets)?);
         give_back_memory();
         let mut about = keeping.about(test, seed, String::new(), &run);
         let fill = |folder: &Path| -> Result<()> {
             let mut keeping = keeping.clone();
             super::builds::copy(&mut keeping.plugin, &mut keeping.flags, folder)?;
+            super::components::keep(&keeping, folder, findings.valid != Valid::True || !verdict.is_pass())?;
+            store::elle::write(folder, findings, &run.history)?;
             about = keeping.about(test, seed, String::new(), &run);
             let (files, schedule) = rayon::join(
                 || store::write_serialized(folder, &test.options.nodes, &run, &results),

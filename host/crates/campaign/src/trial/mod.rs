@@ -2,6 +2,8 @@
 //! of seeds, the challenges. What was said on the command line is settled before.
 
 pub(crate) mod builds;
+#[doc(hidden)]
+pub mod components;
 pub(crate) mod declared;
 mod keep;
 pub mod load;

@@ -219,7 +219,8 @@ pub fn glob_pattern(path: &Path) -> String {
 pub fn paths(patterns: &[String]) -> Result<Vec<PathBuf>> {
     let mut paths = Vec::new();
     for pattern in patterns {
-        let named = store::file::find(Path::new(pattern));
+        let path = Path::new(pattern);
+        let named = store::file::find(&if path.is_dir() { path.join(NAME) } else { path.to_owned() });
         if named.is_file() {
             paths.push(named);
             continue;

@@ -14,6 +14,9 @@ pub const RESULTS: &str = "results.edn";
 /// The file with the history of client operations, one EDN record per line.
 pub const HISTORY: &str = "history.edn";
 
+/// The same in Jepsen's columns: the process, the type, the function, the value and any error.
+pub(crate) const TEXT_HISTORY: &str = "history.txt";
+
 /// By default, `history.edn` is written only if the history is within these two limits. A larger file would
 /// slow down the run, and take more space than all of the run's other files together.
 const MAX_RECORDS: usize = 200_000;
@@ -68,7 +71,7 @@ pub fn write_history(folder: &Path, history: &History) -> io::Result<()> {
     out.flush()
 }
 
-/// Writes `history.edn`, unless the history exceeds `MAX_RECORDS` or `MAX_HISTORY_BYTES`.
+/// Writes `history.edn` and `history.txt`, unless the history exceeds `MAX_RECORDS` or `MAX_HISTORY_BYTES`.
 pub(super) fn write_short_history(folder: &Path, history: &History) -> io::Result<()> {
     let mut text = String::new();
     let is_short = history.len() <= MAX_RECORDS
@@ -76,7 +79,25 @@ pub(super) fn write_short_history(folder: &Path, history: &History) -> io::Resul
             write_op(&mut text, &op);
             text.len() <= MAX_HISTORY_BYTES
         });
-    if is_short { fs::write(folder.join(HISTORY), text) } else { Ok(()) }
+    if !is_short {
+        return Ok(());
+    }
+    fs::write(folder.join(HISTORY), &text)?;
+    text.clear();
+    history.each().for_each(|op| write_columns(&mut text, &op));
+    fs::write(folder.join(TEXT_HISTORY), text)
+}
+
+fn write_columns(out: &mut String, op: &Op) {
+    let colon = if op.process == Process::Nemesis { ":" } else { "" };
+    let _ = write!(out, "{colon}{}\t:{}", op.process, op.kind.as_str());
+    let (f, value, error) =
+        (keyword(&(*op.f).into()), value_with_keywords(op), op.error.as_deref().map(tagged));
+    for column in [&f, value.as_ref().unwrap_or(&op.value)].into_iter().chain(&error) {
+        out.push('\t');
+        write_value(out, column);
+    }
+    out.push('\n');
 }
 
 fn write_op(out: &mut String, op: &Op) {

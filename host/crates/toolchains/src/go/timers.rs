@@ -40,7 +40,7 @@ impl Compiler {
     /// Returns a `GOROOT` whose files `-overlay` can replace. Go keeps downloaded toolchains in its module
     /// cache, where it refuses overlays. For such a toolchain, this creates a symbolic link in `directory`
     /// and sets `GOROOT` to the link.
-    fn patchable_root(&mut self, directory: &Path) -> Result<Option<PathBuf>> {
+    pub(super) fn patchable_root(&mut self, directory: &Path) -> Result<Option<PathBuf>> {
         let paths =
             run(self.command().args(["env", "GOROOT", "GOMODCACHE"]))?.map_err(|error| anyhow!(error))?;
         let mut paths = paths.lines().map(PathBuf::from);

@@ -52,7 +52,7 @@ pub(super) fn sources(packages: &Path) -> BTreeSet<PathBuf> {
 
 /// Returns `source` if it is a file. For a directory, returns the files below it, except hidden and generated
 /// files.
-fn files_of(source: &Path) -> Vec<PathBuf> {
+pub(super) fn files_of(source: &Path) -> Vec<PathBuf> {
     if source.is_dir() { files_below(source, &|path| !is_generated(path)) } else { vec![source.to_owned()] }
 }
 

@@ -11,7 +11,7 @@ mod inputs;
 mod interpreter;
 mod local_packages;
 pub(super) mod packages;
-mod pip;
+pub(super) mod pip;
 pub(super) mod project;
 mod start_order;
 

@@ -43,7 +43,7 @@ pub(super) fn editable(packages: &Path) -> Vec<PathBuf> {
 /// Installs the first `requirements.txt` found in `directories`, and returns the cache directory that holds
 /// the installed packages. pip runs again only when one of the files from [`inputs`] changes. `tool` is
 /// componentize-py, whose Python installation provides pip.
-pub(crate) fn of_requirements(directories: &[&Path], tool: &Found) -> Result<Option<PathBuf>> {
+pub(super) fn of_requirements(directories: &[&Path], tool: &Found) -> Result<Option<PathBuf>> {
     let Some((directory, file)) = requirements_file(directories) else { return Ok(None) };
     let cache = BuildDirectory::open(&file)?;
     let products = [PACKAGES, "installed"].map(|name| cache.path.join(name));
@@ -84,7 +84,7 @@ fn install(
     Ok(Some(packages))
 }
 
-fn requirements_file<'a>(directories: &[&'a Path]) -> Option<(&'a Path, PathBuf)> {
+pub(crate) fn requirements_file<'a>(directories: &[&'a Path]) -> Option<(&'a Path, PathBuf)> {
     directories.iter().map(|dir| (*dir, dir.join("requirements.txt"))).find(|(_, file)| file.is_file())
 }
 
@@ -122,6 +122,13 @@ fn named_paths(file: &Path, flags: &[&str]) -> Vec<PathBuf> {
         dunce::canonicalize(file.with_file_name(name.trim_start_matches([' ', '\t', '=']))).ok()
     };
     String::from_utf8_lossy(&fs::read(file).unwrap_or_default()).lines().filter_map(path_in).collect()
+}
+
+/// The checksum of the [`inputs`] of an installation, and of the files in the directory `local`.
+pub(crate) fn checksum_of(file: &Path, packages: &Path, local: Option<&Path>) -> [u8; 32] {
+    let mut files = inputs(file, packages);
+    files.extend(local.into_iter().flat_map(local_packages::files_of));
+    checksum(&files)
 }
 
 fn checksum(files: &BTreeSet<PathBuf>) -> [u8; 32] {

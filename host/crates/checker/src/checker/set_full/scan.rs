@@ -1,6 +1,8 @@
 //! The one pass over the history: which operations last saw each element and which last missed it, and what is odd
 //! about the reads.
 
+use std::collections::BTreeMap;
+
 use super::super::Anomaly;
 use super::super::verdict::{Finding, at_time};
 use super::elements::Elements;
@@ -90,6 +92,8 @@ struct Pass<'h> {
     /// How many of the attempted elements have been attempted so far: those with smaller numbers.
     live: usize,
     sightings: Table,
+    /// The completion that proved an element to exist before a later attempt to add it, by the element's number.
+    forgotten: BTreeMap<usize, usize>,
     /// For each element the last read that contained it, numbered from 1.
     last_read: Vec<u32>,
     reads: u32,
@@ -114,6 +118,7 @@ impl<'h> Pass<'h> {
             attempted,
             live: 0,
             sightings: Table::new(attempted),
+            forgotten: BTreeMap::new(),
             last_read: vec![0; attempted],
             reads: 0,
             oddities: Oddities { may_exist, ..Oddities::default() },
@@ -125,6 +130,9 @@ impl<'h> Pass<'h> {
     fn invoke_add(&mut self, op: &'h Op) {
         let number = self.elements.number(&op.value);
         self.live = self.live.max(number + 1);
+        if let Some(known) = self.sightings.of(number).known {
+            self.forgotten.entry(number).or_insert(known);
+        }
         self.sightings.forget(number);
     }
 
@@ -185,7 +193,18 @@ impl<'h> Pass<'h> {
         }
     }
 
-    fn finish(self) -> Scan<'h> {
+    fn finish(mut self) -> Scan<'h> {
+        self.oddities.hidden_loss = self.forgotten.iter().find_map(|(number, earlier)| {
+            let Sightings { known: None, last_absent: Some(absent), .. } = self.sightings.of(*number) else { return None };
+            let read = self.history.completion_of(absent).filter(|_| absent > *earlier)?;
+            let text = format!(
+                "element {} was added, and is missing from the last read{}; a later attempt to add it does not excuse that",
+                self.elements.values()[*number].told(),
+                at_time(self.history, read.time_ns)
+            );
+            let parts = [(*earlier, "known"), (read.index, "missing")];
+            Some(Finding::at(Anomaly::LostElement, read, text).involving(parts).strictly())
+        });
         let values = self.elements.values()[..self.attempted].iter().copied();
         let attempted =
             values.enumerate().map(|(number, value)| (value, self.sightings.of(number))).collect();
@@ -202,6 +221,8 @@ pub(super) struct Oddities<'h> {
     failed: Oddity<'h>,
     premature: Oddity<'h>,
     duplicated: Oddity<'h>,
+    /// The first lost element whose repeated `add` has made Maelstrom forget that it existed.
+    hidden_loss: Option<Finding>,
 }
 
 /// The first occurrence, and how many there are.
@@ -253,6 +274,7 @@ impl<'h> Oddities<'h> {
             (&self.failed, Anomaly::G1a, "although every attempt to add it failed"),
             (&self.duplicated, Anomaly::DuplicateElements, "more than once"),
         ];
-        all.into_iter().filter_map(|(oddity, kind, what)| oddity.finding(history, kind, what)).collect()
+        let findings = all.into_iter().filter_map(|(oddity, kind, what)| oddity.finding(history, kind, what));
+        findings.chain(self.hidden_loss.clone()).collect()
     }
 }

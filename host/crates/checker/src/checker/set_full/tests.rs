@@ -344,3 +344,20 @@ fn a_linearizable_set_never_hides_what_is_known() {
         Anomaly::LostElement
     );
 }
+
+#[test]
+fn a_second_add_that_fails_hides_a_loss_only_from_maelstrom() {
+    for (first, read, is_lost) in [("ok", "[]", true), ("ok", "[5]", false), ("fail", "[]", false)] {
+        let (first, read) = (format!("0 {first} add 5"), format!("1 ok read {read}"));
+        let result = judged(&[
+            "0 invoke add 5",
+            &first,
+            "0 invoke add 5",
+            "0 fail add 5",
+            "1 invoke read null",
+            &read,
+        ]);
+        let is_found = result.warnings().iter().any(|it| it.is_strict && it.kind == Anomaly::LostElement);
+        assert_eq!((is_found, result.lost_count), (is_lost, 0), "{first}, {read}");
+    }
+}

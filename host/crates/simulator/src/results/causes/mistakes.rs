@@ -37,24 +37,25 @@ pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: 
     .collect()
 }
 
-/// Suggests rounding if every duplicated ID exceeds 2^53 and has exactly the digits that a double prints.
+/// Suggests rounding if every duplicated ID exceeds 2^53 and has the digits that a double prints. A double can
+/// also hold an exact ID that ends in zero bits, so some ID must have other digits than its value, or use the last
+/// bit of the double.
 fn rounded_ids(results: &Results, run: &Run) -> Option<String> {
-    let is_rounded = |finding: &Finding| {
-        let text = finding
-            .op_index
-            .and_then(|op| run.history.op(op))
-            .map(|op| op.value.to_string())
-            .unwrap_or_default();
+    let is_double = |text: &str, needs_proof: bool| {
         text.parse::<f64>().is_ok_and(|number| {
-            let is_printed = text.contains(['e', 'E', '.'])
-                || text == format!("{number}")
-                || text == format!("{number:.0}");
-            number.abs() > MAX_EXACT && is_printed
+            let is_exact = text == format!("{number:.0}");
+            let is_printed = text.contains(['e', 'E', '.']) || text == format!("{number}") || is_exact;
+            number.abs() > MAX_EXACT && is_printed && !(needs_proof && is_exact && number.to_bits() % 2 == 0)
         })
+    };
+    let has_proof = || run.history.oks("generate").any(|op| is_double(&op.value.to_string(), true));
+    let is_rounded = |finding: &Finding| {
+        let op = finding.op_index.and_then(|op| run.history.op(op));
+        op.is_some_and(|op| is_double(&op.value.to_string(), false))
     };
     let mut duplicates =
         results.violations.iter().filter(|finding| finding.kind == Anomaly::DuplicateId).peekable();
-    (duplicates.peek().is_some() && duplicates.all(is_rounded)).then(|| {
+    (duplicates.peek().is_some() && duplicates.all(is_rounded) && has_proof()).then(|| {
         "the IDs are above 2^53, and look rounded to a float64. That happens in JavaScript, and in Go to a number in a `map[string]any`, \
          as in the `Reply` of Maelstrom's library; send them as strings"
             .to_owned()

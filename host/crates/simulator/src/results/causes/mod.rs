@@ -62,8 +62,11 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
             None => results.warnings.push(Finding { which: Some(LOGGED.to_owned()), ..cause }),
         }
     }
-    if let Some(hang) = hang {
-        add_hang(&mut results, hang);
+    let unexplained = results.violations.get_mut(gravest).filter(|it| it.details.is_empty());
+    match (hang, unexplained.filter(|it| has_timeouts && it.kind.is_mere_unavailability())) {
+        (Some(hang), _) => add_hang(&mut results, hang),
+        (None, Some(finding)) => finding.details.extend(hang::never_answered(&calls, run)),
+        (None, None) => {}
     }
     if let Some(finding) = results.violations.get(gravest) {
         let mut causes = mistakes::find(&results, finding, nodes, run);

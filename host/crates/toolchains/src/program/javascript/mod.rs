@@ -32,7 +32,8 @@ static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/
 static SHIM_V1: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/compat/shim-v1");
 
 /// The files and directories of the plugin SDK that the Node.js emulation in `shim/` imports.
-const FROM_SDK: &[&str] = &["encoding.js", "owner.js", "places.js", "promise.js", "utf8.js", "web"];
+const FROM_SDK: &[&str] =
+    &["encoding.js", "inspect.js", "owner.js", "places.js", "promise.js", "utf8.js", "web"];
 
 /// The esbuild flags that rewrite syntax for QuickJS. Callbacks of QuickJS's built-in promises never run
 /// here, so esbuild turns `async` code into generators that use the SDK's own promise implementation.
@@ -98,7 +99,13 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     let file = entry.to_string_lossy();
     let native = match bundle.runtime {
         Some(runtime) => runtime.native(&entry),
-        None if is_typescript => script::native("npx", &["tsx", &file]),
+        None if is_typescript => {
+            let mut installed = entry.ancestors().map(|directory| directory.join("node_modules/.bin/tsx"));
+            match installed.find(|tsx| tsx.is_file()) {
+                Some(tsx) => script::native("env", &[&tsx.to_string_lossy(), &file]),
+                None => script::native("npx", &["tsx", &file]),
+            }
+        }
         None => script::native("node", &[&file]),
     };
     let engine_loss = engine::loss(&componentize);

@@ -2,7 +2,10 @@
 //! connects the standard library to the simulator. The interpreter is built once, so each program only needs
 //! its source files collected.
 
+mod imports;
+mod installer;
 mod modules;
+mod requirements;
 
 use std::ffi::OsStr;
 use std::fs;
@@ -12,9 +15,10 @@ use anyhow::Result;
 use include_dir::{Dir, include_dir};
 use serde_json::json;
 
+use self::installer::Installer;
 use self::modules::Modules;
 use super::script::{self, Language};
-use super::{Program, directory_of};
+use super::{Native, Program, directory_of};
 use crate::python::project::{above_packages, project_of};
 use crate::python::{COMPONENTIZE, packages};
 use crate::tool::Found;
@@ -57,17 +61,16 @@ pub(super) fn build(source: &Path) -> Result<Program> {
     let directory = directory_of(&entry);
     let root = if is_module(&entry) { above_packages(directory) } else { directory };
     let package: Vec<_> = directory.strip_prefix(root)?.iter().map(OsStr::to_string_lossy).collect();
-    let native = if package.is_empty() {
-        script::native("python3", &[flags, &[&entry.to_string_lossy()]].concat())
-    } else {
-        let module = format!("{}.{}", package.join("."), entry.file_stem().unwrap_or_default().display());
-        let path = format!("PYTHONPATH={}", root.display());
-        script::native("env", &[&[&path, "python3"], flags, &["-m", &module]].concat())
+    let module = format!("{}.{}", package.join("."), entry.file_stem().unwrap_or_default().display());
+    let file = entry.to_string_lossy();
+    let (arguments, roots) = match package.is_empty() {
+        true => ([flags, &[&file]].concat(), Vec::new()),
+        false => ([flags, &["-m", &module]].concat(), vec![root.to_owned()]),
     };
     let tool = LANGUAGE.require(&COMPONENTIZE)?;
-    let (packages, mut notes) = packages_of(directory, &tool);
+    let (Modules { entry, files, mut inputs, .. }, native, mut notes) =
+        with_packages(&entry, &tool, roots, &arguments)?;
     notes.extend(COMPONENTIZE.describe_losses(&tool.version, &[], SHIM_RISK));
-    let Modules { entry, files, mut inputs, .. } = modules::collect(&entry, &packages, &native)?;
     [directory, project_of(directory)].iter().for_each(|root| inputs.add(&root.join("requirements.txt")));
     inputs.record(source);
     let source = json!({ "entry": entry, "package": package, "files": files, "unbuffered": is_unbuffered })
@@ -85,21 +88,49 @@ fn interpreter_files() -> Result<Vec<(PathBuf, Vec<u8>)>> {
     Ok(shim.map(|(path, text)| (path, text.into_bytes())).chain([extension]).collect())
 }
 
-/// Returns the directories of third-party packages for the program in `directory`, and notes for the user.
-/// The first directory is that of the active virtual environment, or of the project's environment if none is
-/// active. The second holds the packages of `requirements.txt`. The program may not need those packages, so a
-/// failure to install them only produces a note.
-fn packages_of(directory: &Path, tool: &Found) -> (Vec<PathBuf>, Vec<String>) {
-    let directories = [directory, project_of(directory)];
+/// Collects a program's modules, and installs the requirements that they need. Also returns the native command,
+/// which has these `roots` on its module path and these `arguments`, and notes for the user.
+///
+/// The packages of the active virtual environment come first, or those of the project's if none is active.
+fn with_packages(
+    entry: &Path,
+    tool: &Found,
+    mut roots: Vec<PathBuf>,
+    arguments: &[&str],
+) -> Result<(Modules, Native, Vec<String>)> {
+    let directories @ [_, project] = [directory_of(entry), project_of(directory_of(entry))];
     let active = std::env::var_os("VIRTUAL_ENV").and_then(|path| packages::site_packages(Path::new(&path)));
     let environment = active.or_else(|| packages::of_environment(&directories));
-    match packages::of_requirements(&directories, tool) {
-        Ok(None) if environment.is_none() => {
-            (Vec::new(), Vec::from_iter(packages::sync_advice(&directories)))
-        }
-        Ok(required) => (environment.into_iter().chain(required).collect(), Vec::new()),
-        Err(error) => (Vec::from_iter(environment), vec![format!("{error:#}")]),
+    let python = environment.as_ref().and_then(|it| Some(it.ancestors().nth(3)?.join("bin/python3")));
+    let python = python.filter(|it| it.is_file());
+    roots.extend(environment.clone().filter(|_| python.is_none()));
+    let mut installer = packages::requirements_file(&directories).map(|(_, file)| Installer::new(file, tool));
+    let mut packages = Vec::from_iter(environment);
+    loop {
+        let native = native_command(python.as_deref(), &roots, arguments);
+        let modules = modules::collect(entry, &packages, &native)?;
+        let Some(installer) = &mut installer else {
+            let advice = packages::sync_advice(&directories).filter(|_| packages.is_empty());
+            return Ok((modules, native, Vec::from_iter(advice)));
+        };
+        let missing = modules.missing(project, &packages, &installer.directories());
+        let Some(root) = installer.provide(&missing) else {
+            return Ok((modules, native, std::mem::take(&mut installer.notes)));
+        };
+        roots.push(root.clone());
+        packages.push(root);
     }
+}
+
+/// `--bin` resolves links, which would take a virtual environment's `python` out of it, so `env` starts that.
+fn native_command(python: Option<&Path>, roots: &[PathBuf], arguments: &[&str]) -> Native {
+    let path = std::env::join_paths(roots).ok().filter(|_| !roots.is_empty());
+    let path = path.map(|path| format!("PYTHONPATH={}", path.display()));
+    if path.is_none() && python.is_none() {
+        return script::native("python3", arguments);
+    }
+    let python = python.map_or("python3".into(), Path::to_string_lossy);
+    script::native("env", &[path.as_deref().as_slice(), &[&python], arguments].concat())
 }
 
 /// Whether a file has relative imports, and so needs `python -m`.

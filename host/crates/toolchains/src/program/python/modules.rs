@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+use super::imports::{imports, is_standard};
+use super::installer::modules_in;
 use crate::Inputs;
 use crate::program::{Native, Unsupported, directory_of};
 use crate::python::project::project_of;
@@ -60,7 +62,65 @@ pub(super) fn collect(entry: &Path, packages: &[PathBuf], native: &Native) -> Re
     }
 }
 
+/// The top-level modules that a program imports, and that no directory has.
+#[derive(Default)]
+pub(super) struct Missing {
+    /// Those without which the project's own code may fail.
+    pub needed: BTreeSet<String>,
+    /// Those and the optional ones. A package's own imports are optional, because pip has installed its dependencies.
+    pub all: BTreeSet<String>,
+}
+
+impl Missing {
+    pub fn is_provided_by(&self, modules: &BTreeSet<String>) -> bool {
+        !self.all.is_disjoint(modules)
+    }
+}
+
+/// The names with which a program can import a module that no statement names.
+const DYNAMIC_IMPORTS: [&str; 5] =
+    ["import_module", "__import__", "spec_from_file_location", "runpy", "exec("];
+
 impl Modules {
+    /// Follows the import statements from the entry point. `packages` are the directories of installed packages.
+    /// A module in one of the `libraries`, which are local requirements, must be among those.
+    pub fn missing(&self, project: &Path, packages: &[PathBuf], libraries: &[PathBuf]) -> Missing {
+        let inner =
+            libraries.iter().filter_map(|it| Some(Path::new(PROJECT).join(it.strip_prefix(project).ok()?)));
+        let inner = Vec::from_iter(inner.filter(|it| !Path::new(&self.entry).starts_with(it)));
+        let is_visible = |path: &&String| !inner.iter().any(|library| Path::new(path).starts_with(library));
+        let mut known = BTreeSet::from_iter(packages.iter().flat_map(|it| modules_in(it)));
+        let own = self.files.keys().filter(is_visible).filter_map(|path| path.strip_prefix(PROJECT));
+        known.extend(own.flat_map(|path| path.split('/')).map(|it| it.trim_end_matches(".py").to_owned()));
+        let (mut missing, mut named, mut is_dynamic) = (Missing::default(), BTreeSet::new(), false);
+        let mut unread = BTreeSet::from_iter(self.files.keys().filter(is_visible));
+        let mut next = unread.take(&self.entry);
+        while let Some(path) = next {
+            let (text, is_own) = (&self.files[path], path.starts_with(PROJECT));
+            is_dynamic |= is_own && DYNAMIC_IMPORTS.iter().any(|it| text.contains(it));
+            for import in imports(text) {
+                named.extend(import.names);
+                let name = import.package;
+                if !name.is_empty() && !is_standard(name) && !known.contains(name) {
+                    missing.all.insert(name.to_owned());
+                    missing.needed.extend((is_own && !import.is_optional).then(|| name.to_owned()));
+                }
+            }
+            let is_named = |path: &&String| {
+                let name = path.trim_end_matches("/__init__.py").trim_end_matches(".py").rsplit('/').next();
+                is_dynamic || name.is_some_and(|it| named.contains(it))
+            };
+            next = unread.iter().copied().find(is_named).and_then(|it| unread.take(it));
+        }
+        if is_dynamic {
+            // Any word of an import line makes a package available to `import_module`.
+            missing
+                .all
+                .extend(self.imports.iter().filter(|it| !is_standard(it) && !known.contains(*it)).cloned());
+        }
+        missing
+    }
+
     /// Collects the modules below `directory` that the program may import. `inside` is the directory's path
     /// in the simulator. `above` lists the directories being searched, to detect cycles of symbolic links.
     fn search(&mut self, directory: &Path, inside: &str, above: &[PathBuf]) -> Result<()> {

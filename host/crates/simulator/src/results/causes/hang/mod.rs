@@ -77,6 +77,23 @@ pub(super) fn first(calls: &[Call<'_>], run: &Run) -> Option<Finding> {
     })
 }
 
+/// Describes a type of request that no node ever answered, not even between partitions. Use it if [`first`]
+/// cannot rule out a lost message.
+pub(super) fn never_answered(calls: &[Call<'_>], run: &Run) -> Option<String> {
+    let requests = || calls.iter().filter(|call| is_client(call.src) && call.delivery.is_some());
+    let first = requests().find(|call| call.reply.is_none() && is_calm(call, run))?;
+    let alike = || requests().filter(|call| call.kind == first.kind);
+    let is_certain = could_always_reply(run) && run.offences.is_empty() && !run.faults.is_empty();
+    (is_certain && alike().all(|call| call.reply.is_none())).then(|| {
+        let (request, time) = (kind(first), when(first.sent_ns, run));
+        format!(
+            "no node replied to any `{request}`, not even {} {time}, when no fault was active; check that every path \
+             of that handler replies",
+            first.dest
+        )
+    })
+}
+
 /// Whether the chain of a node that has stopped ends at a dropped call, and no repetition of that call
 /// succeeded, or was ignored by its receiver.
 fn is_blocked_by_dropped_call(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {

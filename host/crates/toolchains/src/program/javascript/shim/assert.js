@@ -1,6 +1,6 @@
 /** The module `assert`. The messages that it generates are shorter than those of Node.js. */
 import { checkType } from 'glomers:sdk/web/errors.js';
-import { inspect } from './inspect.js';
+import { inspect } from 'glomers:sdk/inspect.js';
 import { complete } from './missing.js';
 import { isDeepEqual, isLooselyEqual } from 'glomers:sdk/web/values.js';
 

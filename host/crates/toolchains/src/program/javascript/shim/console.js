@@ -1,6 +1,6 @@
 /** `console`. */
 import { now } from 'glomers:script/system';
-import { formatWithOptions, inspect } from './inspect.js';
+import { formatWithOptions, inspect } from 'glomers:sdk/inspect.js';
 import { complete, stop } from './missing.js';
 import { stderr, stdout } from './stdio.js';
 

@@ -1,6 +1,6 @@
 /** The module `events`. */
 import { AbortError, checkType, coded, invalidType, outOfRange } from 'glomers:sdk/web/errors.js';
-import { inspect } from './inspect.js';
+import { inspect } from 'glomers:sdk/inspect.js';
 import { nextTick } from './loop.js';
 import { complete } from './missing.js';
 import { EventTarget, registrationsOf } from 'glomers:sdk/web/targets.js';

@@ -3,7 +3,7 @@ import { exit, now } from 'glomers:script/system';
 import { invalidType } from 'glomers:sdk/web/errors.js';
 import { hrtime } from 'glomers:sdk/web/hrtime.js';
 import { EventEmitter } from './events.js';
-import { inspect } from './inspect.js';
+import { inspect } from 'glomers:sdk/inspect.js';
 import { handlers, nextTick } from './loop.js';
 import { complete, stop } from './missing.js';
 import { stderr, stdin, stdout } from './stdio.js';

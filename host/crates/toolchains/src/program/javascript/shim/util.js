@@ -3,7 +3,7 @@ import { TextEncoder } from 'glomers:sdk/encoding.js';
 import { isAsyncFunction } from './builtins.js';
 import { TextDecoder } from 'glomers:sdk/web/encodings.js';
 import { checkType, coded } from 'glomers:sdk/web/errors.js';
-import { format, formatWithOptions, inspect } from './inspect.js';
+import { format, formatWithOptions, inspect } from 'glomers:sdk/inspect.js';
 import { nextTick } from './loop.js';
 import { complete, stop } from './missing.js';
 import { isDeepEqual } from 'glomers:sdk/web/values.js';

@@ -1,5 +1,5 @@
 /** Formats values as `util.inspect` and `console.log` do. */
-import { Promise as QueuedPromise } from 'glomers:sdk/promise.js';
+import { Promise as QueuedPromise } from './promise.js';
 
 /** @typedef {{ depth: number, breakLength: number, compact: number | boolean, maxArrayLength: number, sorted?: unknown, customInspect?: boolean }} Options */
 /** @typedef {Options & { above: object[], circular: object[], indentation: number, lastDepth: number }} Context */
@@ -57,7 +57,8 @@ function shapeOf(context, value, name) {
     return { open: `${name}(${value.size}) {`, close: '}', items: () => [...value].map((item) => entry(item).join(' => ')) };
   }
   if (value instanceof QueuedPromise) {
-    const state = () => [value._state === 0 ? '<pending>' : `${value._state === 2 ? '<rejected> ' : ''}${nested(context, value._value)}`];
+    const { _state, _value } = /** @type {any} */ (value);
+    const state = () => [_state === 0 ? '<pending>' : `${_state === 2 ? '<rejected> ' : ''}${nested(context, _value)}`];
     return { open: `${name} {`, close: '}', items: state };
   }
   if (value instanceof WeakMap || value instanceof WeakSet) return { open: `${name} {`, close: '}', items: () => ['<items unknown>'] };

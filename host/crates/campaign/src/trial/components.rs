@@ -1,0 +1,42 @@
+//! Remembers the components that this process has loaded, so that a stored run can keep the one that it ran.
+
+use std::collections::VecDeque;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::{fs, io};
+
+use glomers_report::store::components;
+
+use super::Keeping;
+use super::scenario::Scenario;
+
+/// `host dev` loads a component after each save, so the older ones must go.
+const MAX_COMPONENTS: usize = 4;
+
+/// Each component with its hash, newest first.
+static LOADED: Mutex<VecDeque<(String, Arc<Vec<u8>>)>> = Mutex::new(VecDeque::new());
+
+pub(crate) fn remember(hash: &str, wasm: Vec<u8>) {
+    let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
+    loaded.retain(|(other, _)| other != hash);
+    loaded.push_front((hash.to_owned(), Arc::new(wasm)));
+    loaded.truncate(MAX_COMPONENTS);
+}
+
+/// Keeps the component of the run in `folder`, unless the run is a shell's, which has all of its builds.
+pub(super) fn keep(keeping: &Keeping, folder: &Path, has_failed: bool) -> io::Result<()> {
+    let hash = keeping.plugin.as_ref().and_then(|plugin| plugin.hash.as_ref());
+    let loaded =
+        LOADED.lock().unwrap_or_else(PoisonError::into_inner).iter().find(|it| Some(&it.0) == hash).cloned();
+    let Some((hash, wasm)) = loaded.filter(|_| !folder.join(super::builds::DIRECTORY).exists()) else {
+        return Ok(());
+    };
+    components::keep(&keeping.store, &hash, &wasm, has_failed.then_some(folder))
+}
+
+/// The component that a stored run has kept, if it is still there and undamaged.
+pub fn recorded(scenario: &Scenario) -> Option<PathBuf> {
+    let hash = scenario.header.plugin.as_ref()?.hash.as_ref()?;
+    let mut candidates = components::candidates(dunce::canonicalize(&scenario.path).ok()?.parent()?, hash);
+    candidates.find(|file| fs::read(file).is_ok_and(|wasm| blake3::hash(&wasm).to_hex().as_str() == hash))
+}

@@ -1,0 +1,172 @@
+//! Installs only those requirements that provide a program's imports. Building a package runs its code outside
+//! the sandbox, so that is the last resort.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use glomers_protocol::{diagnostics, printable};
+
+use super::modules::Missing;
+use super::requirements::{Origin, Requirement, Requirements, normalized};
+use crate::build_directory::BuildDirectory;
+use crate::python::{packages, pip};
+use crate::tool::Found;
+use crate::{files, from_here, integrity};
+
+/// A way to get a requirement, from the safest to the least safe.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Step {
+    /// Import from a local directory.
+    Link,
+    /// Install the wheel whose name resembles an import's.
+    NamedWheel,
+    /// Look into another wheel.
+    OtherWheel,
+    Build,
+}
+
+pub(super) struct Installer<'a> {
+    file: PathBuf,
+    requirements: Requirements,
+    tool: &'a Found,
+    /// The entries that are in use, and the attempts that have failed.
+    used: BTreeSet<usize>,
+    failed: BTreeSet<(usize, bool)>,
+    /// Why requirements could not be installed.
+    pub notes: Vec<String>,
+}
+
+impl<'a> Installer<'a> {
+    pub fn new(file: PathBuf, tool: &'a Found) -> Installer<'a> {
+        let (used, failed, notes) = Default::default();
+        Installer { requirements: Requirements::read(&file), file, tool, used, failed, notes }
+    }
+
+    /// The local directories that the file names.
+    pub fn directories(&self) -> Vec<PathBuf> {
+        let origins = self.requirements.entries.iter().map(|it| &it.origin);
+        origins
+            .filter_map(|it| if let Origin::Directory(path) = it { Some(path.clone()) } else { None })
+            .collect()
+    }
+
+    /// Returns a further directory of packages with one of these modules, if a requirement provides one.
+    pub fn provide(&mut self, missing: &Missing) -> Option<PathBuf> {
+        let mut attempts = Vec::new();
+        for (index, Requirement { name, origin, .. }) in self.requirements.entries.iter().enumerate() {
+            let unlike = |modules: &BTreeSet<String>| {
+                modules.iter().map(|it| distance(name, it)).min().unwrap_or(UNLIKE)
+            };
+            let (to_needed, to_any) = (unlike(&missing.needed), unlike(&missing.all));
+            match origin {
+                Origin::Directory(_) => attempts.push((Step::Link, to_any, index)),
+                Origin::Index | Origin::Wheel if to_any < UNLIKE => {
+                    attempts.push((Step::NamedWheel, to_any, index))
+                }
+                Origin::Index | Origin::Wheel => attempts.push((Step::OtherWheel, to_any, index)),
+                Origin::Source => {}
+            }
+            attempts.push((Step::Build, to_needed, index));
+        }
+        attempts.retain(|(step, ..)| *step <= Step::NamedWheel || !missing.needed.is_empty());
+        attempts.sort_unstable();
+        for (step, distance, index) in attempts.into_iter().filter(|_| !missing.all.is_empty()) {
+            let entry = &self.requirements.entries[index];
+            // A requirement that has a wheel would give the same modules if it were built.
+            let has_wheel = matches!(entry.origin, Origin::Index | Origin::Wheel)
+                && !self.failed.contains(&(index, false));
+            let root = match (step, &entry.origin) {
+                (Step::Link, Origin::Directory(path)) => [path.join("src"), path.clone()]
+                    .into_iter()
+                    .find(|it| missing.is_provided_by(&modules_in(it))),
+                _ if self.failed.contains(&(index, step == Step::Build)) => continue,
+                (Step::Build, _) if has_wheel => continue,
+                _ => self.install(index, step == Step::Build, missing).unwrap_or_else(|error| {
+                    self.failed.insert((index, step == Step::Build));
+                    self.notes
+                        .extend((step == Step::Build && distance < UNLIKE).then(|| format!("{error:#}")));
+                    None
+                }),
+            };
+            if root.is_some() && (step == Step::Link || self.used.insert(index)) {
+                return root;
+            }
+        }
+        None
+    }
+
+    /// Installs an entry with its dependencies, and keeps them only if they have a missing module. The cache
+    /// remembers the modules in either case.
+    fn install(&self, index: usize, may_build: bool, missing: &Missing) -> Result<Option<PathBuf>> {
+        let Requirement { line, origin, .. } = &self.requirements.entries[index];
+        let cache = BuildDirectory::open(&self.file)?;
+        let place = cache.path.join(&blake3::hash(format!("{may_build} {line}").as_bytes()).to_hex()[..16]);
+        let (target, record) = (place.join("packages"), place.join("modules.json"));
+        let local = if let Origin::Directory(path) = origin { Some(path.as_path()) } else { None };
+        integrity::guard(&place.with_extension("sum"), &[target.clone(), record.clone()], || {
+            let inputs = || packages::checksum_of(&self.file, &target, local);
+            let known =
+                files::read_json::<([u8; 32], BTreeSet<String>)>(&record).filter(|it| it.0 == inputs());
+            match known.map(|(_, modules)| missing.is_provided_by(&modules)) {
+                Some(false) => return Ok(None),
+                Some(true) if target.is_dir() => return Ok(Some(target.clone())),
+                _ => {}
+            }
+            let _ = fs::remove_dir_all(&place);
+            fs::create_dir_all(&target)?;
+            let (file, shown) = (from_here(&self.file), printable(line));
+            if may_build {
+                let module = missing.needed.first().map_or("", String::as_str);
+                diagnostics::note(format_args!(
+                    "no wheel in {file} provides `{module}`, so pip builds `{shown}` from source, which runs its code outside the sandbox"
+                ));
+            }
+            let lines = [&self.requirements.options[..], std::slice::from_ref(line)].concat();
+            let directory = self.file.parent().unwrap_or(&self.file);
+            pip::install_one(
+                directory,
+                self.tool,
+                &target,
+                [lines, self.requirements.constraints()],
+                may_build,
+            )?;
+            let modules = modules_in(&target);
+            let is_needed = missing.is_provided_by(&modules);
+            if is_needed {
+                let names = files::with_extension(&target, "dist-info")?;
+                let names = names.iter().filter_map(|it| Some(it.file_stem()?.to_str()?.replace('-', " ")));
+                diagnostics::note(format_args!(
+                    "installed from {file}: {}",
+                    printable(&Vec::from_iter(names).join(", "))
+                ));
+            } else {
+                fs::remove_dir_all(&target)?;
+            }
+            files::write_json(&record, &(inputs(), modules));
+            Ok(is_needed.then(|| target.clone()))
+        })
+    }
+}
+
+const UNLIKE: u8 = 2;
+
+/// How much the name of a package differs from that of a module.
+fn distance(package: &str, module: &str) -> u8 {
+    match normalized(module) {
+        module if module == package => 0,
+        module if module.len() > 2 && package.contains(&module) => 1,
+        _ => UNLIKE,
+    }
+}
+
+/// The top-level modules in a directory of packages.
+pub(super) fn modules_in(directory: &Path) -> BTreeSet<String> {
+    let is_module = |path: &PathBuf| match path.extension() {
+        Some(extension) => ["py", "so", "pyd"].iter().any(|it| extension == *it),
+        None => path.is_dir(),
+    };
+    let name = |path: PathBuf| Some(path.file_name()?.to_str()?.split('.').next()?.to_owned());
+    files::entries(directory).filter(is_module).filter_map(name).collect()
+}

@@ -1,0 +1,168 @@
+//! Splits a `requirements.txt` and the files that it includes, so that each requirement can be installed alone.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use url::Url;
+
+#[derive(Default)]
+pub(super) struct Requirements {
+    pub entries: Vec<Requirement>,
+    /// The lines that apply to all entries, such as `--index-url`, with absolute paths.
+    pub options: Vec<String>,
+    files: Vec<PathBuf>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Requirement {
+    /// The text for pip.
+    pub line: String,
+    /// The [`normalized`] name of the package, or a guess from its path or URL.
+    pub name: String,
+    pub origin: Origin,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Origin {
+    Index,
+    Wheel,
+    Directory(PathBuf),
+    /// An archive or a repository, which pip can only build.
+    Source,
+}
+
+/// The form in which the names of packages and modules are compared.
+pub(super) fn normalized(name: &str) -> String {
+    name.to_lowercase().replace(['-', '.'], "_")
+}
+
+/// Windows tools write UTF-16 with a byte-order mark.
+fn text_of(file: &Path) -> String {
+    let bytes = fs::read(file).unwrap_or_default();
+    match bytes.strip_prefix(b"\xff\xfe") {
+        Some(rest) => String::from_utf16_lossy(&Vec::from_iter(
+            rest.as_chunks().0.iter().map(|it| u16::from_le_bytes(*it)),
+        )),
+        None => String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').to_owned(),
+    }
+}
+
+impl Requirements {
+    pub fn read(file: &Path) -> Requirements {
+        let mut all = Requirements::default();
+        all.include(file, file.parent().unwrap_or(file));
+        all
+    }
+
+    /// pip resolves a requirement's path against its working directory, which is `directory`.
+    fn include(&mut self, file: &Path, directory: &Path) {
+        let Some(file) = dunce::canonicalize(file).ok().filter(|it| !self.files.contains(it)) else { return };
+        self.files.push(file.clone());
+        for line in text_of(&file).replace("\r\n", "\n").replace("\\\n", " ").lines() {
+            let line = line.replace('\t', " ");
+            let line = line.split(" #").next().unwrap_or_default().trim();
+            let value_of = |flags: [&str; 2]| {
+                let value = flags.into_iter().find_map(|flag| line.strip_prefix(flag))?;
+                Some(value.trim_start_matches([' ', '=']).trim_matches(['"', '\'']))
+            };
+            let beside = |flag: &str, name: &str| match dunce::canonicalize(file.with_file_name(name)) {
+                Ok(path) => format!("{flag} {}", Url::from_file_path(path).expect("it is absolute")),
+                Err(_) => line.to_owned(),
+            };
+            if let Some(name) = value_of(["--requirement", "-r"]) {
+                match name.contains("://") {
+                    true => self.entries.push(Requirement::of(line, directory)),
+                    false => self.include(&file.with_file_name(name), directory),
+                }
+            } else if let Some(name) = value_of(["--constraint", "-c"]) {
+                self.options.push(beside("--constraint", name));
+            } else if let Some(name) = value_of(["--find-links", "-f"]) {
+                self.options.push(beside("--find-links", name));
+            } else if let Some(name) = value_of(["--editable", "-e"]) {
+                self.entries.push(Requirement::of(name, directory));
+            } else if line.starts_with('-') {
+                // The host decides when pip may build a package.
+                self.options.extend((!line.starts_with("--no-binary")).then(|| line.to_owned()));
+            } else if !line.is_empty() && !line.starts_with('#') {
+                self.entries.push(Requirement::of(line, directory));
+            }
+        }
+    }
+
+    /// The versions that the file demands, for the packages that one of its entries depends on.
+    pub fn constraints(&self) -> Vec<String> {
+        let is_plain = |it: &&Requirement| it.origin == Origin::Index && !it.line.contains(" --");
+        let without_extras = |it: &Requirement| match (it.line.split_once('['), it.line.split_once(']')) {
+            (Some((name, _)), Some((_, rest))) => format!("{name}{rest}"),
+            _ => it.line.clone(),
+        };
+        self.entries.iter().filter(is_plain).map(without_extras).collect()
+    }
+}
+
+impl Requirement {
+    fn of(line: &str, directory: &Path) -> Requirement {
+        let demand =
+            line.split([';']).next().and_then(|it| it.split(" --").next()).unwrap_or_default().trim();
+        let (given, place) = match demand.split_once('@').filter(|(name, _)| !name.contains(['/', ':'])) {
+            Some((name, place)) => (Some(name), place.trim()),
+            None => (demand.split_once("egg=").map(|(_, name)| name), demand),
+        };
+        let place = place.split(['#', '[']).next().unwrap_or_default();
+        let path =
+            Url::parse(place).ok().and_then(|it| it.to_file_path().ok()).unwrap_or(directory.join(place));
+        let is_place = given.is_some() || place.contains(['/', '\\']) || place.starts_with('.');
+        let origin = match dunce::canonicalize(path) {
+            _ if place.ends_with(".whl") => Origin::Wheel,
+            Ok(path) if is_place && path.is_dir() => Origin::Directory(path),
+            _ if is_place || [".gz", ".zip", ".tgz", ".bz2", ".tar"].iter().any(|it| place.ends_with(it)) => {
+                Origin::Source
+            }
+            _ => Origin::Index,
+        };
+        let name = match (given, &origin) {
+            (Some(name), _) => name,
+            (_, Origin::Index) => demand,
+            (_, Origin::Directory(path)) => path.file_name().and_then(|it| it.to_str()).unwrap_or_default(),
+            _ => {
+                let file = place.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+                let version =
+                    file.match_indices('-').find(|(at, _)| file[at + 1..].starts_with(char::is_numeric));
+                version.map_or(file, |(at, _)| &file[..at]).split('.').next().unwrap_or_default()
+            }
+        };
+        let name =
+            name.split(|it: char| !it.is_alphanumeric() && !"-_.".contains(it)).next().unwrap_or_default();
+        Requirement { line: line.to_owned(), name: normalized(name), origin }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_kind_of_line_has_its_name_and_origin() {
+        let place = tempfile::tempdir().unwrap();
+        let root = dunce::canonicalize(place.path()).unwrap();
+        fs::create_dir(root.join("My-Lib")).unwrap();
+        let text = "\u{feff}# all\r\n--no-index\r\n--no-binary :all:\r\nPy.YAML[x]==6 ; os_name == 'posix'  # why\r\n-r more.txt\r\n";
+        fs::write(root.join("requirements.txt"), text).unwrap();
+        let more = "-r requirements.txt\n-e ./My-Lib\na-1.0-py3-none-any.whl\nb-2.tar.gz\nc @ https://h/x.zip\n\
+            git+https://h/d.git@v1\ne==1 \\\n  --hash=sha256:0";
+        fs::write(root.join("more.txt"), more).unwrap();
+        let all = Requirements::read(&root.join("requirements.txt"));
+        let expected = [
+            ("py_yaml", Origin::Index),
+            ("my_lib", Origin::Directory(root.join("My-Lib"))),
+            ("a", Origin::Wheel),
+            ("b", Origin::Source),
+            ("c", Origin::Source),
+            ("d", Origin::Source),
+            ("e", Origin::Index),
+        ];
+        assert_eq!(Vec::from_iter(all.entries.iter().map(|it| (&*it.name, it.origin.clone()))), expected);
+        assert_eq!(all.options, ["--no-index"]);
+        assert_eq!(all.constraints(), ["Py.YAML==6 ; os_name == 'posix'"]);
+    }
+}

@@ -1,0 +1,114 @@
+//! A Python program gets only the requirements that it imports, and no other package's code runs. pip sees only
+//! local files.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use glomers_test_support::host_executable;
+use glomers_test_support::process::output;
+use glomers_test_support::tools::with_language;
+
+use super::support::call;
+
+/// Writes wheels, source archives and directories. Building the package `NAME` creates the file `ran-NAME`.
+const PACKAGES: &str = r#"
+import os, pathlib, tarfile
+WHEEL = """
+import zipfile
+def wheel(directory, name, module, text="", needs=""):
+    file = f"{name}-1-py3-none-any.whl"
+    with zipfile.ZipFile(f"{directory}/{file}", "w") as archive:
+        archive.writestr(f"{module}.py", text)
+        archive.writestr(f"{name}-1.dist-info/METADATA", f"Metadata-Version: 2.1\\nName: {name}\\nVersion: 1\\n{needs}")
+        archive.writestr(f"{name}-1.dist-info/WHEEL", "Wheel-Version: 1.0\\nRoot-Is-Purelib: true\\nTag: py3-none-any\\n")
+        archive.writestr(f"{name}-1.dist-info/RECORD", "")
+    return file
+"""
+exec(WHEEL)
+here = os.getcwd()
+for name in "sourced", "unused", "local":
+    tree = pathlib.Path(name); tree.mkdir()
+    (tree / f"{name}.py").write_text("")
+    (tree / "pyproject.toml").write_text("[build-system]\nrequires = []\nbuild-backend = 'backend'\nbackend-path = ['.']")
+    (tree / "backend.py").write_text(f"{WHEEL}\nopen('{here}/ran-{name}', 'w')\n"
+        f"def build_wheel(directory, *_, **__): return wheel(directory, '{name}', '{name}')")
+    with tarfile.open(f"{name}-1.tar.gz", "w:gz") as archive: archive.add(tree, f"{name}-1")
+wheel(".", "outer", "outer", "import inner", "Requires-Dist: inner\n")
+wheel(".", "inner", "inner")
+wheel(".", "spare", "spare")
+wheel(".", "distant", "renamed")
+wheel(".", "sly", "sly", "", f"Requires-Dist: unused @ file://{here}/unused-1.tar.gz\n")
+"#;
+
+const ECHO: &str = r#"
+import json, sys
+for line in sys.stdin:
+    message = json.loads(line); body = message["body"]
+    reply = {**body, "type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
+"#;
+
+fn shell(directory: &Path, command: &str) -> (bool, String) {
+    let path = format!(
+        "{}:{}",
+        Path::new(host_executable()).parent().unwrap().display(),
+        std::env::var("PATH").unwrap()
+    );
+    let mut shell = Command::new("sh");
+    let output = output(
+        shell.args(["-c", command]).current_dir(directory).env("PATH", path).env_remove("VIRTUAL_ENV"),
+    );
+    (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+#[test]
+#[ignore = "suite: python-programs"]
+fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
+    with_language("python", |_| {
+        let place = tempfile::tempdir().unwrap();
+        assert!(call("python3", place.path(), &["-c", PACKAGES]).status.success());
+        let test = "host test -w echo --node-count 1 --time-limit 1 --program echo.py";
+        for (number, (imports, installed, built)) in [
+            ("", &[][..], &[][..]),
+            ("# See plot.py.\nimport outer", &["inner 1, outer 1"], &[]),
+            ("import renamed, local", &["distant 1"], &[]),
+            ("try:\n    import sourced\nexcept ImportError:\n    pass", &[], &[]),
+            ("import importlib\nimportlib.import_module('plot')", &["spare 1"], &[]),
+            ("import sourced", &["sourced 1"], &["sourced"]),
+        ]
+        .into_iter()
+        .enumerate()
+        {
+            let project = place.path().join(format!("project-{number}"));
+            fs::create_dir_all(project.join(".git")).unwrap();
+            let more = "unused\n../unused\n../unused-1.tar.gz\n-e ../local\nsly\nspare\ndistant\nsourced\n";
+            let list = "--no-index\n--find-links ..\n-r more.txt\nouter==1\n";
+            let program = format!("{imports}\n{ECHO}");
+            for (name, text) in [
+                ("requirements.txt", list),
+                ("more.txt", more),
+                ("plot.py", "import spare"),
+                ("echo.py", &program),
+            ] {
+                fs::write(project.join(name), text).unwrap();
+            }
+            let (has_passed, text) = shell(&project, test);
+            let named = Vec::from_iter(
+                text.lines().filter_map(|it| Some(it.split_once("installed from requirements.txt: ")?.1)),
+            );
+            let has_run = |name: &&str| place.path().join(format!("ran-{name}")).exists();
+            let ran = Vec::from_iter(["sourced", "unused", "local"].into_iter().filter(has_run));
+            assert!(has_passed && named == installed && ran == built, "{imports}: {ran:?}\n{text}");
+            assert_eq!(text.matches("runs its code").count(), built.len(), "{text}");
+            assert!(!shell(&project, test).1.contains("requirements.txt"), "the cache has the packages");
+        }
+
+        let project = place.path().join("project-1");
+        fs::write(project.join("echo.py"), format!("import outer\nopen('more.txt')\n{ECHO}")).unwrap();
+        let (_, text) = shell(&project, test);
+        let native = text.lines().find_map(|line| line.split_once("in real time: ")).expect(&text).1;
+        let (has_passed, text) = shell(&project, native);
+        assert!(has_passed, "{native}: {text}");
+    });
+}
