@@ -252,12 +252,12 @@ fn a_body_can_have_several_lines() {
 
 #[test]
 fn only_a_report_records_the_states_of_a_failure() {
-    let (place, state) = (Place::new(), "ballast");
-    place.run("shell -w broadcast --plugin A.wasm", "call n1 broadcast message=7; kill n1", 1, &["INVALID"]);
+    let place = Place::new();
+    place.run("shell -w echo --plugin broadcast", "call n1 echo echo=a", 1, &["INVALID"]);
     let page = || fs::read_to_string(place.0.path().join("store/latest/report.html")).unwrap();
     let stored = page();
     assert!(!place.run("report store/latest", "", 0, &[]).contains("warning"));
-    assert!(!stored.contains(state) && page().len() > stored.len());
+    assert!(!place.0.path().join("store/latest/turns.jsonl").exists() && page().len() > stored.len());
 }
 
 #[test]

@@ -133,9 +133,16 @@ impl<'t> Live<'t> {
 
     /// Ends all faults.
     pub fn heal(&mut self) {
-        for fault in std::mem::take(&mut self.faults) {
-            self.act(FaultAction::End(Box::new(fault.action)));
+        while !self.faults.is_empty() {
+            self.end_fault(0);
         }
+    }
+
+    /// Uses the same action as a replay: the one that stops all faults of this kind, unless another must last.
+    fn end_fault(&mut self, index: usize) {
+        let fault = self.faults.remove(index).action;
+        let stop = fault.end().filter(|stop| !self.faults.iter().any(|other| stop.ends(&other.action)));
+        self.act(stop.unwrap_or_else(|| FaultAction::End(Box::new(fault))));
     }
 
     /// Sends a body that [`typed::body`] has returned. If it is not a part of the history, returns the reason.
@@ -180,8 +187,7 @@ impl<'t> Live<'t> {
             // The load pauses for a queued call, because it could take that call's worker or value.
             let load_ns = if matches!(self.call, Some(Call::Queued { .. })) { u64::MAX } else { self.due_ns };
             if let Some(index) = self.faults.iter().position(|fault| fault.until_ns <= now_ns) {
-                let fault = self.faults.remove(index);
-                self.act(FaultAction::End(Box::new(fault.action)));
+                self.end_fault(index);
             } else if self.run.has_finished_step(self.call.as_ref()) {
                 self.in_own_instant(Live::begin_queued_call);
             } else if now_ns >= until_ns {
