@@ -21,7 +21,7 @@ use super::support::{load_text, read_source};
 
 const DESIGNS: [&str; 4] = ["records", "log", "tombstones", "on-demand"];
 const CHANGES: [&str; 4] = ["prefix", "nesting", "marker", "conversion"];
-const EDITS: [&str; 8] = ["none", "timer", "call", "read", "pause", "cache", "sync", "reply"];
+const EDITS: [&str; 9] = ["none", "log", "timer", "call", "read", "pause", "cache", "sync", "reply"];
 const KEYS: u64 = 5;
 
 struct Store<'a> {
@@ -159,6 +159,22 @@ fn a_trial_start_finds_writes_that_a_version_cannot_read(plugins: &[Plugin]) {
     }
 }
 
+fn a_cache_may_differ_from_a_restart(plugins: &[Plugin]) {
+    let settings = [("design", "records"), ("change", "none"), ("edit", "evict")];
+    let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+    store.write(0, Some(5)).write(1, Some(6)).swap(1).write(2, Some(7));
+    assert!(matches!(try_restart(&mut store.driver.node), Poll::Ready(None)));
+    store.restart(&plugins[1]).unwrap();
+    assert!(store.is_whole());
+}
+
+fn a_conversion_in_init_is_refused(plugins: &[Plugin]) {
+    let settings = [("design", "records"), ("change", "conversion"), ("edit", "early"), ("declares", "yes")];
+    let mut store = Store::new(plugins, SwapModel::CURRENT, &settings);
+    let refusal = store.write(0, Some(5)).driver.try_swap(&plugins[1], false).unwrap_err();
+    assert!(refusal.contains("convert in the start hook") && store.survives(), "{refusal}");
+}
+
 fn check(language: &Language) {
     let source = read_source("disk_formats", language);
     let build = |generation: &str| load_text(language, &source.replace("GENERATION = 0", generation));
@@ -168,6 +184,8 @@ fn check(language: &Language) {
         &load_text(language, &source.replace("declares", "never")),
     );
     a_trial_start_finds_writes_that_a_version_cannot_read(&plugins);
+    a_cache_may_differ_from_a_restart(&plugins);
+    a_conversion_in_init_is_refused(&plugins);
     let mut degraded = 0;
     for seed in 0..200 {
         let (is_whole, is_degraded) = run_sequence(&plugins, SwapModel::CURRENT, seed);

@@ -111,16 +111,19 @@ impl Regressions {
     pub fn moved_error(&self, name: &str) -> Option<u32> {
         let of_type = || self.records.iter().filter(|((_, other), _)| other == name);
         let failing = of_type().filter(|(_, it)| it.works && it.has_failed());
-        let codes: Vec<_> = failing.filter_map(|(_, it)| Some(it.now.last_error()?.code.0)).collect();
+        let codes: Vec<_> = failing.clone().filter_map(|(_, it)| Some(it.now.last_error()?.code.0)).collect();
         let code = *codes
             .first()
             .filter(|code| !FAULT_CODES.contains(code) && codes.iter().all(|it| it == *code))?;
-        let recovered = of_type().filter(|((node, _), Record { baseline, now, .. })| {
+        let sent_it = |((node, _), Record { baseline, .. }): &(&(String, String), &Record)| {
             (baseline.ok == 0 || baseline.failed_in_a_row > 0)
-                && now.failed_in_a_row == 0
                 && self.earlier_codes.contains(&(node.clone(), code.to_string()))
-        });
-        (recovered.count() >= codes.len()).then_some(code)
+        };
+        let serving = || of_type().filter(|(_, it)| it.now.failed_in_a_row == 0 && it.now.ok > it.at_swap.ok);
+        let recovered = of_type().filter(|it| it.1.now.failed_in_a_row == 0).filter(sent_it).count();
+        // A node that has led for a while only returns to its earlier error.
+        let begun = failing.filter(|it| !sent_it(it)).count();
+        (recovered >= begun && (recovered > 0 || serving().next().is_some())).then_some(code)
     }
 
     pub fn do_all_work(&self) -> bool {

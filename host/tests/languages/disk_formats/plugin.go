@@ -70,6 +70,10 @@ func must[T any](value T, err error) T {
 
 func encode(key string, value *int) record {
 	it := record{Key: key, At: time.Now().UnixMilli(), ID: rand.Int(), Value: value}
+	if !is("edit", "none") {
+		// Go's runtime draws from the same sequence for each new map, so an edit can change the number.
+		it.ID = 0
+	}
 	if value == nil && changes("marker") {
 		it.Value, it.Gone = new(int), true
 	} else if changes("nesting") {
@@ -104,6 +108,9 @@ func load(glomers.Message) error {
 		}
 		_ = n.Send("operator", object{"type": "declare", "disk": format})
 	}
+	if edits("early") {
+		convert()
+	}
 	if is("design", "on-demand") {
 		return nil
 	}
@@ -123,7 +130,7 @@ func load(glomers.Message) error {
 	return nil
 }
 
-func start() {
+func convert() {
 	for _, entry := range must(disk.Scan("old/")) {
 		if changes("conversion") {
 			if must(disk.ReadBytes("new/"+entry.Key[4:])) == nil {
@@ -132,6 +139,10 @@ func start() {
 			disk.Remove(entry.Key)
 		}
 	}
+}
+
+func start() {
+	convert()
 	for edits("timer") {
 		time.Sleep(7 * time.Millisecond)
 		_ = n.Send("n2", object{"type": "beat"})
@@ -156,6 +167,9 @@ func write(body request) object {
 	} else {
 		time.Sleep(3 * time.Millisecond)
 	}
+	if edits("log") {
+		log.Print(time.Now())
+	}
 	name := body.Key
 	if is("design", "log") {
 		name = fmt.Sprintf("%06d", state.Length)
@@ -173,6 +187,9 @@ func write(body request) object {
 	}
 	if !is("design", "on-demand") {
 		apply(body.Key, body.Value)
+	}
+	if edits("evict") {
+		delete(state.Values, body.Key)
 	}
 	if disk.Sync(); edits("sync") {
 		disk.Sync()

@@ -15,7 +15,7 @@ const prefix = () => (changes('prefix') || changes('conversion') ? 'new/' : 'old
 const prefixes = () => (readsBoth() ? ['old/', 'new/'] : ['old/']);
 
 function encode(key, value) {
-  const stamp = { key, at: Date.now(), id: Math.random() };
+  const stamp = { key, at: Date.now(), id: Math.random(), tag: crypto.randomUUID() };
   if (value === null && changes('marker')) return { ...stamp, value: state.values.get(key) ?? 1, gone: true };
   return changes('nesting') ? { ...stamp, data: { value } } : { ...stamp, value };
 }
@@ -38,6 +38,7 @@ function lookUp(key) {
 node.on('init', () => {
   const writes = GENERATION > 0 && !is('change', 'none') ? 2 : 1;
   if (is('declares', 'yes')) node.send('operator', { type: 'declare', disk: { writes, reads: [1, 2] } });
+  if (edits('early')) convert();
   if (is('design', 'on-demand')) return;
   const records = prefixes().flatMap((it) => disk.scan(it)).sort(([one], [other]) => one.slice(4).localeCompare(other.slice(4)));
   for (const [, record] of records) apply(record.key, decode(record));
@@ -46,22 +47,28 @@ node.on('init', () => {
 
 node.onStart(() => {
   if (edits('timer')) setInterval(() => node.send('n2', { type: 'beat' }), 7);
+  convert();
+});
+
+function convert() {
   for (const [key, record] of changes('conversion') ? disk.scan('old/') : []) {
     if (!disk.read(`new/${key.slice(4)}`)) disk.write(`new/${key.slice(4)}`, record);
     disk.remove(key);
   }
-});
+}
 
 node.on('write', async ({ body: { key, value } }) => {
   if (edits('call')) node.call('n2', { type: 'copy', key }).catch(() => {});
   if (edits('read')) disk.read('settings');
   await sleep(edits('pause') ? 9 : 3);
+  if (edits('log')) console.log(Date.now(), crypto.randomUUID());
   const name = is('design', 'log') ? String(state.length++).padStart(6, '0') : key;
   const isRemoved = value === null && is('design', 'records') && !changes('marker');
   if (isRemoved) for (const it of new Set([prefix(), ...prefixes()])) disk.remove(it + name);
   else disk.write(prefix() + name, encode(key, value));
   if (!isRemoved && prefix() === 'old/' && readsBoth() && !is('design', 'log')) disk.remove(`new/${name}`);
   if (!is('design', 'on-demand')) apply(key, value);
+  if (edits('evict')) state.values.delete(key);
   cache.delete(key);
   await disk.sync();
   if (edits('sync')) await disk.sync();

@@ -126,3 +126,24 @@ fn a_refusal_that_moves_from_a_former_follower_is_no_regression() {
         assert_eq!(regressions.found(GRACE).count(), expected);
     }
 }
+
+#[test]
+fn a_follower_that_has_led_for_a_while_may_refuse_again_if_another_node_serves() {
+    for (later, expected) in [('+', 0), ('d', 2)] {
+        let (mut leader, mut follower) = (Counters::default(), Counters::default());
+        let of_n2 = |mut report: Report| {
+            report.status.node = "n2".to_owned();
+            report.errors.replies.insert("12".to_owned(), 9);
+            report
+        };
+        let before =
+            [report(&mut leader, '+'), of_n2(Report { requests: None, ..report(&mut follower, '.') })];
+        let mut regressions = Regressions::new(&before, Duration::from_secs(1));
+        regressions.update(&of_n2(report(&mut follower, '+')), false, Duration::ZERO, Period::Running);
+        for time in (0..=10).map(Duration::from_secs) {
+            regressions.update(&report(&mut leader, later), false, time, Period::Running);
+            regressions.update(&of_n2(report(&mut follower, 'd')), false, time, Period::Running);
+        }
+        assert_eq!(regressions.found(GRACE).count(), expected);
+    }
+}

@@ -64,7 +64,9 @@ fn trial(node: &mut Node<Process>) -> Option<LastSwap> {
         }
         Poll::Ready(Some(FailedRestart::Loss(parts))) => (
             UNRECOVERED,
-            format!("a restart would not recover what its plugin has written: {parts}. {ADVICE}"),
+            format!(
+                "a restart would not recover what its plugin has written: {parts}. {ADVICE}. If this is only a cache, pass --force"
+            ),
         ),
     };
     Some(LastSwap { outcome: outcome.to_owned(), text })

@@ -11,7 +11,7 @@ use super::{CopyMethod, Runner};
 use crate::guest::{Guest, Plugin, Saved};
 use crate::node::Environment;
 use crate::node::core::{ScratchDisk, VirtualWorld};
-use crate::node::recorder::{Recorder, Tape};
+use crate::node::recorder::{Guide, Recorder, Tape};
 
 /// The clock offset of a temporary instance that runs `init`. It makes the values that come from a clock
 /// differ from those of other instances.
@@ -48,7 +48,21 @@ impl<E: Environment> Runner<E> {
         world: VirtualWorld,
         body: impl FnOnce(&Self, &mut Instance<E>) -> Option<T>,
     ) -> Option<T> {
+        self.with_guided_instance(plugin, world, None, body)
+    }
+
+    /// Like [`Runner::with_instance`]. The guide also answers the instantiation, in which Go draws its seed.
+    pub fn with_guided_instance<T>(
+        &mut self,
+        plugin: &Plugin,
+        world: VirtualWorld,
+        guide: Option<Guide>,
+        body: impl FnOnce(&Self, &mut Instance<E>) -> Option<T>,
+    ) -> Option<T> {
         self.isolated(world, |runner| {
+            if let Some(tape) = &mut runner.guest.host().tape {
+                tape.guide = guide;
+            }
             let gate = std::mem::take(&mut runner.core().gate);
             runner.core().forget_predecessor(&gate);
             let mut instance = runner.guest.successor(plugin).ok()?;

@@ -15,6 +15,7 @@ use crate::guest::{Plugin, Saved};
 use crate::node::runner::Runner;
 use crate::node::runner::copies::snapshot;
 use crate::node::swap::background::Background;
+use crate::node::swap::recovery::disk_evidence::compare_writes;
 use crate::node::{Environment, Node};
 
 /// What a restart of the running version would do wrong.
@@ -46,7 +47,24 @@ pub fn try_restart<E: Environment>(node: &mut Node<E>) -> Poll<Option<FailedRest
     if let Some(FailedRestart::Crash(_)) = failure {
         node.history.disk_checks.unstartable = Some(version);
     }
+    if matches!(failure, Some(FailedRestart::Loss(_))) && restarts_as_before(node) == Some(true) {
+        node.history.disk_checks.durable.retain(|it| it.0 != version);
+        return Poll::Ready(None);
+    }
     Poll::Ready(failure)
+}
+
+/// Whether the previous version would have written the same, and would recover the same from it. The live state
+/// then differs from a restart by design, as a cache does.
+fn restarts_as_before<E: Environment>(Node { runner, swapper, .. }: &mut Node<E>) -> Option<bool> {
+    let (previous, running) = (swapper.fallbacks().last()?, runner.plugin.clone());
+    let world = runner.core().present();
+    compare_writes(runner, previous).ok()?;
+    let [old, new] = [previous, &running].map(|it| trial::trial(runner, it, world, Purpose::Recover).state);
+    let (old, new) = old.zip(new)?;
+    runner.log_pause(world.now_ns, "to compare the writes of two versions");
+    let added = lost(&new, &old).into_iter().filter(|it| !it.was_blank && !parent(&it.path).is_empty());
+    Some(lost(&old, &new).into_iter().filter(|it| !it.was_blank).chain(added).next().is_none())
 }
 
 fn failed_restart<E: Environment>(Node { runner, history, .. }: &mut Node<E>) -> Option<FailedRestart> {

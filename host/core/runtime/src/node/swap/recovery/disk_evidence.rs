@@ -7,9 +7,8 @@ use glomers_protocol::quote;
 use rustc_hash::FxHashSet;
 
 use crate::guest::{Host, Plugin};
-use crate::node::core::Values;
 use crate::node::core::disk_format::DiskFormat;
-use crate::node::recorder::{Guide, Import};
+use crate::node::recorder::{Guide, Import, Kind};
 use crate::node::runner::Runner;
 use crate::node::runner::startup::Step;
 use crate::node::{Environment, Event, Node};
@@ -20,9 +19,9 @@ const MAX_REPLAY_NS: u64 = 10_000_000_000;
 /// Returns why a rollback to `previous` could lose data on the disk, if it could.
 pub fn check<E: Environment>(node: &mut Node<E>, previous: &Plugin) -> Result<(), String> {
     let Node { runner, history, .. } = node;
-    let originals = runner.guest.host().tape.as_ref().map(|tape| tape.originals.clone()).unwrap_or_default();
+    let is_unchanged = runner.guest.host().tape.as_ref().is_none_or(|tape| tape.originals.is_empty());
     let knew_disk = history.disk_readers.contains(&previous.digest);
-    if !history.rules.needs_disk_evidence || knew_disk && originals.is_empty() {
+    if !history.rules.needs_disk_evidence || knew_disk && is_unchanged {
         return Ok(());
     }
     if let Some(reason) = &history.disk_checks.refused_rollback {
@@ -38,7 +37,7 @@ pub fn check<E: Environment>(node: &mut Node<E>, previous: &Plugin) -> Result<()
         None if !knew_disk => {
             "the earlier writes can no longer be repeated in the previous version".to_owned()
         }
-        None => match compare_replay(runner, previous, originals) {
+        None => match compare_writes(runner, previous) {
             Ok(()) => return Ok(()),
             Err(doubt) => doubt,
         },
@@ -47,27 +46,49 @@ pub fn check<E: Environment>(node: &mut Node<E>, previous: &Plugin) -> Result<()
     Err(history.disk_checks.refused_rollback.insert(reason).clone())
 }
 
+/// Fails unless `previous` makes the same disk from the recorded events. The two versions may differ in
+/// everything else.
+pub fn compare_writes<E: Environment>(runner: &mut Runner<E>, previous: &Plugin) -> Result<(), String> {
+    // If the recorded version read the clock or drew a number more often in an event, as a new log line does,
+    // then either its first or its last readings were the additional ones.
+    let mut surplus = Vec::new();
+    compare_replay(runner, previous, &[], &mut surplus).or_else(|doubt| {
+        let is_ambiguous = surplus.iter().any(|readings| !readings.is_empty());
+        if is_ambiguous { compare_replay(runner, previous, &surplus, &mut Vec::new()) } else { Err(doubt) }
+    })
+}
+
 /// Gives the recorded events to `previous`, on the disk as it was at the swap, and compares the result with the
-/// real disk. The two versions may differ in everything else.
+/// real disk. For each event, it skips the `omitted` readings, and adds the unused ones to `surplus`.
 fn compare_replay<E: Environment>(
     runner: &mut Runner<E>,
     previous: &Plugin,
-    originals: Values,
+    omitted: &[Vec<u64>],
+    surplus: &mut Vec<Vec<u64>>,
 ) -> Result<(), String> {
     let is_quick = runner.recording.as_ref().is_some_and(|it| it.work_ns < MAX_REPLAY_NS);
-    let imports = runner.guest.host().tape.as_ref().map(|tape| tape.imports.clone()).unwrap_or_default();
+    let tape = runner.guest.host().tape.as_ref();
+    let (imports, originals) = tape.map(|it| (it.imports.clone(), it.originals.clone())).unwrap_or_default();
     let world = runner.core().present();
-    let replay = runner.with_instance(previous, world, |runner, instance| {
+    let mut skipped = FxHashSet::default();
+    // Returns false for an event that ends a call or a timer which only the recorded version has started.
+    let mut begin = |guide: &mut Guide, range: Range<usize>, event: &Event<'_>| {
+        skipped.extend(guide.unused.iter().filter_map(Import::wakeup));
+        let readings = guide.unused.iter().filter(|it| matches!(it.kind, Kind::ReadClock | Kind::Read));
+        surplus.push(readings.map(|it| it.arguments).collect());
+        guide.unused = imports[range].iter().filter(|it| !it.uses_disk()).cloned().collect();
+        for reading in omitted.get(surplus.len()).into_iter().flatten() {
+            let index = guide.unused.iter().position(|it| it.arguments == *reading);
+            index.map(|index| guide.unused.remove(index));
+        }
+        event.wakeup().is_none_or(|wakeup| !skipped.remove(&wakeup))
+    };
+    let first =
+        runner.recording.as_ref().and_then(|it| it.imports.first()).map_or(imports.len(), |it| it.start);
+    let mut guide = Guide::default();
+    begin(&mut guide, 0..first, &Event::Inspect);
+    let replay = runner.with_guided_instance(previous, world, Some(guide), |runner, instance| {
         let recording = runner.recording.as_deref().filter(|_| is_quick)?;
-        let mut skipped = FxHashSet::default();
-        // Returns false for an event that ends a call or a timer which only the recorded version has started.
-        let mut begin = |guide: &mut Guide, range: Range<usize>, event: &Event<'_>| {
-            skipped.extend(guide.unused.iter().filter_map(Import::wakeup));
-            guide.unused = imports[range].iter().filter(|it| !it.uses_disk()).cloned().collect();
-            event.wakeup().is_none_or(|wakeup| !skipped.remove(&wakeup))
-        };
-        let first = recording.imports.first().map_or(imports.len(), |range| range.start);
-        begin(instance.host().tape.as_mut()?.guide.insert(Guide::default()), 0..first, &Event::Inspect);
         for step in &recording.steps {
             // The writes of `init` do not outlast the next step.
             if !matches!(step, Step::Event(_) | Step::Start) {
@@ -76,13 +97,14 @@ fn compare_replay<E: Environment>(
             runner.run_step(instance, step, recording.start.as_deref()).ok()?;
         }
         for (event, range) in recording.events.iter().zip(&recording.imports) {
-            let is_needed = event.is_input() || matches!(event, Event::DeferTimers);
-            if is_needed && begin(instance.host().tape.as_mut()?.guide.as_mut()?, range.clone(), event) {
+            // Even an event that only reads can advance the random numbers of a language's runtime.
+            if begin(instance.host().tape.as_mut()?.guide.as_mut()?, range.clone(), event) {
                 instance.host().core.begin_event();
                 event.deliver(instance).ok()?;
                 instance.host().core.scratch_disk.as_mut()?.log.clear();
             }
         }
+        begin(instance.host().tape.as_mut()?.guide.as_mut()?, 0..0, &Event::Inspect);
         instance.host().core.scratch_disk.take()
     });
     let replay = replay.ok_or("the previous version could not repeat the events since then")?;

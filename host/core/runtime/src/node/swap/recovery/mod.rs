@@ -6,7 +6,7 @@
 pub(super) mod attribution;
 pub(super) mod crashed;
 pub(super) mod degraded;
-mod disk_evidence;
+pub(super) mod disk_evidence;
 pub(super) mod probation;
 pub(super) mod rollback;
 
