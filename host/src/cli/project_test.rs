@@ -102,13 +102,15 @@ pub(super) fn complete(typed: &Arguments, command: Command) -> Result<Arguments>
         (spec.settings, spec.env) = (project.spec.settings.clone(), project.spec.env.clone());
     } else if command == Command::Hunt {
         spec = for_hunt(&spec)?;
-        // A solution need not survive faults that its challenge does not have.
-        spec.nemesis = spec.nemesis.clone().or(challenge.map(|_| Default::default()));
     } else if typed.targets.is_empty() && !typed.is_real_time() {
         flags.targets.clone_from(&project.targets);
         flags.seeds = typed.seeds.or(project.seeds.filter(|_| typed.run.to_string().is_empty()));
     }
     flags.spec = spec.overlay(&typed.spec).with_context(|| format!("the flags of {title}"))?;
+    // A solution need not survive faults that its challenge does not have.
+    if command == Command::Hunt && challenge.is_some() && !is_other {
+        flags.spec.nemesis.get_or_insert_default();
+    }
     flags.challenge = challenge.filter(|_| !is_other).map(|it| it.id.to_owned());
     if !typed.quiet && !typed.json {
         let part = if is_other { "the code of " } else { "" };

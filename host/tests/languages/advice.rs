@@ -79,15 +79,15 @@ impl Project {
 fn each_failure_shows_its_cause_and_commands_that_work() {
     with_language("js", |_| {
         for (challenge, bug, flags, status, cause) in [
-            ("3c", "no-topology", "", 1, "topology"),
+            ("3c", "no-topology", "", 255, "topology"),
             ("3c", "no-gossip", "", 1, "did not handle the `gossip`"),
             ("3c", "wrong-type", "", 1, "broadcast_done"),
             ("3c", "crash", "", 1, "plugin.js:30"),
             ("3c", "uncaught-timeout", "", 1, "plugin.js:17"),
             ("3c", "no-reply", "", 1, "check that every path of that handler replies"),
-            ("3b", "lock", "", 1, "cycle"),
+            ("3b", "lock", "--rate 500 --time-limit 2", 1, "the calls lead back to"),
             ("3c", "no-retries", "", 1, "was dropped"),
-            ("3b", "loop", "", 1, "`gossip`"),
+            ("3b", "loop", "", 255, "`gossip`"),
             ("3d", "chatty", "--time-limit 3", 1, "gossip"),
             ("2", "duplicate-id", "--time-limit 2", 1, "the node's name and a counter"),
             ("4", "lost-update", "--time-limit 3", 1, "seq-kv"),
@@ -156,7 +156,7 @@ fn a_command_without_code_takes_the_projects_test() {
     with_language("js", |_| {
         let mut project = Project::with_bug("3b", "no-retries");
         project.run("host test --node-count 2", 0).assert_shows(&["challenge 3b", "broadcast on 2 nodes"]);
-        project.run("host hunt --runs 3", 0).assert_shows(&["--nemesis none"]);
+        project.run("host hunt --runs 3", 0).assert_shows(&["hunting without faults"]);
         project.run("host test 3c --seed 3", 1);
         project.run("host test -w unique-ids --time-limit 2", 1).assert_shows(&["unique-ids on 5 nodes"]);
         let tip = project.run("host challenges 3c --trace", 254);

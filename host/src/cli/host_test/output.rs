@@ -84,10 +84,18 @@ pub(in crate::cli) fn store_and_print(
         }
         _ => description.clone(),
     };
+    // The challenges speak of values.
+    let answer = if arguments.challenge.is_some() {
+        answer.replace("Lost element: element ", "value ")
+    } else {
+        answer
+    };
+    let help = diagnosis::help(&outcome.results);
     let is_brief = arguments.quiet || arguments.json;
     let print_verdict = || match &aborted {
         Some(aborted) => {
             let (headline, details) = (abort::headline(aborted), abort::details(aborted));
+            let details = details + diagnosis::help_with_start(&headline);
             mark_answer(&format!("{headline}\n{details}"), "");
             note(headline);
             if !is_brief && !details.is_empty() {
@@ -161,7 +169,7 @@ pub(in crate::cli) fn store_and_print(
             }
             _ => String::new(),
         };
-        let next_steps = format!("{warnings}{}{next}\n{conclusion}", stored_paths(&kept));
+        let next_steps = format!("{warnings}{}{help}{next}\n{conclusion}", stored_paths(&kept));
         set_next_step(&next_steps);
         print_next_steps(&next_steps)?;
     }

@@ -21,7 +21,7 @@ async function spread(value) {
 
 node.onStart(() => {
   const repeat = () => node.peers.forEach((peer) => void node.send(peer, { type: 'gossip', values: [...state.values] }));
-  if (BUG === 'none' || BUG === 'chatty') setInterval(repeat, 1000);
+  if (['none', 'chatty', 'no-reply'].includes(BUG)) setInterval(repeat, 1000);
 });
 
 if (BUG !== 'no-topology') node.on('topology', () => ({ type: 'topology_ok' }));

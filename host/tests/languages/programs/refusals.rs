@@ -90,7 +90,8 @@ fn a_jar_gets_the_native_command() {
     session.write("node.jar", "PK");
     let text = session.expect(254, "test -w echo --program {}", Path::new("node.jar"));
     assert!(
-        text.contains("JVM") && text.contains(r#"--workload echo --bin "$(command -v java)" -- -jar /"#),
+        text.contains("JVM")
+            && text.contains(r#"--workload echo --run-here --bin "$(command -v java)" -- -jar /"#),
         "{text}"
     );
 }

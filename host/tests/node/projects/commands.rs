@@ -135,19 +135,26 @@ fn without_the_toolchain_the_existing_build_runs_and_the_verdict_says_if_it_is_s
 }
 
 #[test]
-fn a_stored_run_keeps_its_component_unless_the_command_names_a_plugin() {
+fn a_stored_run_keeps_its_component_but_a_test_replays_it_on_the_current_code() {
     let repository = Repository::new(WRONG);
     let (status, text) = repository.run("echo", &format!("{TEST} --plugin . --store runs"));
     assert_eq!(status, 1, "{text}");
+    let failed = std::fs::canonicalize(repository.path("echo/runs/latest")).unwrap();
     repository.save("echo");
-    let replay = "test --no-report --schedule runs/latest/schedule.json";
-    for command in [replay, "shrink runs/latest", "why runs/latest"] {
+    let replay = &format!("test --no-report --schedule {}/schedule.json", failed.display());
+    for command in ["shrink runs/latest", "why runs/latest"] {
         let (_, text) = repository.run("echo", command);
-        assert!(!text.contains("different version") && text.contains(OLD_BUILD), "{command}: {text}");
+        assert!(
+            !text.contains("different version") && text.contains("the build that the run recorded"),
+            "{command}: {text}"
+        );
     }
     assert_eq!(repository.builds(), 1);
-    let (status, text) = repository.run("echo", &format!("{replay} --plugin ."));
-    assert!(status == 0 && repository.builds() == 2, "{text}");
+    let (status, text) = repository.run("echo", replay);
+    assert!(status == 0 && repository.builds() == 2 && text.contains("no longer fails"), "{text}");
+    assert_eq!(repository.run("echo", &format!("{replay} --plugin .")).0, 0);
+    let (status, text) = repository.run("echo", &format!("shrink {}", failed.display()));
+    assert!(status == 0 && !text.contains("different version"), "{text}");
 }
 
 #[test]

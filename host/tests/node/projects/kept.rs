@@ -31,8 +31,8 @@ fn a_setting_changes_the_tested_code_but_not_the_component_of_a_watching_node() 
         status == 1 && text.contains("which a node is watching") && repository.component() == before,
         "{text}"
     );
-    let (status, text) = repository.run("echo", "test --no-report --schedule store/latest/schedule.json");
-    assert!(status == 1 && !text.contains("different version"), "{text}");
+    let (status, text) = repository.run("echo", "shrink store/latest");
+    assert!(status == 0 && !text.contains("different version"), "{text}");
 
     repository.save("broadcast");
     repository.test_with_setting("");

@@ -82,15 +82,12 @@ impl FromIterator<Fault> for Faults {
     }
 }
 
-/// The name of the empty list. It keeps a hunt from choosing its usual faults.
-const NONE: &str = "none";
-
 impl FromStr for Faults {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Faults, String> {
         let (mut named, mut versions) = (Vec::new(), Faults::default());
-        for name in text.split(',').map(str::trim).filter(|_| text != NONE) {
+        for name in text.split(',').map(str::trim) {
             if name == SWAP || name == UPGRADE {
                 return Err(format!("`{name}` needs a plugin: {name}FILE"));
             } else if let Some(file) = name.strip_prefix(SWAP) {
@@ -116,8 +113,7 @@ impl fmt::Display for Faults {
         let swap = self.successor.iter().map(|file| format!("{SWAP}{file}"));
         let upgrade = self.upgrade.iter().map(|file| format!("{UPGRADE}{file}"));
         let rollback = self.has_rollback.then(|| ROLLBACK.to_owned());
-        let list = names.chain(swap).chain(upgrade).chain(rollback).collect::<Vec<_>>().join(",");
-        f.write_str(if list.is_empty() { NONE } else { &list })
+        f.write_str(&names.chain(swap).chain(upgrade).chain(rollback).collect::<Vec<_>>().join(","))
     }
 }
 
