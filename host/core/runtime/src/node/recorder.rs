@@ -71,17 +71,21 @@ pub(super) struct Guide {
     /// The latest result of each clock, by the hash of its import.
     clocks: FxHashMap<u64, Value>,
     invented: u64,
+    /// The invented timers that are still set.
+    pub timers: Vec<u64>,
 }
 
 impl Guide {
-    /// Prefers an equal import, and then one of the same kind. An invented call or timer never ends.
+    /// Prefers an equal import, and then one of the same kind. An invented call never ends.
     fn answer<T: ImportResult>(&mut self, kind: Kind, arguments: u64) -> Option<T> {
         let is_alike = |it: &Import| it.kind == kind && it.wakeup().is_some();
+        self.timers.retain(|timer| kind != Kind::CancelTimer(*timer));
         let equal = self.unused.iter().position(|it| it.arguments == arguments);
         let Some(index) = equal.or_else(|| self.unused.iter().position(is_alike)) else {
             self.invented += 1;
-            let number =
-                self.clocks.get(&arguments).cloned().unwrap_or(Value::Number((1 << 50) + self.invented));
+            let id = (1 << 50) + self.invented;
+            self.timers.extend((kind == Kind::SetTimer).then_some(id));
+            let number = self.clocks.get(&arguments).cloned().unwrap_or(Value::Number(id));
             return T::from_value(Value::None).or_else(|| T::from_value(number));
         };
         let Import { result, .. } = self.unused.remove(index);

@@ -97,8 +97,18 @@ fn compare_replay<E: Environment>(
             runner.run_step(instance, step, recording.start.as_deref()).ok()?;
         }
         for (event, range) in recording.events.iter().zip(&recording.imports) {
+            let mut own_timer = None;
+            let guide = instance.host().tape.as_mut()?.guide.as_mut()?;
             // Even an event that only reads can advance the random numbers of a language's runtime.
-            if begin(instance.host().tape.as_mut()?.guide.as_mut()?, range.clone(), event) {
+            let event = match begin(guide, range.clone(), event) {
+                true => Some(event),
+                // Go has one timer for all goroutines, so an unknown one may stand for this version's own.
+                false if matches!(event, Event::Timer(_)) => {
+                    guide.timers.pop().map(|timer| &*own_timer.insert(Event::Timer(timer)))
+                }
+                false => None,
+            };
+            if let Some(event) = event {
                 instance.host().core.begin_event();
                 event.deliver(instance).ok()?;
                 instance.host().core.scratch_disk.as_mut()?.log.clear();
