@@ -240,7 +240,7 @@ fn new_failures_stop_an_upgrade_but_earlier_ones_do_not() {
         for (period, is_stopped) in [("1h", true), ("12s", false)] {
             let mut upgrade =
                 Process::start(&mut server.host(&["cluster", "upgrade", "n1", "--watch-for", period]));
-            assert!(upgrade.hear().contains(": swapped: "));
+            assert!(upgrade.hear().contains("n1 already runs "));
             let waiter = std::thread::spawn(|| upgrade.wait());
             eventually("the end of the upgrade", || {
                 client.call("n1", json!({"type": "read", "key": 1}));

@@ -275,13 +275,15 @@ fn a_new_failure_of_a_node_that_is_not_upgraded_stops_the_upgrade() {
         cluster.send("n2", &["add"]);
         assert_fails(upgrade, "n2 (not upgraded): rolled-back");
 
+        let next = edition(&idioms('C'), 1);
+        cluster.distribute(&next);
         let upgrade = cluster.watch_after_n1();
         drop(cluster.nodes.pop());
         assert_fails(upgrade, "failed: n3 (not upgraded): it has stopped responding");
-        assert_eq!(cluster.runs(&idioms('C')), [true, false]);
+        assert_eq!(cluster.runs(&next), [true, false]);
 
         cluster.upgrade("--watch-for 0s n1 n2", 0);
-        assert_eq!(cluster.runs(&idioms('C')), [true; 2]);
+        assert_eq!(cluster.runs(&next), [true; 2]);
     });
 }
 

@@ -122,7 +122,7 @@ impl Regressions {
         let serving = || of_type().filter(|(_, it)| it.now.failed_in_a_row == 0 && it.now.ok > it.at_swap.ok);
         let recovered = of_type().filter(|it| it.1.now.failed_in_a_row == 0).filter(sent_it).count();
         // A node that has led for a while only returns to its earlier error.
-        let begun = failing.filter(|it| !sent_it(it)).count();
+        let begun = failing.filter(|it| it.1.broke_in_earlier_run || !sent_it(it)).count();
         (recovered >= begun && (recovered > 0 || serving().next().is_some())).then_some(code)
     }
 

@@ -223,7 +223,7 @@ impl Cluster<'_> {
                 note(format_args!("--force accepts a loss on {text}"));
                 continue;
             } else if trial.outcome == UNRECOVERED {
-                text += ". If the plugin writes this data later, pass --force";
+                text += ". If this is only a cache, or the plugin writes it later, pass --force";
             }
             return Ok(Some(Reason::FailingRestart.with(text)));
         }

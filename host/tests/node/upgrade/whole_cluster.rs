@@ -140,6 +140,7 @@ fn the_command_outlasts_a_restart_of_the_server_and_names_one_that_stays_away() 
         assert!(ending.status.success(), "{}", ending.stderr);
         assert_eq!(cluster.runs(&idioms('C')), [true; 3]);
 
+        cluster.distribute(&edition(&idioms('C'), 1));
         let (upgrade, url) = (cluster.watch_after_n1(), cluster.servers.urls().remove(0));
         drop(cluster.servers.take(0));
         assert_fails(upgrade, &format!("lost the connection to the NATS server {url}"));

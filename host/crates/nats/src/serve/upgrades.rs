@@ -64,9 +64,7 @@ fn trial(node: &mut Node<Process>) -> Option<LastSwap> {
         }
         Poll::Ready(Some(FailedRestart::Loss(parts))) => (
             UNRECOVERED,
-            format!(
-                "a restart would not recover what its plugin has written: {parts}. {ADVICE}. If this is only a cache, pass --force"
-            ),
+            format!("a restart would not recover what its plugin has written: {parts}. {ADVICE}"),
         ),
     };
     Some(LastSwap { outcome: outcome.to_owned(), text })
