@@ -27,17 +27,20 @@ def wheel(directory, name, module, text="", needs=""):
 """
 exec(WHEEL)
 here = os.getcwd()
-for name in "sourced", "unused", "local":
+for name in "sourced", "unused", "local", "needy":
     tree = pathlib.Path(name); tree.mkdir()
-    (tree / f"{name}.py").write_text("")
+    (tree / f"{name}.py").write_text("import inner" if name == "needy" else "")
     (tree / "pyproject.toml").write_text("[build-system]\nrequires = []\nbuild-backend = 'backend'\nbackend-path = ['.']")
+    needs = "Requires-Dist: inner\n" if name == "needy" else ""
     (tree / "backend.py").write_text(f"{WHEEL}\nopen('{here}/ran-{name}', 'w')\n"
-        f"def build_wheel(directory, *_, **__): return wheel(directory, '{name}', '{name}')")
+        f"def build_wheel(directory, *_, **__): return wheel(directory, '{name}', '{name}', '', {needs!r})")
     with tarfile.open(f"{name}-1.tar.gz", "w:gz") as archive: archive.add(tree, f"{name}-1")
 wheel(".", "outer", "outer", "import inner", "Requires-Dist: inner\n")
 wheel(".", "inner", "inner")
 wheel(".", "spare", "spare")
 wheel(".", "distant", "renamed")
+wheel(".", "acme_one", "acme/one")
+wheel(".", "acme_two", "acme/two")
 wheel(".", "sly", "sly", "", f"Requires-Dist: unused @ file://{here}/unused-1.tar.gz\n")
 "#;
 
@@ -75,20 +78,25 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
             ("import renamed, local", &["distant 1"], &[]),
             ("try:\n    import sourced\nexcept ImportError:\n    pass", &[], &[]),
             ("import importlib\nimportlib.import_module('plot')", &["spare 1"], &[]),
+            ("import utils.spare", &["spare 1"], &[]),
+            ("try:\n    import renamed\nexcept ImportError:\n    raise", &["distant 1"], &[]),
+            ("import acme.one, acme.two", &["acme_one 1", "acme_two 1"], &[]),
+            ("import sys\nif sys.platform == 'win32':\n    import colorama", &[], &[]),
             ("import sourced", &["sourced 1"], &["sourced"]),
         ]
         .into_iter()
         .enumerate()
         {
             let project = place.path().join(format!("project-{number}"));
-            fs::create_dir_all(project.join(".git")).unwrap();
-            let more = "unused\n../unused\n../unused-1.tar.gz\n-e ../local\nsly\nspare\ndistant\nsourced\n";
+            [".git", "utils"].iter().for_each(|it| fs::create_dir_all(project.join(it)).unwrap());
+            let more = "unused\n../unused\n../unused-1.tar.gz\n-e ../local\nsly\nspare\ndistant\nsourced\nacme-one\nacme-two\n";
             let list = "--no-index\n--find-links ..\n-r more.txt\nouter==1\n";
             let program = format!("{imports}\n{ECHO}");
             for (name, text) in [
                 ("requirements.txt", list),
                 ("more.txt", more),
                 ("plot.py", "import spare"),
+                ("utils/spare.py", "import spare"),
                 ("echo.py", &program),
             ] {
                 fs::write(project.join(name), text).unwrap();
@@ -103,6 +111,16 @@ fn only_the_providers_of_imports_are_installed_and_a_build_comes_last() {
             assert_eq!(text.matches("runs its code").count(), built.len(), "{text}");
             assert!(!shell(&project, test).1.contains("requirements.txt"), "the cache has the packages");
         }
+
+        let project = place.path().join("project-0");
+        fs::write(project.join("requirements.txt"), "--no-index\n--find-links ..\n../unused\n../needy\n")
+            .unwrap();
+        fs::write(project.join("echo.py"), format!("import needy\n{ECHO}")).unwrap();
+        let (has_passed, text) = shell(&project, test);
+        assert!(
+            has_passed && text.contains("inner 1") && !place.path().join("ran-unused").exists(),
+            "{text}"
+        );
 
         let project = place.path().join("project-1");
         fs::write(project.join("echo.py"), format!("import outer\nopen('more.txt')\n{ECHO}")).unwrap();

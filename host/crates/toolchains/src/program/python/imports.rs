@@ -10,12 +10,20 @@ pub(super) struct Import<'t> {
     pub package: &'t str,
     /// Each name of the statement that may be a module's.
     pub names: Vec<&'t str>,
-    /// Whether the program has a way to run without it, because it is below a `try` or a `TYPE_CHECKING`.
+    /// Whether the program has a way to run without it, because it is below a `try` or one of the [`CONDITIONS`].
     pub is_optional: bool,
 }
 
 pub(super) fn is_standard(name: &str) -> bool {
     name.starts_with('_') || STANDARD_MODULES.split_whitespace().any(|it| it == name)
+}
+
+/// The words of conditions that are false in the simulator.
+const CONDITIONS: [&str; 6] = ["TYPE_CHECKING:", "win32", "darwin", "Windows", "Darwin", "os.name == "];
+
+fn is_condition(code: &str) -> bool {
+    let is_negated = ["!=", "not ", "posix"].iter().any(|it| code.contains(it));
+    code.contains("if ") && !is_negated && CONDITIONS.iter().any(|it| code.contains(it))
 }
 
 fn is_name(word: &str) -> bool {
@@ -42,7 +50,7 @@ pub(super) fn imports(text: &str) -> Vec<Import<'_>> {
         }
         let depth = code.len() - code.trim_start().len();
         guards.retain(|guard| *guard < depth);
-        if code.trim_start().starts_with("try:") || code.contains("TYPE_CHECKING:") {
+        if code.trim_start().starts_with("try:") || is_condition(code) {
             guards.push(depth);
         }
         for statement in code.split([';', ':']).map(str::trim) {

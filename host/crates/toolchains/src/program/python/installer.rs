@@ -33,6 +33,7 @@ pub(super) struct Installer<'a> {
     tool: &'a Found,
     /// The entries that are in use, and the attempts that have failed.
     used: BTreeSet<usize>,
+    linked: BTreeSet<usize>,
     failed: BTreeSet<(usize, bool)>,
     /// Why requirements could not be installed.
     pub notes: Vec<String>,
@@ -40,8 +41,8 @@ pub(super) struct Installer<'a> {
 
 impl<'a> Installer<'a> {
     pub fn new(file: PathBuf, tool: &'a Found) -> Installer<'a> {
-        let (used, failed, notes) = Default::default();
-        Installer { requirements: Requirements::read(&file), file, tool, used, failed, notes }
+        let (used, linked, failed, notes) = Default::default();
+        Installer { requirements: Requirements::read(&file), file, tool, used, linked, failed, notes }
     }
 
     /// The local directories that the file names.
@@ -68,9 +69,16 @@ impl<'a> Installer<'a> {
                 Origin::Index | Origin::Wheel => attempts.push((Step::OtherWheel, to_any, index)),
                 Origin::Source => {}
             }
-            attempts.push((Step::Build, to_needed, index));
+            if !missing.needed.is_empty() {
+                // The build of a directory that is in use installs its dependencies.
+                attempts.push((
+                    Step::Build,
+                    to_needed.min(UNLIKE - u8::from(self.linked.contains(&index))),
+                    index,
+                ));
+            }
         }
-        attempts.retain(|(step, ..)| *step <= Step::NamedWheel || !missing.needed.is_empty());
+        attempts.retain(|(step, ..)| *step != Step::OtherWheel || missing.is_wanted);
         attempts.sort_unstable();
         for (step, distance, index) in attempts.into_iter().filter(|_| !missing.all.is_empty()) {
             let entry = &self.requirements.entries[index];
@@ -90,7 +98,9 @@ impl<'a> Installer<'a> {
                     None
                 }),
             };
-            if root.is_some() && (step == Step::Link || self.used.insert(index)) {
+            if root.is_some()
+                && if step == Step::Link { &mut self.linked } else { &mut self.used }.insert(index)
+            {
                 return root;
             }
         }

@@ -69,6 +69,8 @@ pub(super) struct Missing {
     pub needed: BTreeSet<String>,
     /// Those and the optional ones. A package's own imports are optional, because pip has installed its dependencies.
     pub all: BTreeSet<String>,
+    /// Whether the project's own code imports one of them, even as an option.
+    pub is_wanted: bool,
 }
 
 impl Missing {
@@ -89,21 +91,25 @@ impl Modules {
             libraries.iter().filter_map(|it| Some(Path::new(PROJECT).join(it.strip_prefix(project).ok()?)));
         let inner = Vec::from_iter(inner.filter(|it| !Path::new(&self.entry).starts_with(it)));
         let is_visible = |path: &&String| !inner.iter().any(|library| Path::new(path).starts_with(library));
-        let mut known = BTreeSet::from_iter(packages.iter().flat_map(|it| modules_in(it)));
-        let own = self.files.keys().filter(is_visible).filter_map(|path| path.strip_prefix(PROJECT));
-        known.extend(own.flat_map(|path| path.split('/')).map(|it| it.trim_end_matches(".py").to_owned()));
+        let (known, doubtful) = self.available(packages, &is_visible);
+        let linked = libraries.iter().flat_map(|it| [modules_in(it), modules_in(&it.join("src"))]).flatten();
+        let linked = Vec::from_iter(linked.map(|it| format!("{PACKAGES}/{it}")));
         let (mut missing, mut named, mut is_dynamic) = (Missing::default(), BTreeSet::new(), false);
         let mut unread = BTreeSet::from_iter(self.files.keys().filter(is_visible));
         let mut next = unread.take(&self.entry);
         while let Some(path) = next {
             let (text, is_own) = (&self.files[path], path.starts_with(PROJECT));
             is_dynamic |= is_own && DYNAMIC_IMPORTS.iter().any(|it| text.contains(it));
+            // Nothing has installed the dependencies of a local directory.
+            let is_linked = linked.iter().any(|it| Path::new(path.trim_end_matches(".py")).starts_with(it));
             for import in imports(text) {
                 named.extend(import.names);
                 let name = import.package;
                 if !name.is_empty() && !is_standard(name) && !known.contains(name) {
                     missing.all.insert(name.to_owned());
-                    missing.needed.extend((is_own && !import.is_optional).then(|| name.to_owned()));
+                    let is_wanted = (is_own || is_linked) && !doubtful.contains(name);
+                    missing.is_wanted |= is_wanted;
+                    missing.needed.extend((is_wanted && !import.is_optional).then(|| name.to_owned()));
                 }
             }
             let is_named = |path: &&String| {
@@ -119,6 +125,31 @@ impl Modules {
                 .extend(self.imports.iter().filter(|it| !is_standard(it) && !known.contains(*it)).cloned());
         }
         missing
+    }
+
+    /// The top-level modules that certainly exist, and those that may. A module deeper in the project needs a
+    /// change of `sys.path`, and a namespace package may have parts in other requirements.
+    fn available(
+        &self,
+        packages: &[PathBuf],
+        is_visible: &dyn Fn(&&String) -> bool,
+    ) -> (BTreeSet<String>, BTreeSet<String>) {
+        let (mut known, mut doubtful) = (BTreeSet::new(), BTreeSet::new());
+        for (root, name) in
+            packages.iter().flat_map(|root| modules_in(root).into_iter().map(move |it| (root, it)))
+        {
+            let is_namespace = root.join(&name).is_dir() && !root.join(&name).join("__init__.py").exists();
+            if is_namespace { &mut doubtful } else { &mut known }.insert(name);
+        }
+        let beside_entry = self.entry.rsplit_once('/').map_or(PROJECT, |it| it.0);
+        for path in self.files.keys().filter(is_visible).filter(|it| it.starts_with(PROJECT)) {
+            let path = path.trim_end_matches(".py");
+            let below =
+                [PROJECT, beside_entry].into_iter().filter_map(|it| path.strip_prefix(it)?.strip_prefix('/'));
+            known.extend(below.filter_map(|it| it.split('/').next()).map(str::to_owned));
+            doubtful.extend(path.split('/').skip(2).map(str::to_owned));
+        }
+        (known, doubtful)
     }
 
     /// Collects the modules below `directory` that the program may import. `inside` is the directory's path
