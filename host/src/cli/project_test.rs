@@ -106,6 +106,9 @@ pub(super) fn complete(typed: &Arguments, command: Command) -> Result<Arguments>
         flags.targets.clone_from(&project.targets);
         flags.seeds = typed.seeds.or(project.seeds.filter(|_| typed.run.to_string().is_empty()));
     }
+    if !typed.spec.nodes.is_empty() {
+        spec.node_count = None;
+    }
     flags.spec = spec.overlay(&typed.spec).with_context(|| format!("the flags of {title}"))?;
     // A solution need not survive faults that its challenge does not have.
     if command == Command::Hunt && challenge.is_some() && !is_other {

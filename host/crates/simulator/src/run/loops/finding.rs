@@ -95,7 +95,7 @@ impl Finding {
         let failure = Failure::Storm { kind: journal.kind(self.example), dest: dest.to_owned(), is_timeless };
         let cycle = self.cycle(journal);
         let escape = (!matches!(self.evidence, Evidence::Limit)).then(|| {
-            "if this traffic does end, `host test --message-loops allow` lets the run continue".to_owned()
+            "if this traffic does end, add `--message-loops allow` to let the run continue".to_owned()
         });
         let errors = service_errors::of_loop(journal, observed, dest);
         let details =
