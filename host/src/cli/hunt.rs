@@ -1,5 +1,7 @@
 //! `host hunt`: searches for failing runs with randomized faults and configurations.
 
+mod limits;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -287,10 +289,11 @@ impl Printer<'_> {
             (Event::SearchStarted, Some(faults), _) if !is_quiet => {
                 format!("hunting with {faults}; use --nemesis to choose the faults")
             }
-            (Event::Found(Found { problem, others, run, candidate, .. }, outcome), ..) => {
+            (Event::Found(Found { problem, others, run, candidate, needed_skew_ms, .. }, outcome), ..) => {
                 let others: String = others.iter().map(|other| format!("; also {other}")).collect();
                 let finding =
                     format!("found in run {run}: {problem}{others}\n{}", evidence("  ", outcome, problem))
+                        + &needed_skew_ms.map(skew_advice).unwrap_or_default()
                         + &self.settings("  ", &candidate.test);
                 mark_answer(&finding, &format!("  {}", self.replay));
                 format!("{finding}  {}", self.replay)
@@ -305,6 +308,16 @@ impl Printer<'_> {
         };
         print_line(&text)
     }
+}
+
+/// The line that says how much skew a finding needs, and how to exclude it.
+fn skew_advice(needed_ms: u64) -> String {
+    let text = format!(
+        "this run passes with equal wall clocks, and fails if they differ by {}; if your design assumes a smaller \
+         difference, state it with --max-skew",
+        limits::length(needed_ms)
+    );
+    findings::line("  ", &text)
 }
 
 /// How the replay of a corpus scenario compares with its expectation.
@@ -325,12 +338,17 @@ fn corpus_verdict(scenario: &Scenario, criteria: &Criteria, run: &RunResult) -> 
 
 fn json(hunt: &HuntSummary) -> serde_json::Value {
     let Tally { runs, events, operations, invalid, undecided, endless, faults, .. } = &hunt.tally;
-    let finding = |Found { problem, candidate, run, events, .. }: &Found| serde_json::json!({"problem": problem.to_string(), "seed": candidate.test.seed.0, "branches": branches(&candidate.test), "runs": run, "events": events});
+    let finding = |Found { problem, candidate, run, events, needed_skew_ms, .. }: &Found| {
+        serde_json::json!({
+            "problem": problem.to_string(), "seed": candidate.test.seed.0, "branches": branches(&candidate.test),
+            "runs": run, "events": events, "needed-skew-ms": needed_skew_ms,
+        })
+    };
     let findings: Vec<_> = hunt.findings.iter().map(finding).collect();
     let mut json = serde_json::json!({
         "verdict": hunt.verdict(), "findings": findings, "runs": runs, "events": events, "operations": operations, "invalid": invalid,
         "undecided": undecided, "endless": endless, "faults": faults, "seconds": hunt.search_time.as_secs_f64(),
-        "hardly-searched": hunt.has_hardly_searched(), "combinations-not-reached": hunt.unreached,
+        "hardly-searched": hunt.has_hardly_searched(), "combinations-not-reached": hunt.unreached, "reach": hunt.tally.reach,
         "cpu-seconds": cpu_time::ProcessTime::now().as_duration().as_secs_f64(),
     });
     if let Some((seed, reason)) = &hunt.doubt {
@@ -443,9 +461,15 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
         _ => fault != Fault::KillProcess || trial.subject.has_sockets(),
     };
     let untried = Fault::all().filter(|fault| is_relevant(*fault) && !tried.has(*fault));
+    // `--max-skew` and the strategy `clients` inject faults that --nemesis does not list.
+    let untried =
+        untried.filter(|fault| *fault == Fault::OneWay || !tally.faults.contains_key(fault.as_str()));
     let untried: Vec<_> = untried.map(Fault::as_str).collect();
     if !untried.is_empty() {
         lines.push(format!("  faults not tried: {}; add them with --nemesis", untried.join(", ")));
+    }
+    if hunt.verdict().is_pass() {
+        lines.extend(limits::describe(&tally.reach));
     }
     let unreached: Vec<_> = hunt.unreached.iter().map(|faults| faults.join(" with ")).collect();
     if !unreached.is_empty() {

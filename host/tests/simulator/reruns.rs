@@ -111,7 +111,7 @@ fn nodes_that_start_together_get_different_seeds_from_their_clocks() {
     };
     assert_eq!(replay(&schedule), seeds(&run));
     assert_eq!(
-        replay(&schedule.replace(" --run-model 3", "")).len(),
+        replay(&schedule.replace(" --run-model 4", "")).len(),
         2,
         "an older schedule keeps its clocks"
     );

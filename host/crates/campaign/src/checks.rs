@@ -111,6 +111,7 @@ fn check_real_time(spec: &TestSpec, faults: &Faults) -> Result<()> {
     let options = spec.changed_by(|spec, _| {
         (spec.scheduling_jitter, spec.swarm, spec.invariant, spec.invariants) = Default::default();
         (spec.strategies, spec.vary, spec.slow_timers, spec.final_invariant) = Default::default();
+        spec.max_skew = None;
     });
     if let Some(name) = options.first() {
         bail!("--{name} cannot be used with --bin, --real-time or --on: it needs virtual time");

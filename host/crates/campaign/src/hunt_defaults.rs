@@ -37,6 +37,10 @@ const USUAL_WITH_DISK: [Fault; 2] = [Fault::Kill, Fault::SlowDisk];
 const USUAL_WITH_SOCKETS: [Fault; 1] = [Fault::Reset];
 const USUAL_WITH_BOTH: [Fault; 1] = [Fault::KillProcess];
 
+/// How far wall clocks differ by default. A node that waits for its clock to catch up after a step of this size
+/// still recovers within the default recovery time.
+const USUAL_SKEW: Duration = Duration::from_secs(240);
+
 /// The longest failover time that is measured.
 const MAX_FAILOVER: Duration = Duration::from_secs(60);
 
@@ -122,8 +126,12 @@ pub(crate) fn choose(spec: &mut TestSpec, mut trial: Trial, loader: &dyn Loader)
         ];
         let usual =
             groups.into_iter().filter(|(applies, _)| *applies).flat_map(|(_, faults)| faults.iter().copied());
+        if spec.max_skew.is_none() && !faults.has(Fault::Skew) {
+            (spec.max_skew, trial.test.variation.max_skew_ms) =
+                (Some(USUAL_SKEW), USUAL_SKEW.as_millis() as u64);
+        }
         let is_possible = |fault: Fault| fault != Fault::Duplicate || spec.links == LinkMode::Unordered;
-        trial.test.faults = faults.and(&usual.collect()).only(is_possible);
+        trial.test.faults = spec.without_unbounded_skew(faults.and(&usual.collect()).only(is_possible));
         spec.nemesis = Some(trial.test.faults.clone());
     }
     Ok(trial)

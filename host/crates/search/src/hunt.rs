@@ -5,6 +5,7 @@
 mod combinations;
 mod frontier;
 mod order;
+mod reach;
 mod shard;
 mod volume;
 
@@ -19,6 +20,7 @@ use serde::{Deserialize, Serialize};
 pub use self::combinations::Combination;
 use self::frontier::Frontier;
 use self::order::Order;
+pub use self::reach::Reach;
 pub use self::shard::Shard;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Problem, Valid};
@@ -128,6 +130,8 @@ pub struct Tally {
     pub last_new: u64,
     /// For each known problem, the number of runs that showed it. It is 0 if only a stored scenario does.
     pub known: BTreeMap<String, u64>,
+    /// The extremes of the runs' outages, delays and clocks.
+    pub reach: Reach,
 }
 
 /// A run with a problem that no earlier run had.
@@ -142,6 +146,8 @@ pub struct Found {
     pub run: u64,
     /// The hunt's total number of events at the end of this run.
     pub events: u64,
+    /// The difference between wall clocks that the run needs to fail, in milliseconds, if it needs one.
+    pub needed_skew_ms: Option<u64>,
 }
 
 /// The parts of a run's outcome that the hunt keeps.
@@ -154,6 +160,7 @@ struct RunSummary {
     is_judged: bool,
     faults: BTreeSet<String>,
     combinations: Vec<Combination>,
+    reach: Reach,
     features: FxHashSet<u64>,
     assertions: Assertions,
     /// The checkers' warnings, if the run is valid.
@@ -291,6 +298,7 @@ impl<'a> Hunt<'a> {
         tally.operations += summary.operations;
         summary.faults.into_iter().for_each(|fault| *tally.faults.entry(fault).or_default() += 1);
         self.unreached.retain(|combination| !summary.combinations.contains(combination));
+        tally.reach.add(summary.reach);
         let before = tally.features.len();
         tally.features.extend(summary.features);
         if tally.features.len() > before {
@@ -328,7 +336,8 @@ impl<'a> Hunt<'a> {
         }
         let problem = new.remove(0);
         let candidate = summary.candidate.expect("a run that shows something new is kept");
-        Some(Found { problem, others: new, candidate, run: tally.runs, events: tally.events })
+        let needed_skew_ms = super::skew::needed_ms(self.runner, &candidate, &problem);
+        Some(Found { problem, others: new, candidate, run: tally.runs, events: tally.events, needed_skew_ms })
     }
 }
 
@@ -373,6 +382,7 @@ impl RunSummary {
         let has_invariants_judged = run.breaches.iter().all(|breach| breach.undecided.is_none());
         let futile = (!(results.is_telling() && has_invariants_judged)).then(|| results.reason());
         Some(RunSummary {
+            reach: Reach::of(&test, &run),
             events: run.events,
             operations: run.history.requests().count() as u64,
             visits: run.journal.visits,

@@ -8,6 +8,7 @@ pub const MAX_EVENTS: u64 = 2_000_000;
 pub mod hunt;
 mod runner;
 pub mod shrink;
+pub mod skew;
 pub mod why;
 
 pub use self::runner::{Outcome, Runner};

@@ -37,6 +37,10 @@ pub(super) struct Client {
     pub unmatched: Option<MessageId>,
     /// When the client was closed, on the run's clock: a closed client receives nothing further.
     pub closed_ns: Option<u64>,
+    /// Whether the latest request has a shorter timeout than usual.
+    pub is_impatient: bool,
+    /// Whether any request had such a timeout. A node is then not to blame for a late reply.
+    pub was_impatient: bool,
 }
 
 /// A request that timed out, or whose client was closed.
@@ -140,6 +144,8 @@ impl Clients {
             abandoned,
             unmatched: None,
             closed_ns: None,
+            is_impatient: false,
+            was_impatient: false,
         });
         self.0.len() - 1
     }
@@ -167,6 +173,10 @@ impl Clients {
 
     pub fn get(&mut self, client: usize) -> &mut Client {
         &mut self.0[client]
+    }
+
+    pub fn was_impatient(&self, name: &str) -> bool {
+        self.ever_named(name).is_some_and(|client| self.0[client].was_impatient)
     }
 
     pub fn is_waiting(&self, client: usize) -> bool {

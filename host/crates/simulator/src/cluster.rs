@@ -146,6 +146,11 @@ pub trait Cluster {
     /// Sets a node's clock skew, or removes it for `None`. Setting the current skew again has no effect.
     fn skew(&mut self, node: usize, skew: Option<Skew>, now_ns: u64);
 
+    /// Makes the client requests of a running plugin expire after `timeout`, if that is sooner than usual.
+    /// `None` restores the usual timeout.
+    #[doc(hidden)]
+    fn shorten_requests(&mut self, _node: usize, _timeout: Option<std::time::Duration>) {}
+
     /// Swaps a node's plugin for its successor as soon as possible, and reports the outcome as
     /// [`Output::Swap`]. A killed node restarts with the version that it ran last. With `again`, a node that
     /// already runs the successor gets a new instance of it.

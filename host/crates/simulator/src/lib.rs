@@ -36,6 +36,7 @@ mod scheduler;
 pub mod server_profile;
 #[cfg(feature = "wasm")]
 pub mod simulated;
+pub mod single_message;
 pub mod stdio;
 pub mod strategies;
 #[cfg(feature = "wasm")]

@@ -12,9 +12,15 @@ pub fn was_slowed(run: &Run) -> bool {
     run.observed().delayed > 0
 }
 
-/// A copy of `test` with the `--message-loops` setting that a replay of `run` needs.
+/// The length of the load in nanoseconds, if a budget of events ended it before the time limit.
+pub fn shortened_load_ns(test: &Test, run: &Run) -> Option<u64> {
+    Some(run.load_ended_ns).filter(|load_ns| test.variation.plot.is_some() && *load_ns < test.time_limit_ns)
+}
+
+/// A copy of `test` with the time limit and the `--message-loops` setting that a replay of `run` needs.
 pub fn for_replay(test: &Test, run: &Run) -> Test {
-    let mut test = test.clone();
+    let time_limit_ns = shortened_load_ns(test, run).unwrap_or(test.time_limit_ns);
+    let mut test = Test { time_limit_ns, ..test.clone() };
     if was_slowed(run) {
         test.variation.message_loops = Some(MessageLoops::Slow);
     }

@@ -69,6 +69,10 @@ pub(crate) struct Observations {
     /// The lines that show why servers did not start, or served nothing.
     pub server_evidence: Vec<String>,
     pub outside_requests: Vec<OutsideRequest>,
+    /// The types of message that the run's only fault could hit, and the one that it did.
+    pub single_message: Option<crate::single_message::Coverage>,
+    /// How long a stage of the liveness check had waited when it gave up because traffic kept growing.
+    pub pile_up_ns: Option<u64>,
 }
 
 /// A request that is not an operation of the workload.

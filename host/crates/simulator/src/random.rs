@@ -46,6 +46,14 @@ pub fn uniform(rng: &mut Stream, mean: u64) -> u64 {
     if mean == 0 { 0 } else { rng.random_range(0..mean.saturating_mul(2)) }
 }
 
+/// Draws a number from `least`, which must be positive, to `most`. Each order of magnitude is about equally
+/// likely.
+#[doc(hidden)]
+pub fn log_uniform(rng: &mut Stream, least: u64, most: u64) -> u64 {
+    let base = least << rng.random_range(0..=(most / least).max(1).ilog2());
+    rng.random_range(base..base * 2).min(most)
+}
+
 /// Draws a power of two with which to scale a limit that has no natural bound. The factor starts at 1, and
 /// keeps doubling with probability 1/6 until it reaches `most`.
 #[doc(hidden)]

@@ -134,7 +134,16 @@ impl Results {
             None => causes::explain(judged, &test.options.nodes, run)
                 .with_failed_calls(run.observed().failed_calls),
         };
-        results.with_server_evidence(&run.observed().server_evidence)
+        results.with_pile_up(run).with_server_evidence(&run.observed().server_evidence)
+    }
+
+    /// Notes below the most serious violation that the liveness check did not wait for the whole recovery time.
+    fn with_pile_up(mut self, run: &Run) -> Results {
+        let place = self.index_of_gravest();
+        if let Some(finding) = self.violations.get_mut(place) {
+            finding.details.extend(crate::liveness::pile_up(run));
+        }
+        self
     }
 
     /// Notes below the first violation of each kind that service calls failed, which they never do in

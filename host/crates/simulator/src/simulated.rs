@@ -6,13 +6,14 @@ mod wall_clock;
 
 use std::time::Duration;
 
+use glomers_programs::Time;
 use glomers_protocol::{Envelope, quote};
 use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
     CopyMethod, DroppedReply, Environment, Node, OPERATOR, Otherwise, SwapEvent, SwapModel, SwapOptions,
     Timeouts, check_swap_invariants, final_state_warnings, is_changed_by_inspection, isolate_inspection,
-    new_node, replace_request, shell,
+    new_node, replace_request, set_request_timeout, shell,
 };
 use glomers_runtime::sandbox::shortage::Watch;
 use rand::Rng;
@@ -26,6 +27,7 @@ use super::disks::SimulatedDisk;
 use super::inspection::assertions::Said;
 use super::log::{Line, Log};
 use super::nemesis::{Skew, SwapMode, SwapOrder};
+use super::programs::clock::Clock;
 use super::random::{Seed, Stream};
 use super::versions::{Builds, Versions};
 
@@ -50,6 +52,8 @@ struct NodeLog {
 pub struct Simulated {
     now_ns: u64,
     skew: Option<(Skew, u64)>,
+    /// The monotonic clock, once a skew has affected it. Before run model 4, that clock jumps with the skew.
+    monotonic: Option<Clock>,
     /// The origin of the monotonic clock. It differs between nodes, because libraries use that clock as a
     /// seed.
     origin_ns: u64,
@@ -68,12 +72,17 @@ pub struct Simulated {
 
 impl Environment for Simulated {
     fn now_ns(&mut self) -> u64 {
-        self.local_ns() + self.origin_ns
+        let reading_ns = |clock: Clock| clock.read(self.now_ns).monotonic_ns - Time::UPTIME_NS;
+        self.monotonic.map_or_else(|| self.local_ns(), reading_ns) + self.origin_ns
     }
 
     fn wall_clock_ns(&mut self) -> u64 {
         self.has_read_wall_clock = true;
-        EPOCH_NS + self.local_ns() + self.wall_clock.map_or(0, |clock| clock.lead_ns)
+        let skewed_ns = match self.skew.filter(|_| self.monotonic.is_some()) {
+            Some((skew, since_ns)) => skew.reading_ns(EPOCH_NS + self.now_ns, EPOCH_NS + since_ns),
+            None => EPOCH_NS + self.local_ns(),
+        };
+        skewed_ns + self.wall_clock.map_or(0, |clock| clock.lead_ns)
     }
 
     fn random(&mut self) -> u64 {
@@ -141,6 +150,7 @@ pub struct SimulatedCluster<'p> {
     /// The shared wall clock. It is `None` in the oldest run model, where all nodes read equal times.
     wall_clock: Option<WallClock>,
     isolates_inspection: bool,
+    has_monotonic_clocks: bool,
     /// The incidents that the event loop has not taken yet, with their nodes.
     swap_incidents: Vec<(usize, SwapIncident)>,
     seed: Seed,
@@ -155,6 +165,7 @@ struct Slot {
     /// The number of starts so far. Each start gets its own random stream.
     starts: u64,
     skew: Option<(Skew, u64)>,
+    monotonic: Option<Clock>,
     death: Option<Death>,
     trap_cause: Option<TrapCause>,
     log: NodeLog,
@@ -234,6 +245,7 @@ pub fn set_run_model(cluster: &mut SimulatedCluster<'_>, test: &Test) {
     let model = test.variation.model;
     let inspects = test.inspection.looks() || !test.liveness.invariants.is_empty() || test.variation.is_shell;
     cluster.wall_clock = model.has_distinct_clocks().then(WallClock::default);
+    cluster.has_monotonic_clocks = model.has_monotonic_clocks();
     cluster.isolates_inspection = inspects && model.isolates_inspection();
 }
 
@@ -252,6 +264,7 @@ impl<'p> SimulatedCluster<'p> {
             swap_model: SwapModel::Unverified,
             wall_clock: None,
             isolates_inspection: false,
+            has_monotonic_clocks: false,
             swap_incidents: Vec::new(),
             seed,
             nodes,
@@ -374,6 +387,7 @@ impl Cluster for SimulatedCluster<'_> {
         let environment = Simulated {
             now_ns,
             skew: slot.skew,
+            monotonic: slot.monotonic,
             origin_ns: self.wall_clock.map_or(0, |_| node as u64),
             wall_clock: self.wall_clock.map(|clock| clock.read_by(node, now_ns, true)),
             has_read_wall_clock: false,
@@ -441,8 +455,19 @@ impl Cluster for SimulatedCluster<'_> {
             return; // Keep the start time of the current drift.
         }
         slot.skew = skew.map(|skew| (skew, now_ns));
+        if self.has_monotonic_clocks {
+            slot.monotonic.get_or_insert(Clock::new(0)).set_skew(skew, now_ns);
+        }
         if let Some(running) = &mut slot.node {
-            running.environment().skew = slot.skew;
+            let environment = running.environment();
+            (environment.skew, environment.monotonic) = (slot.skew, slot.monotonic);
+        }
+    }
+
+    fn shorten_requests(&mut self, node: usize, timeout: Option<Duration>) {
+        let usual = self.setup.timeouts.request_timeout;
+        if let Some(running) = &mut self.nodes[node].node {
+            set_request_timeout(running, timeout.map_or(usual, |timeout| timeout.min(usual)));
         }
     }
 

@@ -11,6 +11,7 @@ use super::network::LinkMode;
 use super::random::Seed;
 use super::rejection::ProtocolViolations;
 use super::run_model::RunModel;
+use super::single_message::Target;
 #[cfg(feature = "wasm")]
 use super::versions::Versions;
 
@@ -30,7 +31,7 @@ pub enum Strategy {
     Restarts,
     /// Messages, or copies of them, arrive when a round ends.
     Holds,
-    /// The timers of some nodes are slow.
+    /// Has no effect. It slowed down the timers of one node, which found no bug that the others miss.
     Timers,
     /// A hunt continues runs from their rare situations with other seeds.
     Continuations,
@@ -38,6 +39,12 @@ pub enum Strategy {
     Overlaps,
     /// Clients send requests during a sync, and right after an acknowledgement, a rare message or a fault.
     Requests,
+    /// Some clients give up early, and some send a failed request again.
+    Clients,
+    /// Some runs have one outage of up to several minutes.
+    Outages,
+    /// In some runs, the only fault hits one message.
+    Messages,
 }
 
 impl Strategy {
@@ -48,7 +55,14 @@ impl Strategy {
     /// Every strategy, including those of a whole hunt.
     #[doc(hidden)]
     pub fn all() -> impl Iterator<Item = Strategy> {
-        Strategy::ALL.into_iter().chain([Strategy::Continuations, Strategy::Overlaps, Strategy::Requests])
+        Strategy::ALL.into_iter().chain([
+            Strategy::Continuations,
+            Strategy::Overlaps,
+            Strategy::Requests,
+            Strategy::Clients,
+            Strategy::Outages,
+            Strategy::Messages,
+        ])
     }
 
     /// The strategy's name on the command line.
@@ -62,6 +76,9 @@ impl Strategy {
             Strategy::Continuations => "continuations",
             Strategy::Overlaps => "overlaps",
             Strategy::Requests => "requests",
+            Strategy::Clients => "clients",
+            Strategy::Outages => "outages",
+            Strategy::Messages => "messages",
         }
     }
 }
@@ -111,6 +128,9 @@ impl FromStr for Strategies {
             Strategy::Continuations,
             Strategy::Overlaps,
             Strategy::Requests,
+            Strategy::Clients,
+            Strategy::Outages,
+            Strategy::Messages,
         ]
         .into_iter()
         .find(|strategy| strategies.contain(*strategy))
@@ -198,12 +218,56 @@ pub struct Branch {
     pub seed: Seed,
 }
 
+/// The plan of a run whose sparse load has one main fault instead of rounds.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Plot {
+    /// One long outage.
+    Outage {
+        /// The length of the outage, unless it exceeds a budget of events.
+        length_ms: u64,
+    },
+    /// One fault that hits a single message.
+    SingleMessage {
+        /// How late the message is, or how long its sender or receiver stops.
+        delay_ms: u64,
+    },
+}
+
+impl Plot {
+    /// How many long rounds of ordinary load precede the main fault at most, and how many follow it.
+    pub(crate) const ROUNDS: u64 = 3;
+
+    /// The length of the load in milliseconds, if a long round lasts `scale_ms`.
+    pub fn load_ms(self, scale_ms: u64) -> u64 {
+        let (Plot::Outage { length_ms: main_ms } | Plot::SingleMessage { delay_ms: main_ms }) = self;
+        main_ms + 2 * Plot::ROUNDS * scale_ms
+    }
+}
+
 /// The settings that strategies or flags have chosen for one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Variation {
     /// If rounds replace the steady load and the nemesis, the length of a long round in milliseconds.
     pub rounds: Option<u64>,
+    /// The main fault, if the run has one in place of rounds.
+    #[doc(hidden)]
+    pub plot: Option<Plot>,
+    /// Whether the run ends with its load, because it only shows which messages a fault can hit.
+    pub(crate) is_census: bool,
+    /// The message that such a run has chosen for [`Plot::SingleMessage`].
+    pub(crate) target: Option<Target>,
+    /// Whether some clients of the sparse load give up early.
+    #[doc(hidden)]
+    pub clients_give_up: bool,
+    /// Whether some clients of the sparse load send a failed request again.
+    #[doc(hidden)]
+    pub clients_retry: bool,
+    /// The largest difference between two wall clocks during the load, in milliseconds.
+    #[doc(hidden)]
+    pub max_skew_ms: u64,
     /// Whether a message between nodes is still delivered if its receiver restarts while it is in flight.
     pub keeps_in_flight: bool,
     /// Nodes whose timers are late, each with the factor by which its waits are longer.

@@ -510,3 +510,8 @@ impl<E: Environment> Node<E> {
 pub fn late_replies<E: Environment>(node: &mut Node<E>) -> u64 {
     node.core().late_successes
 }
+
+/// Changes [`Timeouts::request_timeout`], also for the requests that are pending.
+pub fn set_request_timeout<E: Environment>(node: &mut Node<E>, timeout: Duration) {
+    node.core().set_request_timeout(timeout);
+}

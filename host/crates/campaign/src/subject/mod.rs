@@ -30,7 +30,7 @@ use glomers_simulator::readiness::{Aborted, Failure};
 use glomers_simulator::results::Results;
 use glomers_simulator::server_profile::measure_refusals;
 use glomers_simulator::workload::Workload;
-use glomers_simulator::{Progress, Run, Test, failed_start};
+use glomers_simulator::{Progress, Run, Test, failed_start, single_message};
 use glomers_toolchains::coverage::Probes;
 
 use crate::trial::scenario::PluginName;
@@ -168,7 +168,8 @@ impl dyn Subject {
             if self.has_clients() {
                 measure_refusals(test, |plain| Some(self.simulate(plain, &mut |_| {}).ok()?.1));
             }
-            let (workload, mut run) = self.simulate(test, progress)?;
+            let aimed = single_message::aim(test, |census| Some(self.simulate(census, &mut |_| {}).ok()?.1));
+            let (workload, mut run) = self.simulate(aimed.as_ref().unwrap_or(test), progress)?;
             // The run has continued without an instance of the workload, such as that of the liveness probes.
             if let Some(reason) = shortage.refusal().filter(|_| run.aborted.is_none()) {
                 let failure = Failure::Workload { reason };

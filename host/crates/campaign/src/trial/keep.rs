@@ -236,6 +236,9 @@ fn write_schedule(test: &Test, header: &Header, run: &Run, folder: &Path) -> Res
     if test.variation.protocol_violations.is_none() && has_muted_node(run) {
         header.test.push_str(" --protocol-violations auto");
     }
+    if let Some(load_ns) = livelock::shortened_load_ns(test, run) {
+        header.test.push_str(&format!(" --time-limit {}", load_ns as f64 / 1e9));
+    }
     header.record_models(test, &*workload);
     scenario::write(&mut out, &header, names, run.decisions(&test.options, &*workload))?;
     Ok(out.finish()?)

@@ -84,7 +84,8 @@ impl Header {
         self.test.push_str(match test.variation.model {
             RunModel::First => "",
             RunModel::Second => " --run-model 2",
-            _ => " --run-model 3",
+            RunModel::Third => " --run-model 3",
+            _ => " --run-model 4",
         });
         if awaits_late_values(&test.liveness) && workload.has_final_phase() {
             self.test.push_str(" --liveness-model 2");

@@ -3,6 +3,7 @@
 
 mod expensive;
 mod fixed;
+mod rare;
 mod settings;
 mod strategies;
 mod volume;
@@ -107,6 +108,7 @@ impl Swarm {
             self.choose_steady_load(&mut test, base, rng);
         }
         self.choose_variation(&mut test);
+        self.choose_rare_conditions(&mut test);
         test
     }
 

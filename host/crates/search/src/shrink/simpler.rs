@@ -2,7 +2,7 @@
 //! anomaly.
 
 use glomers_simulator::disks::Kept;
-use glomers_simulator::nemesis::{Action, Episode, Targets};
+use glomers_simulator::nemesis::{Action, Episode, Skew, Targets};
 use glomers_simulator::network::{Distribution, Latency, Links};
 use glomers_simulator::schedule::{Entry, Fate, Message, MessageName, Operation};
 use glomers_simulator::strategies::Variation;
@@ -317,7 +317,7 @@ fn without_target(action: &Action, gone: usize, left: usize) -> Option<Action> {
     })
 }
 
-/// The variants of a fault that each spare one node, or reconnect one pair of nodes.
+/// The variants of a fault that each spare one node, reconnect one pair of nodes, or skew clocks less.
 fn smaller_actions(action: &Action) -> Vec<Action> {
     if let Some(targets) = action.hit() {
         let all = (0..targets.nodes.len()).filter(|_| targets.nodes.len() > 1);
@@ -339,6 +339,17 @@ fn smaller_actions(action: &Action) -> Vec<Action> {
             };
             let pairs = links.iter().filter(|(src, dest)| src < dest || !links.contains(&(*dest, *src)));
             pairs.filter(|_| links.len() > 2).map(|link| without(*link)).collect()
+        }
+        Action::StartSkew(skews) => {
+            let without = |spared: usize| [&skews[..spared], &skews[spared + 1..]].concat();
+            let with =
+                |change: fn(Skew) -> Skew| skews.iter().map(|&(node, skew)| (node, change(skew))).collect();
+            let weaker: [Vec<_>; 2] = [
+                with(|skew| Skew { gain_ppm: 0, ..skew }),
+                with(|skew| Skew { offset_ms: skew.offset_ms / 2, ..skew }),
+            ];
+            let all = (0..skews.len()).filter(|_| skews.len() > 1).map(without).chain(weaker);
+            all.filter(|smaller| smaller != skews).map(Action::StartSkew).collect()
         }
         _ => Vec::new(),
     }

@@ -41,6 +41,7 @@ pub(super) fn encode(action: &FaultAction) -> Action {
             SwapMode::Reset(fields) => format!(":{build}:{}", serde_json::json!(fields)),
         },
         FaultAction::Request(_, body) => format!(":{body}"),
+        FaultAction::GiveUp(_, timeout_ms) => format!(":{timeout_ms}"),
         _ => String::new(),
     };
     Action::Operator(format!("{RESERVED}{}{parameters}", action.f()), targets)
@@ -79,6 +80,7 @@ fn with_parameters(name: &str, parameters: &str, targets: Targets) -> Option<Fau
                 parameters.parse().map(Outage::Partial).or_else(|_| parameters.parse().map(Outage::Total));
             Some(FaultAction::FailServices(targets, outage.ok()?))
         }
+        Fault::GiveUp => Some(FaultAction::GiveUp(targets, parameters.parse().ok()?)),
         Fault::Restore => {
             let (age, stagger) = parameters.split_once(':')?;
             let backup = Backup { age_ms: age.parse().ok()?, stagger_ms: stagger.parse().ok()? };

@@ -79,6 +79,8 @@ impl FaultAction {
             | FaultAction::FailServices(..)
             | FaultAction::HealServices
             | FaultAction::Restore(..)
+            | FaultAction::GiveUp(..)
+            | FaultAction::StopGiveUp
             | FaultAction::StopReset => carrier::encode(self),
         }
     }

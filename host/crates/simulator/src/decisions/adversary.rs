@@ -11,7 +11,7 @@ use super::traffic::{Rarity, Shapes, Traffic};
 use crate::Test;
 use crate::nemesis::{Fault, FaultAction, Faults, Share, Targets, describe};
 use crate::network::Links;
-use crate::random::{Probability, Seed, Stream};
+use crate::random::{Probability, Seed, Stream, log_uniform};
 
 const NS_PER_MS: u64 = 1_000_000;
 
@@ -117,8 +117,7 @@ struct Range {
 
 impl Range {
     fn draw(self, rng: &mut Stream) -> u64 {
-        let base = self.least << rng.random_range(0..=(self.most / self.least).ilog2());
-        rng.random_range(base..base * 2).min(self.most)
+        log_uniform(rng, self.least, self.most)
     }
 
     /// Draws a duration and adds a fraction of a millisecond. That avoids ties with other events, whose order

@@ -10,12 +10,15 @@ use super::adversary::{Adversary, Load};
 use super::planner::{Fork, Observation, Planner, Steps};
 use super::rounds::Rounds;
 use super::swaps::Swaps;
-use super::{Next, Odds, Passage};
+use super::{Next, Odds, Passage, clocks};
 use crate::Test;
 use crate::disks::Kept;
+use crate::journal::MessageId;
 use crate::nemesis::{CallFailure, FaultAction, Nemesis, Operator};
 use crate::network::{Latency, Links};
 use crate::random::{Probability, Seed, Stream, uniform};
+use crate::single_message::MessageFault;
+use crate::strategies::Plot;
 use crate::workload::{Draws, Invocation};
 
 #[derive(Debug)]
@@ -27,6 +30,12 @@ pub(super) struct Drawn {
     pub rounds: Option<Rounds>,
     pub adversary: Adversary,
     swaps: Option<Swaps>,
+    /// The changes of the wall clocks, until the load begins.
+    clocks: Steps,
+    /// The message that the run's only fault hits, with that fault and its delay in milliseconds.
+    target: Option<(MessageId, MessageFault, u64)>,
+    /// The same fault and delay, while that message is being sent.
+    strike: Option<(MessageFault, u64)>,
 }
 
 #[derive(Debug)]
@@ -73,6 +82,7 @@ impl Streams {
 /// Forwards each observation and fork to all of the seed's planners.
 impl Planner for Drawn {
     fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps) {
+        steps.append(&mut self.clocks);
         self.adversary.observe(now_ns, observation, steps);
         self.swaps.iter_mut().for_each(|swaps| swaps.observe(now_ns, observation, steps));
         match &mut self.rounds {
@@ -96,7 +106,16 @@ impl Drawn {
         let nemesis = Nemesis::new(&test.faults, test.nemesis_interval_ns, nodes, test.seed)
             .with_operator(Operator::new(&test.variation.actions, &test.faults, nodes), test.seed);
         let rounds = test.variation.rounds.map(|scale_ms| Rounds::new(test, scale_ms));
+        let target = match (&test.variation.target, test.variation.plot) {
+            (Some(target), Some(Plot::SingleMessage { delay_ms })) => {
+                Some((target.message, target.fault, delay_ms))
+            }
+            _ => None,
+        };
         Drawn {
+            clocks: clocks::plan(test),
+            target,
+            strike: None,
             nemesis,
             rounds,
             adversary: Adversary::of(test),
@@ -109,7 +128,8 @@ impl Drawn {
     pub fn without_faults(seed: Seed, nodes: usize) -> Drawn {
         let nemesis = Nemesis::new(&crate::nemesis::Faults::default(), 0, nodes, seed);
         let adversary = Adversary::new(Default::default(), nodes, seed);
-        Drawn { nemesis, rounds: None, adversary, swaps: None, streams: Streams::of(seed, nodes) }
+        let (rounds, swaps, clocks, target, strike) = Default::default();
+        Drawn { nemesis, rounds, adversary, swaps, clocks, target, strike, streams: Streams::of(seed, nodes) }
     }
 
     /// Reseeds the random streams and the planner of fault rounds in the middle of a run.
@@ -194,6 +214,11 @@ impl Drawn {
         self.nemesis.next_action()
     }
 
+    #[inline]
+    pub fn begin_message(&mut self, message: MessageId) {
+        self.strike = self.target.filter(|target| target.0 == message).map(|(_, fault, ms)| (fault, ms));
+    }
+
     pub fn passage(&mut self, now_ns: u64, ends: Option<(u32, u32)>, odds: Odds) -> Passage {
         if odds.loss.happens(&mut self.streams.losses) {
             return Passage::Lost;
@@ -202,7 +227,14 @@ impl Drawn {
         let after_ms = self.latency_ms(odds) + delay_ms;
         let is_duplicated = odds.duplication.happens(&mut self.streams.duplications);
         let again_after_ms = is_duplicated.then(|| self.latency_ms(odds) + delay_ms);
-        Passage::Arrives { after_ms, again_after_ms }
+        match self.strike {
+            Some((MessageFault::Lose, _)) => Passage::Lost,
+            Some((MessageFault::Delay, ms)) => Passage::Arrives { after_ms: after_ms + ms, again_after_ms },
+            Some((MessageFault::Repeat, ms)) => {
+                Passage::Arrives { after_ms, again_after_ms: Some(after_ms + ms) }
+            }
+            _ => Passage::Arrives { after_ms, again_after_ms },
+        }
     }
 
     fn latency_ms(&mut self, odds: Odds) -> u64 {
@@ -210,6 +242,9 @@ impl Drawn {
     }
 
     pub fn call_failure(&mut self, probability: Probability) -> Option<CallFailure> {
+        if let Some((MessageFault::FailCall(failure), _)) = self.strike {
+            return Some(failure);
+        }
         let rng = &mut self.streams.call_failures;
         probability.happens(rng).then(|| CallFailure::draw(rng))
     }

@@ -6,6 +6,7 @@
 //! ([`super::simulated`]), the interleaving of threads, and the liveness probes.
 
 pub mod adversary;
+mod clocks;
 mod drawn;
 pub(crate) mod planner;
 mod rounds;
@@ -25,7 +26,8 @@ use self::planner::{Fork, Observation, Planner, Step, Steps};
 use self::script::Script;
 use super::Test;
 use super::disks::Kept;
-use super::nemesis::{CallFailure, FaultAction, Nemesis, Outage};
+use super::journal::MessageId;
+use super::nemesis::{CallFailure, Fault, FaultAction, Faults, Nemesis, Outage};
 use super::network::{Chance, Latency, Links, Odds, Passage};
 use super::random::{Probability, Seed};
 use super::schedule::{self, Decision, Entry, Flaw, MessageFate, MessageName};
@@ -94,8 +96,8 @@ impl Decisions {
             test.script.as_ref().map(|scripted| Script::new(&scripted.schedule, nodes, &test.faults));
         let fork = test.script.as_ref().and_then(|scripted| scripted.fork);
         let entries = test.script.iter().flat_map(|scripted| &scripted.schedule.entries);
-        let healing =
-            Nemesis::new(&test.all_faults().and(&schedule::faults(entries)), 0, nodes, test.seed).healing();
+        let faults = test.all_faults().and(&schedule::faults(entries)).and(&unlisted_faults(test));
+        let healing = Nemesis::new(&faults, 0, nodes, test.seed).healing();
         Decisions { script, fork, healing, ..Decisions::of(test.seed, drawn, nodes) }
     }
 
@@ -205,6 +207,17 @@ impl Decisions {
     /// Whether fault rounds currently plan the load, in place of the nemesis and the steady request rate.
     pub(crate) fn has_rounds(&self) -> bool {
         self.script.is_none() && self.drawn.rounds.is_some()
+    }
+
+    /// The number of events after which the planner wants to end the load early, if it has such a budget.
+    pub(crate) fn load_budget(&self) -> Option<u64> {
+        self.drawn.rounds.as_ref()?.load_budget()
+    }
+
+    /// Announces the message to which the next decisions about delivery apply.
+    #[inline]
+    pub(crate) fn begin_message(&mut self, message: MessageId) {
+        self.drawn.begin_message(message);
     }
 
     /// The random stream from which client operations are drawn during fault rounds.
@@ -406,6 +419,13 @@ impl Decisions {
         let service = services::NAMES.iter().position(|name| *name == service).unwrap_or_default();
         self.reply = Reply { service, name, ..Reply::default() };
     }
+}
+
+/// The faults that a run's planners inject from its start, although `--nemesis` does not list them.
+fn unlisted_faults(test: &Test) -> Faults {
+    let faults =
+        [(Fault::Skew, test.variation.max_skew_ms > 0), (Fault::GiveUp, test.variation.clients_give_up)];
+    faults.into_iter().filter(|(_, is_on)| *is_on && test.script.is_none()).map(|(fault, _)| fault).collect()
 }
 
 /// Decides the loss, latency and duplication of messages.

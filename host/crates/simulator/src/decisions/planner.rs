@@ -38,6 +38,10 @@ pub(crate) enum Observation {
     Acknowledgement { node: usize },
     /// A node reaches a state that its code marks with a `sometimes` or `reachable` assertion.
     Assertion { node: usize },
+    /// An operation at this node has failed or timed out, and its client may send it again.
+    Failure { node: usize },
+    /// The load has spent the planner's budget of events.
+    OverBudget,
     /// The run has switched to another seed, right after an event of this node.
     Branch { node: usize },
 }
@@ -55,6 +59,10 @@ pub(crate) enum Step {
     Operation { node: usize, is_write: bool },
     /// A client of this node reads or writes the keys that the node has touched last.
     TimedOperation { node: usize, is_write: bool },
+    /// A client of this node sends the latest failed operation again.
+    Retry { node: usize },
+    /// Moves the end of the load to this time, if that is earlier.
+    EndLoad { at_ns: u64 },
     /// Delivers the held messages.
     Release,
     /// Delivers copies of the last `count` messages that this node received before `before_ns`.

@@ -2,14 +2,19 @@
 //! the next begins without healing. Clients write little, because steady load repairs a bad state before a
 //! read can see it.
 //!
+//! A run with a [`Plot`] has the same sparse load, but one main fault in place of rounds.
+//!
 //! This only plans; `run/steps` carries the steps out. They are recorded as ordinary operations, faults and
 //! message fates.
 
 mod branch;
+mod clients;
 mod faults;
+mod outages;
 mod overlaps;
 mod repeats;
 mod requests;
+mod single_message;
 mod style;
 mod triggers;
 
@@ -18,7 +23,9 @@ use std::mem;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
+use self::clients::Habits;
 use self::faults::Disruption;
+use self::outages::LongOutage;
 use self::repeats::Episodes;
 use self::requests::{PerWindow, Window};
 use self::style::Style;
@@ -28,6 +35,8 @@ use super::traffic::{Shapes, Traffic};
 use crate::Test;
 use crate::nemesis::{Fault, FaultAction, Operator, Outage, Targets};
 use crate::random::{Seed, Stream, heavy_tail};
+use crate::single_message::Target;
+use crate::strategies::Plot;
 
 const NS_PER_MS: u64 = 1_000_000;
 
@@ -78,6 +87,15 @@ impl Round {
     }
 }
 
+/// How the faults of a run are arranged.
+#[derive(Debug)]
+enum Arrangement {
+    Rounds,
+    Outage(LongOutage),
+    /// The run's target, if it has one yet, and the delay of its fault in nanoseconds.
+    SingleMessage(Option<Target>, u64),
+}
+
 /// Plans the rounds of one run.
 #[derive(Debug)]
 pub(super) struct Rounds {
@@ -85,6 +103,8 @@ pub(super) struct Rounds {
     /// The random stream for rare choices, such as unusually long bursts.
     tails: Stream,
     nodes: usize,
+    arrangement: Arrangement,
+    habits: Habits,
     style: Style,
     shapes: Shapes,
     episodes: Episodes,
@@ -121,12 +141,15 @@ fn one_of<T: Copy>(choices: &[T], rng: &mut Stream) -> T {
 impl Planner for Rounds {
     fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps) {
         match observation {
-            Observation::Start => self.start(now_ns),
-            Observation::Timer(round) => self.finish(now_ns, round),
-            Observation::Branch { node } => self.disturb(now_ns, node),
-            Observation::Write => self.last_write_ns = now_ns,
-            _ if self.has_started => self.notice(now_ns, observation),
+            Observation::Start => self.plan_impatience(),
+            Observation::Failure { node } => self.plan_retry(now_ns, node),
             _ => {}
+        }
+        match self.arrangement {
+            Arrangement::Rounds => self.observe_in_rounds(now_ns, observation),
+            Arrangement::Outage(_) => self.observe_in_outage(now_ns, observation),
+            Arrangement::SingleMessage(..) if observation == Observation::Start => self.plan_quiet_run(),
+            Arrangement::SingleMessage(..) => {}
         }
         steps.append(&mut self.steps);
     }
@@ -147,7 +170,24 @@ impl Rounds {
         let style = Style::draw(test, scale_ms, &mut rng, &mut tails)
             .with_overlaps(test, test.seed)
             .with_timing(test, test.seed);
+        // After a fork of a schedule, ordinary rounds continue the run.
+        let arrangement = match test.variation.plot.filter(|_| test.script.is_none()) {
+            None => Arrangement::Rounds,
+            Some(Plot::Outage { length_ms }) => {
+                Arrangement::Outage(LongOutage::draw(test, length_ms, &style))
+            }
+            Some(Plot::SingleMessage { delay_ms }) => {
+                Arrangement::SingleMessage(test.variation.target.clone(), delay_ms * NS_PER_MS)
+            }
+        };
+        let style = match arrangement {
+            Arrangement::Rounds => style,
+            Arrangement::Outage(_) => Style { holds: 0, ..style },
+            Arrangement::SingleMessage(..) => Style { holds: 0, can_repeat: false, ..style },
+        };
         Rounds {
+            arrangement,
+            habits: Habits::of(test),
             rng,
             tails,
             episodes: Episodes::default(),
@@ -164,6 +204,17 @@ impl Rounds {
         }
     }
 
+    fn observe_in_rounds(&mut self, now_ns: u64, observation: Observation) {
+        match observation {
+            Observation::Start => self.start(now_ns),
+            Observation::Timer(round) => self.finish(now_ns, round),
+            Observation::Branch { node } => self.disturb(now_ns, node),
+            Observation::Write => self.last_write_ns = now_ns,
+            _ if self.has_started => self.notice(now_ns, observation),
+            _ => {}
+        }
+    }
+
     /// Plans the first round, which disrupts no node and wakes all of them.
     fn start(&mut self, now_ns: u64) {
         (self.has_started, self.cursor_ns, self.round.began_ns) = (true, now_ns, now_ns);
@@ -177,7 +228,7 @@ impl Rounds {
                 self.at_once(Step::Act(lasting));
             }
         }
-        (0..self.nodes).for_each(|node| self.at_once(Step::Operation { node, is_write: node == 0 }));
+        self.wake_nodes();
         let length_ns = self.rng.random_range(self.style.scale_ns / 10..self.style.scale_ns * 3 / 4);
         // Sometimes skip the quiet first round, so that the cluster has to form under a fault.
         let is_skipped = now_ns == 0 && self.tails.random_ratio(1, 10);
@@ -410,6 +461,32 @@ impl Rounds {
         for nth in 0..u64::from(count) {
             self.after(after_ns + nth * gap_ns, Step::Operation { node, is_write: true });
         }
+    }
+
+    /// Plans `count` reads and small bursts of writes at random nodes, within `length_ns` after `after_ns`.
+    fn scatter(&mut self, count: u32, after_ns: u64, length_ns: u64, may_write: bool) {
+        for _ in 0..count {
+            let (node, mut at_ns) =
+                (self.rng.random_range(0..self.nodes), after_ns + self.moment_in(length_ns));
+            let is_write = may_write && self.percent(60);
+            for _ in 0..if is_write { one_of(&[1, 1, 1, 2, 3], &mut self.rng) } else { 1 } {
+                self.after(at_ns, Step::Operation { node, is_write });
+                at_ns += self.rng.random_range(0..2 * self.style.hop_ns);
+            }
+        }
+    }
+
+    /// Plans a read at every node, within `length_ns` after `after_ns`.
+    fn read_everywhere(&mut self, after_ns: u64, length_ns: u64) {
+        for node in 0..self.nodes {
+            let after_ns = after_ns + self.moment_in(length_ns);
+            self.after(after_ns, Step::Operation { node, is_write: false });
+        }
+    }
+
+    /// Plans an operation at every node, because a node may wait for its first message.
+    fn wake_nodes(&mut self) {
+        (0..self.nodes).for_each(|node| self.at_once(Step::Operation { node, is_write: node == 0 }));
     }
 
     fn restart(&mut self, nodes: Vec<usize>) {

@@ -249,7 +249,7 @@ impl Journal {
 
     /// The names of a message's sender and destination.
     #[inline]
-    pub(super) fn ends(&self, message: MessageId) -> (&str, &str) {
+    pub(crate) fn ends(&self, message: MessageId) -> (&str, &str) {
         let Message { src, dest, .. } = self.message(message);
         (&self.names()[src as usize], &self.names()[dest as usize])
     }

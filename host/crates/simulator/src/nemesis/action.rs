@@ -102,6 +102,10 @@ pub enum FaultAction {
     SwapTo(Targets, SwapOrder),
     /// A client outside the workload sends this body, an object without `msg_id`, to each of these nodes.
     Request(Targets, String),
+    /// The clients of these nodes wait only this many milliseconds for a reply, and their requests expire then.
+    GiveUp(Targets, u64),
+    /// All clients wait for their usual timeout again.
+    StopGiveUp,
 }
 
 /// The parameters of [`FaultAction::SwapTo`].
@@ -183,6 +187,8 @@ impl FaultAction {
             FaultAction::FailServices(..) => Fault::Service.as_str(),
             FaultAction::HealServices => "stop-service",
             FaultAction::Restore(..) => Fault::Restore.as_str(),
+            FaultAction::GiveUp(..) => Fault::GiveUp.as_str(),
+            FaultAction::StopGiveUp => "stop-give-up",
             FaultAction::Operator(..) => "operator",
             FaultAction::Upgrade(_) => "upgrade",
             FaultAction::Rollback(_) => "rollback",
@@ -227,6 +233,7 @@ impl FaultAction {
             FaultAction::Reset(_) | FaultAction::StopReset => Fault::Reset,
             FaultAction::FailServices(..) | FaultAction::HealServices => Fault::Service,
             FaultAction::Restore(..) => Fault::Restore,
+            FaultAction::GiveUp(..) | FaultAction::StopGiveUp => Fault::GiveUp,
             FaultAction::Operator(..) | FaultAction::Upgrade(_) | FaultAction::Rollback(_) => return None,
             FaultAction::End(fault) => return fault.fault(),
         })
@@ -300,6 +307,7 @@ impl FaultAction {
             | FaultAction::Reset(targets)
             | FaultAction::FailServices(targets, _)
             | FaultAction::Restore(targets, _)
+            | FaultAction::GiveUp(targets, _)
             | FaultAction::StartSlowDisk(targets) => Some(targets),
             _ => None,
         }
@@ -322,6 +330,7 @@ impl FaultAction {
             FaultAction::Reset(_) => FaultAction::Reset(targets),
             FaultAction::FailServices(_, outage) => FaultAction::FailServices(targets, *outage),
             FaultAction::Restore(_, backup) => FaultAction::Restore(targets, *backup),
+            FaultAction::GiveUp(_, timeout_ms) => FaultAction::GiveUp(targets, *timeout_ms),
             FaultAction::Operator(name, _) => FaultAction::Operator(name.clone(), targets),
             FaultAction::Upgrade(_) => FaultAction::Upgrade(targets),
             FaultAction::Rollback(_) => FaultAction::Rollback(targets),
@@ -397,7 +406,12 @@ impl FaultAction {
             FaultAction::KillProcess(targets)
             | FaultAction::DamageFile(targets, _)
             | FaultAction::Reset(targets) => each(&targets.nodes, self.f()),
-            FaultAction::StopReset | FaultAction::HealServices => Value::from("healed"),
+            FaultAction::StopReset | FaultAction::HealServices | FaultAction::StopGiveUp => {
+                Value::from("healed")
+            }
+            FaultAction::GiveUp(targets, timeout_ms) => {
+                each(&targets.nodes, &format!("a request expires after {timeout_ms} ms"))
+            }
             FaultAction::FailServices(targets, outage) => each(&targets.nodes, &outage.to_string()),
             FaultAction::Restore(targets, backup) => {
                 let disk = |(node, age_ms)| {

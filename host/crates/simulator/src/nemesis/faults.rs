@@ -145,7 +145,7 @@ mod tests {
                 format!(
                     "unknown fault `{unknown}`; expected one of: partition, one-way, kill, pause, loss, \
                      duplicate, slow, skew, wipe, corrupt, slow-disk, kill-server, pause-server, \
-                     kill-process, reset, bit-flip, truncate, service, restore, \
+                     kill-process, reset, bit-flip, truncate, service, restore, give-up, \
                      swap=FILE, upgrade=FILE, rollback"
                 )
             );

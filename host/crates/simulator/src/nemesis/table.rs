@@ -10,6 +10,7 @@ use super::{
     Skew, Start, Storage,
 };
 use crate::network::Partition;
+use crate::random::log_uniform;
 
 /// A kind of fault. Add new variants at the end, because their positions seed the choice of targeted faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,6 +55,8 @@ pub enum Fault {
     Service,
     /// Kills nodes, and restarts them on older copies of their disks.
     Restore,
+    /// Makes the clients of nodes stop waiting for replies early.
+    GiveUp,
 }
 
 impl Fault {
@@ -401,6 +404,22 @@ pub const TABLE: &[Description] = &[
         damages: None,
         timeline: |Phrases { nodes, until, effects, .. }| {
             Some(format!("service outage for {nodes} {until}: {}", effects.first()?.1))
+        },
+        command: None,
+    },
+    Description {
+        fault: Fault::GiveUp,
+        name: "give-up",
+        family: "give-up",
+        requires: Requirement::VirtualTime,
+        silences: false,
+        start: Start::Random(|targets, rng| FaultAction::GiveUp(targets, log_uniform(rng, 1, 4_000))),
+        stop: FaultAction::StopGiveUp,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        timeline: |Phrases { nodes, until, effects, .. }| {
+            Some(format!("impatient clients at {nodes} {until}: {}", effects.first()?.1))
         },
         command: None,
     },

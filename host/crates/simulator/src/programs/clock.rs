@@ -1,4 +1,4 @@
-//! The clocks of a simulated program. A skew makes the wall clock jump and both clocks drift. The monotonic
+//! The clocks of a simulated program, and the monotonic clock of a plugin. A skew makes the wall clock jump and both clocks drift. The monotonic
 //! clock never jumps, because no operating system allows that and language runtimes rely on it.
 
 use glomers_programs::Time;
@@ -12,7 +12,7 @@ const EPOCH_NS: u64 = 1_893_456_000 * 1_000_000_000;
 const MILLION: u128 = 1_000_000;
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Clock {
+pub(crate) struct Clock {
     skew: Option<Skew>,
     /// The run's time and the monotonic reading when the skew last changed.
     since_ns: u64,

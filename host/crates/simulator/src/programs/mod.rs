@@ -3,7 +3,7 @@
 //! [`Server`], a client program carries the messages instead.
 
 mod client;
-mod clock;
+pub(crate) mod clock;
 mod machines;
 mod pipe;
 mod placeholders;

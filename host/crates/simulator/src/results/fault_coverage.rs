@@ -9,7 +9,8 @@ use crate::{Run, Test};
 
 /// Whether faults were requested but none affected a node, so that the run did not test fault tolerance.
 pub fn is_harmless(test: &Test, run: &Run) -> bool {
-    are_faults_wanted(test, run) && test.script.is_none() && run.faults.iter().all(Span::hits_nobody)
+    let is_planned = test.script.is_none() && test.variation.plot.is_none();
+    are_faults_wanted(test, run) && is_planned && run.faults.iter().all(Span::hits_nobody)
 }
 
 fn are_faults_wanted(test: &Test, run: &Run) -> bool {

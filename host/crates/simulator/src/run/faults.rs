@@ -94,6 +94,7 @@ impl Loop<'_> {
                 targets.nodes.iter().for_each(|&node| self.reset_connections(node))
             }
             FaultAction::StopReset => {}
+            FaultAction::GiveUp(..) | FaultAction::StopGiveUp => self.set_impatience(alike),
             FaultAction::FailServices(..) | FaultAction::HealServices => {
                 self.world.outages.iter_mut().for_each(|outages| outages.update(&alike))
             }

@@ -194,6 +194,7 @@ impl Outgoing<'_> {
         }
         let is_offence = match kind {
             // A node is not to blame if the client closed before the node resumed from a pause.
+            Offending::TooLate if is_answer && self.clients.was_impatient(dest) => false,
             Offending::TooLate => self.is_strict && closed_ns > self.nodes[self.node].resumed_ns,
             Offending::TooEarly => self.is_strict,
             _ => true,

@@ -6,6 +6,7 @@ mod conclusion;
 mod connections;
 mod disks;
 mod faults;
+mod impatience;
 mod incidents;
 mod inside;
 mod lacking;
@@ -43,11 +44,12 @@ use self::supervisor::Supervisor;
 use self::world::World;
 use crate::clients::{self, Clients, Owner};
 use crate::cluster::Cluster;
-use crate::decisions::planner::Step;
+use crate::decisions::planner::{Observation, Step};
 use crate::inspection::turns::Cause;
 use crate::inspection::visits::Visits;
 use crate::journal::MessageId;
 use crate::liveness::Recovery;
+use crate::nemesis::FaultAction;
 use crate::offence::Kind as Offending;
 use crate::operator::ADD_NODE;
 use crate::random::Seed;
@@ -159,6 +161,8 @@ pub(super) struct Loop<'t> {
     has_slow_timers: bool,
     /// Whether the delays of `--transient-delays` have ended.
     has_ended_delays: bool,
+    /// The active `give-up` faults.
+    impatience: Vec<FaultAction>,
     /// Whether a built-in client has measured a timeout that the other nodes' clients need too.
     shares_timeout: bool,
     world: World,
@@ -202,6 +206,7 @@ impl<'t> Loop<'t> {
             load_ns: test.time_limit_ns,
             has_slow_timers: !test.variation.slow_timers.is_empty(),
             has_ended_delays: false,
+            impatience: Vec::new(),
             shares_timeout: false,
             world,
             nodes: Nodes::new(&test.options.nodes, cluster),
@@ -237,7 +242,7 @@ impl<'t> Loop<'t> {
         } else if self.incidents.aborted.is_none() {
             self.world.on_throttle(|throttle| throttle.begin_phase(Some(LOAD_ALLOWANCE)));
             self.load();
-            recovery = self.after_load();
+            recovery = (!self.test.variation.is_census).then(|| self.after_load()).flatten();
         }
         self.world.observed.server =
             self.world.has_clients.then(|| ServerProfile { lacking: self.support.lacking(), refusals });
@@ -362,7 +367,11 @@ impl<'t> Loop<'t> {
         self.phase = Phase::Load;
         self.world.begin_load(self.test);
         self.record_disks();
-        let scale_ms = self.test.variation.rounds.filter(|_| self.test.inspection.covers);
+        let scale_ms = self
+            .test
+            .variation
+            .rounds
+            .filter(|_| self.test.inspection.covers && self.test.variation.plot.is_none());
         self.inside.visits = scale_ms.map(|scale_ms| Visits::new(scale_ms * NS_PER_MS / 2));
         self.update_connections();
         for node in (0..self.nodes.len()).filter(|_| self.test.variation.starts_timers) {
@@ -385,7 +394,20 @@ impl<'t> Loop<'t> {
             self.plan_operation(0);
         }
         self.world.start_planners();
+        if let Some(events) = self.world.decisions.load_budget() {
+            self.spend_load_budget(self.world.planned() + events);
+        }
         self.end_load();
+    }
+
+    /// Runs the load until the run has `events` events, and then lets the planner end it early.
+    fn spend_load_budget(&mut self, events: u64) {
+        let limit_ns = self.load_ns;
+        self.advance(self.world.load_began_ns + limit_ns, |this| this.world.planned() >= events);
+        if self.world.planned() >= events {
+            self.world.notice(Observation::OverBudget);
+            self.advance(self.world.load_began_ns + limit_ns, |this| this.load_ns < limit_ns);
+        }
     }
 
     fn end_load(&mut self) {

@@ -260,6 +260,7 @@ impl Loop<'_> {
                 let timeout_ns =
                     self.operations.workload.clients().timeout_ms.max(self.operations.least_timeout_ms)
                         * NS_PER_MS;
+                let timeout_ns = self.timeout_of(client, self.node_of(worker), timeout_ns);
                 let request = (self.world.journal.messages().end, self.world.now_ns);
                 let pending = self.operations.workers[worker].busy.as_mut();
                 if let Some((earlier, _)) = pending.and_then(|pending| pending.last_request.replace(request))
@@ -307,6 +308,9 @@ impl Loop<'_> {
         let Some(pending) = self.operations.release_worker(worker) else { return };
         let (is_final, is_planned) = (pending.is_final, matches!(outcome, Outcome::Crash));
         let invocation = pending.index;
+        if !is_served {
+            self.offer_retry(self.node_of(worker), &pending.invocation);
+        }
         let op = self.operations.complete(worker, self.world.since_load_ns(), &pending, outcome);
         self.note_outcome(self.node_of(worker), pending, &op, is_served);
         // An unsupported operation does not count as served, because it shows nothing about the server's

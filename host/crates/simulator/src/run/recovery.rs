@@ -8,6 +8,7 @@ mod failover;
 mod final_reads;
 mod follow_up;
 mod late_values;
+mod pile_up;
 mod probe;
 mod refusals;
 mod stage;

@@ -123,6 +123,9 @@ impl Loop<'_> {
                 return; // A pause delayed the reply, so the node is not to blame.
             }
         }
+        if self.clients.was_impatient(dest) {
+            return;
+        }
         if self.nodes.cluster.carrier().is_some() {
             return; // With a broker, partitions can delay replies to clients.
         }
@@ -150,6 +153,9 @@ impl Loop<'_> {
         self.clients.close(client, self.world.now_ns);
         if body.get("type").and_then(Value::as_str) == Some("init_ok") {
             self.nodes.all[node].is_ready = true;
+            if !self.impatience.is_empty() {
+                self.update_expiry(node);
+            }
             // A server's client program may need longer than the workload usually waits.
             let timeout_ms =
                 body.get("timeout_ms").and_then(Value::as_i64).filter(|_| self.world.has_clients);
@@ -199,8 +205,9 @@ impl Loop<'_> {
             Owner::Worker(worker) => {
                 let node = self.node_of(worker);
                 self.world.observed.rejections.unmatched.extend(self.clients.get(client).unmatched);
-                // A node that was down or paused during the request cannot be blamed.
-                if self.nodes.all[node].has_run_since(since_ns) {
+                // A node that was down or paused during the request cannot be blamed, nor one whose client
+                // gave up early.
+                if self.nodes.all[node].has_run_since(since_ns) && !self.clients.get(client).is_impatient {
                     self.nodes.all[node].answers.missed(client);
                     self.nodes.has_timeouts = true;
                 }

@@ -13,9 +13,9 @@ use crate::decisions::planner::Observation;
 use crate::journal::MessageId;
 use crate::network::Transit;
 use crate::random::Seed;
-use crate::workload::Draws;
 use crate::workload::probes::{Data, SparseLoad};
 use crate::workload::recent_keys::RecentKeys;
+use crate::workload::{Draws, Invocation};
 
 /// The state of the event loop during fault rounds: their operation generator, and the messages that they
 /// defer.
@@ -23,6 +23,8 @@ pub(super) struct Director {
     load: SparseLoad,
     recent_keys: RecentKeys,
     draws: Draws,
+    /// The operations that failed and that a client may send again, the oldest first.
+    failed: Vec<Invocation>,
     held: Vec<Sent>,
     /// Messages between nodes that can be repeated, the oldest first.
     repeatable: Vec<Sent>,
@@ -48,6 +50,7 @@ impl World {
             load: SparseLoad::default(),
             recent_keys: RecentKeys::default(),
             draws: self.decisions.rounds_load(),
+            failed: Vec::new(),
             held: Vec::new(),
             repeatable: Vec::new(),
         });
@@ -137,6 +140,23 @@ impl Loop<'_> {
             self.operate(node, false);
         } else if let Some(&worker) = workers.choose(draws) {
             read.into_iter().for_each(|invocation| self.begin(worker, invocation, false));
+        }
+    }
+
+    /// Tells the planner that an operation was not served, if its checker allows a repetition.
+    pub(super) fn offer_retry(&mut self, node: usize, invocation: &Invocation) {
+        let Some(director) = &mut self.world.director else { return };
+        if Data::of(self.test).may_repeat(invocation) {
+            director.failed.push(invocation.clone());
+            self.world.notice(Observation::Failure { node });
+        }
+    }
+
+    /// Sends the latest failed operation to a node, unless all its workers are busy.
+    pub(super) fn retry_failed(&mut self, node: usize) {
+        let Some(&worker) = self.free_workers(node).first() else { return };
+        if let Some(invocation) = self.world.director.as_mut().and_then(|director| director.failed.pop()) {
+            self.begin(worker, invocation, false);
         }
     }
 

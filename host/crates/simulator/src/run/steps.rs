@@ -23,7 +23,7 @@ impl Loop<'_> {
     pub(super) fn take_step(&mut self, step: Step, forks: u32) {
         // Skip steps of fault rounds at or after the time limit. Only a schedule may end a fault exactly at
         // that limit.
-        let is_late = self.world.has_rounds() && self.world.since_load_ns() >= self.test.time_limit_ns;
+        let is_late = self.world.has_rounds() && self.world.since_load_ns() >= self.load_ns;
         if self.phase != Phase::Load || is_late || forks != self.world.forks {
             return;
         }
@@ -39,6 +39,8 @@ impl Loop<'_> {
             Step::End(fault) => self.end_fault(fault),
             Step::Operation { node, is_write } => self.operate(node, is_write),
             Step::TimedOperation { node, is_write } => self.operate_on_recent_keys(node, is_write),
+            Step::Retry { node } => self.retry_failed(node),
+            Step::EndLoad { at_ns } => self.load_ns = self.load_ns.min(at_ns),
             Step::Release => self.world.release(),
             Step::Repeat { node, before_ns, count } => self.world.repeat(node, before_ns, count),
             Step::Timer(number) => self.world.notice(Observation::Timer(number)),

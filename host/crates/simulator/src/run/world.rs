@@ -82,7 +82,10 @@ impl World {
             lost_segments: Vec::new(),
             decisions,
             journal: Journal::default(),
-            observed: Observations::default(),
+            observed: Observations {
+                single_message: test.variation.target.as_ref().map(|target| target.coverage.clone()),
+                ..Observations::default()
+            },
             measured: Measurements::default(),
             growth: Growth::default(),
             scheduler: Scheduler::default(),
@@ -150,6 +153,7 @@ impl World {
     pub fn post_after(&mut self, after_ns: u64, src: &str, dest: &str, body: &str) -> MessageId {
         let message = self.accept(src, dest, body);
         self.notice_message(src, dest, message);
+        self.decisions.begin_message(message);
         let receiver = self.receiver(dest, body);
         self.has_segments |= receiver == Receiver::Machine;
         let sent_ns = self.now_ns + after_ns + self.delay_ns(dest, receiver);
@@ -226,7 +230,7 @@ impl World {
             self.notice(Observation::Output { node, is_call });
         }
         self.on_throttle(|throttle| throttle.add_message(is_client(src)));
-        self.growth.add_message(body.len());
+        self.growth.add_message(self.now_ns, body.len());
         self.journal.send(self.now_ns, src, dest, body)
     }
 

@@ -33,7 +33,7 @@ const KINDS: [(&str, &str); 9] = [
     ("f", "at worker node value seek-to-beginning"),
     (
         "fault",
-        "at until kind nodes isolated cut probability clocks key failure age-ms stagger-ms build force check reset body",
+        "at until kind nodes isolated cut probability clocks key failure age-ms stagger-ms timeout-ms build force check reset body",
     ),
     ("action", "at node"),
     ("message", "nth lost latency-ms again-ms versions-back replicas failure"),
@@ -108,6 +108,8 @@ struct Written {
     age_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     stagger_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    timeout_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     build: Option<usize>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]

@@ -34,6 +34,11 @@ static READ_OK: Schema = Schema::with("read_ok", "value", Type::Integer);
 struct CounterProbes;
 
 impl Probes for CounterProbes {
+    /// The checker counts a repeated `add` as another addition.
+    fn may_repeat(&self, _: &Invocation) -> bool {
+        true
+    }
+
     fn is_void(&self, write: &Invocation) -> bool {
         write.value.as_i64() == Some(0)
     }

@@ -44,6 +44,10 @@ static READ_OK: Schema = Schema::with("read_ok", "value", Type::List(&Type::Any)
 pub(super) struct SetProbes;
 
 impl Probes for SetProbes {
+    fn may_repeat(&self, _: &Invocation) -> bool {
+        true
+    }
+
     fn normalize(&self, result: &Value) -> String {
         let Some(elements) = result.elements() else { return result.to_string() };
         format!("[{}]", join_as_set(elements.map(Value::to_string)))

@@ -75,6 +75,10 @@ static CAS_OK: Schema = Schema::acknowledgement("cas_ok");
 struct RegisterProbes(RegisterLevel);
 
 impl Probes for RegisterProbes {
+    fn may_repeat(&self, invocation: &Invocation) -> bool {
+        self.0 == RegisterLevel::Linearizable || invocation.f == "read"
+    }
+
     fn has_keys(&self) -> bool {
         true
     }

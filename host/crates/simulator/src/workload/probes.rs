@@ -27,6 +27,12 @@ pub(crate) trait Probes: Sync {
         true
     }
 
+    /// Whether a client may send an operation again after it has failed or timed out. A checker that needs
+    /// each written value to be unique forbids that for writes.
+    fn may_repeat(&self, invocation: &Invocation) -> bool {
+        self.may_discard() && !self.is_write(&invocation.f, &invocation.value)
+    }
+
     /// Whether a healthy cluster can complete an operation.
     fn can_complete(&self, _invocation: &Invocation) -> bool {
         true

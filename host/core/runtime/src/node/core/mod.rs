@@ -167,6 +167,10 @@ impl<E: Environment> Core<E> {
         self.requests.remove(request);
     }
 
+    pub(super) fn set_request_timeout(&mut self, timeout: Duration) {
+        self.request_timeout_ns = Some(nanos(timeout)).filter(|&timeout_ns| timeout_ns > 0);
+    }
+
     /// When the next client request expires.
     pub(super) fn next_expiry_ns(&self) -> Option<u64> {
         let timeout_ns = self.request_timeout_ns?;

@@ -10,6 +10,7 @@ use glomers_runtime::node::{Otherwise, Timeouts};
 use glomers_services as services;
 use glomers_simulator::inspection::Inspection;
 use glomers_simulator::liveness::{Liveness, Scope, keep_first_final_reads};
+use glomers_simulator::nemesis::{Fault, Faults};
 use glomers_simulator::network::{self, Latency, LinkMode};
 use glomers_simulator::operator::{self, Declaration, NO_ACTIONS};
 use glomers_simulator::random::Seed;
@@ -88,7 +89,7 @@ impl TestSpec {
                 head_of_line: self.head_of_line,
                 ..network::Options::default()
             },
-            faults: self.nemesis.clone().unwrap_or_default(),
+            faults: self.without_unbounded_skew(self.nemesis.clone().unwrap_or_default()),
             adversary: Default::default(),
             nemesis_interval_ns: (self.nemesis_interval * 1e9) as u64,
             rate: self.rate,
@@ -124,8 +125,14 @@ impl TestSpec {
             "--nemesis-interval must be greater than 0 and at most 10^9"
         );
         ensure!(self.node_count.is_none_or(|count| count <= 10_000), "--node-count must be at most 10000");
+        ensure!(self.max_skew.is_none_or(|skew| skew.as_secs() <= 86_400), "--max-skew must be at most 24h");
         ensure!(self.workload_flags.lin_kv.values > 0, "--values must be at least 1");
         Ok(())
+    }
+
+    /// Removes `skew` from `faults` if `--max-skew` replaces it.
+    pub(crate) fn without_unbounded_skew(&self, faults: Faults) -> Faults {
+        faults.only(|fault| fault != Fault::Skew || self.max_skew.is_none())
     }
 
     /// The plugin that `--nemesis swap=FILE` swaps in.
@@ -209,10 +216,12 @@ impl TestSpec {
         variation.model = match self.run_model {
             Some(1) => RunModel::First,
             Some(2) => RunModel::Second,
+            Some(3) => RunModel::Third,
             _ => RunModel::default(),
         };
         set_transient_delays(&mut variation, &self.transient_delays);
         set_shell(&mut variation, self.shell);
+        variation.max_skew_ms = self.max_skew.map_or(0, |skew| skew.as_millis() as u64);
         variation.scatters_values = self.scattered_values;
         variation.keeps_in_flight = self.keep_in_flight;
         variation.slow_timers.clone_from(&self.slow_timers);

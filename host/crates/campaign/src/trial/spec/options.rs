@@ -222,6 +222,14 @@ pub struct TestOptions {
     #[serde(with = "notation")]
     pub nemesis: Option<Faults>,
 
+    /// Let the wall clocks of the nodes differ by up to TIME, such as `50ms`.
+    ///
+    /// Pass the largest difference that your design allows, or `0s`. Monotonic clocks are not affected. This
+    /// flag replaces the fault `skew`. Without --nemesis, `host hunt` uses `4m`.
+    #[arg(long, value_name = "TIME", value_parser = duration_or_zero, help_heading = "Faults")]
+    #[serde(with = "notation")]
+    pub(crate) max_skew: Option<Duration>,
+
     /// Operator actions to send to the nodes.
     ///
     /// Takes `none`, or a comma-separated list of `add-node`, `remove-node`, `transfer-leadership`, `compact`
@@ -255,7 +263,7 @@ pub struct TestOptions {
 
     /// Enable search strategies that expose rare bugs.
     ///
-    /// LIST is `none`, or a comma-separated subset of the following. The default is all except `timers`.
+    /// LIST is `none`, or a comma-separated subset of the following. The default is all of them.
     ///
     /// `rounds` injects one fault after another, without healing and under sparse load.
     ///
@@ -265,13 +273,17 @@ pub struct TestOptions {
     ///
     /// `holds` delays messages and their duplicates until a round ends.
     ///
-    /// `timers` slows down one node's timers.
-    ///
     /// `continuations` lets a hunt continue runs from their rare situations with other seeds.
     ///
     /// `overlaps` slows down one node's disk or links while others are crashed or cut off.
     ///
     /// `requests` sends requests during a disk sync, and right after an acknowledgement or a fault.
+    ///
+    /// `clients` makes some clients give up early, and some send a failed request again.
+    ///
+    /// `outages` gives some runs one outage of up to eight minutes.
+    ///
+    /// `messages` adds quiet runs in which one message is lost, late or repeated, or its sender or receiver stops.
     #[arg(long, value_name = "LIST", num_args = 0..=1, require_equals = true,
         default_missing_value = DEFAULT_STRATEGIES, help_heading = "Faults")]
     #[serde(with = "notation")]
@@ -398,7 +410,7 @@ pub struct TestOptions {
     pub(crate) liveness_model: Option<u8>,
 
     /// Version of the rules for clocks, inspection and verdicts. Schedules record it.
-    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=3))]
+    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=4))]
     pub(crate) run_model: Option<u8>,
 
     /// Marks a run of `host shell`, in which few operations are no failure.
@@ -537,7 +549,7 @@ fn faults() -> String {
     format!(
         "Faults to inject, as a comma-separated list.\n\nThe faults are: {known}.\n\n\
          `service` makes calls to lin-kv and the other services fail, as they can on NATS. `restore` restarts nodes on \
-         older copies of their disks.\n\n\
+         older copies of their disks. `give-up` makes clients stop waiting for replies early.\n\n\
          `swap=FILE` hot swaps the plugin for FILE and back, on one node or on all.\n\n\
          `upgrade=FILE` restarts each node with the plugin FILE on the same disk. With `rollback`, nodes are also \
          restarted with their original plugin."

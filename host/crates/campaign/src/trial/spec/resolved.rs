@@ -1,7 +1,9 @@
 //! Derives the spec of the test that actually ran, after swarm testing or shrinking changed its options.
 
+use std::time::Duration;
+
 use glomers_simulator::nemesis::Faults;
-use glomers_simulator::strategies::MessageLoops;
+use glomers_simulator::strategies::{MessageLoops, Plot};
 use glomers_simulator::workload::Descriptor;
 use glomers_simulator::{Strict, Test};
 use serde_json::{Map, Value, json};
@@ -20,6 +22,7 @@ impl TestOptions {
         self.one_way_cuts = default.one_way_cuts;
         self.nemesis_interval = default.nemesis_interval;
         self.actions = default.actions;
+        self.max_skew = default.max_skew;
     }
 
     pub(super) fn clear_node_names(&mut self) {
@@ -51,6 +54,8 @@ impl TestSpec {
             slow_timers: test.variation.slow_timers.clone(),
             start_timers: test.variation.starts_timers,
             actions: test.variation.actions.clone(),
+            max_skew: self.max_skew.filter(|_| test.variation.max_skew_ms > 0),
+            recovery_time: Duration::from_nanos(test.liveness.recovery_time_ns),
             sync_latency: test.sync_latency.mean_ms,
             rate: test.rate,
             time_limit: test.time_limit_ns as f64 / 1e9,
@@ -155,5 +160,11 @@ fn adversary_options(test: &Test) -> impl Iterator<Item = (String, Value)> {
         .filter(|(_, probability)| *probability > 0.0)
         .map(|(name, probability)| (name.to_owned(), json!(probability)))
         .chain(adversary.bursts.then(|| ("bursts".to_owned(), json!(true))))
-        .chain(test.variation.rounds.map(|scale_ms| ("rounds-ms".to_owned(), json!(scale_ms))))
+        .chain(test.variation.rounds.map(|scale_ms| match test.variation.plot {
+            Some(Plot::Outage { .. }) => ("long-outage".to_owned(), json!(true)),
+            Some(_) => ("single-message".to_owned(), json!(true)),
+            None => ("rounds-ms".to_owned(), json!(scale_ms)),
+        }))
+        .chain(test.variation.clients_give_up.then(|| ("clients-give-up".to_owned(), json!(true))))
+        .chain(test.variation.clients_retry.then(|| ("clients-retry".to_owned(), json!(true))))
 }

@@ -28,7 +28,8 @@ pub(super) enum Dimension {
     NemesisInterval,
     Values,
     KeyCount,
-    SlowTimers,
+    RequestTimeout,
+    RecoveryTime,
 }
 
 /// Changes the fields that fix a dimension.
@@ -36,7 +37,7 @@ type Change = fn(&mut TestOptions);
 
 /// The flags of each dimension. They are derived from the fields, so that the compiler notices a renamed option.
 static FLAGS: LazyLock<Vec<(Dimension, Vec<String>)>> = LazyLock::new(|| {
-    let changes: [(Dimension, Change); 14] = [
+    let changes: [(Dimension, Change); 15] = [
         (Dimension::Nodes, |spec| {
             (spec.node_count, spec.nodes_file) = (Some(1), Some("file".into()));
             (spec.nodes, spec.node) = (vec![String::new()], vec![String::new()]);
@@ -53,7 +54,8 @@ static FLAGS: LazyLock<Vec<(Dimension, Vec<String>)>> = LazyLock::new(|| {
         (Dimension::NemesisInterval, |spec| spec.nemesis_interval += 1.0),
         (Dimension::Values, |spec| spec.workload_flags.lin_kv.values += 1),
         (Dimension::KeyCount, |spec| spec.workload_flags.txn.key_count += 1),
-        (Dimension::SlowTimers, |spec| spec.slow_timers.push((String::new(), 2))),
+        (Dimension::RequestTimeout, |spec| spec.request_timeout *= 2),
+        (Dimension::RecoveryTime, |spec| spec.recovery_time *= 2),
     ];
     let default = TestSpec::default();
     changes

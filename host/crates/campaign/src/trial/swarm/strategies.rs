@@ -12,9 +12,9 @@ use rand::seq::IndexedRandom;
 use super::fixed::Dimension;
 use super::{NS_PER_MS, Swarm, one_of, seldom, stretch};
 
-/// The strategies of a hunt, unless the user lists others. `timers` is left out, because the bug benchmark finds
-/// no more with it.
-pub const DEFAULT_STRATEGIES: &str = "rounds,triggers,restarts,holds,continuations,overlaps,requests";
+/// The strategies of a hunt, unless the user lists others.
+pub const DEFAULT_STRATEGIES: &str =
+    "rounds,triggers,restarts,holds,continuations,overlaps,requests,clients,outages,messages";
 
 /// The lengths of a long round, in milliseconds. A round should outlast the system's timeouts, which are unknown.
 const SCALES_MS: [u64; 16] =
@@ -108,12 +108,8 @@ impl Swarm {
             && test.all_faults().has(Fault::Kill)
             && test.variation.links == LinkMode::Unordered;
         test.variation.keeps_in_flight |= rng.random_ratio(3, 4) && can_restart;
-        // Late timers are a kind of pause.
-        let can_stall = test.strategies.contain(Strategy::Timers) && test.all_faults().has(Fault::Pause);
-        if rng.random_ratio(1, 5) && can_stall && self.is_free(Dimension::SlowTimers) {
-            let node = test.options.nodes.choose(rng).expect("a cluster has nodes");
-            test.variation.slow_timers.push((node.clone(), one_of(&[2, 3, 5], rng)));
-        }
+        // Released seeds drew this number for the strategy `timers`, and their later choices must stay.
+        _ = rng.random_ratio(1, 5);
         choose_actions(&mut test.variation.actions, rng);
     }
 }

@@ -5,6 +5,7 @@ use glomers_checker::checker::verdict::Finding;
 use glomers_protocol::diagnostics;
 
 use super::Loop;
+use super::pile_up::PileUp;
 use crate::liveness::may_be_late;
 use crate::run::operations::Operations;
 use crate::workload::{RPC_TIMEOUT_NS, apply_strict_checks};
@@ -40,10 +41,12 @@ pub(in crate::run) struct Growth {
     limit: Option<usize>,
     /// The total length of such messages.
     bytes: u64,
+    pile_up: PileUp,
 }
 
 impl Growth {
-    pub fn add_message(&mut self, length: usize) {
+    pub fn add_message(&mut self, now_ns: u64, length: usize) {
+        self.pile_up.add_message(now_ns);
         self.longest = self.longest.max(length);
         if self.limit.is_some_and(|limit| length > limit) {
             self.bytes += length as u64;
@@ -63,6 +66,8 @@ pub(super) struct Deadline {
 impl Loop<'_> {
     pub(super) fn begin_stage(&mut self, activity: &'static str) {
         self.stage = Some(Stage { activity, began_ns: self.world.now_ns, has_checked: false });
+        let is_watched = self.test.liveness.scope.is_some() && self.test.variation.model.detects_pile_ups();
+        self.world.growth.pile_up = PileUp::since(is_watched.then_some(self.world.now_ns));
         self.world.growth.limit = Some(2 * self.world.growth.longest);
     }
 
@@ -93,8 +98,14 @@ impl Loop<'_> {
         }
     }
 
-    pub(super) fn has_passed(&self, deadline: Deadline) -> bool {
+    pub(super) fn has_passed(&mut self, deadline: Deadline) -> bool {
         let now_ns = self.world.now_ns;
+        if let Some(waited_ns) =
+            self.world.growth.pile_up.certain_after_ns().filter(|_| now_ns < deadline.at_ns)
+        {
+            self.world.observed.pile_up_ns = Some(waited_ns);
+            return true;
+        }
         now_ns >= deadline.at_ns || now_ns >= deadline.least_ns && self.work() >= deadline.work
     }
 

@@ -23,6 +23,7 @@ fn check_parts(written: &Written) -> Result<(), String> {
         "service" if written.failure.is_some() => &["until", "kind", "nodes", "failure"],
         "service" => &["until", "kind", "nodes", "probability"],
         "restore" => &["until", "kind", "nodes", "age-ms", "stagger-ms"],
+        "give-up" => &["until", "kind", "nodes", "timeout-ms"],
         "swap" | SWAP_BACK | "upgrade" | "rollback" => &["nodes"],
         SWAP_TO => &["nodes", "build", "force", "check", "reset"],
         REQUEST => &["nodes", "body"],
@@ -40,6 +41,7 @@ fn check_parts(written: &Written) -> Result<(), String> {
         ("failure", written.failure.is_some()),
         ("age-ms", written.age_ms.is_some()),
         ("stagger-ms", written.stagger_ms.is_some()),
+        ("timeout-ms", written.timeout_ms.is_some()),
         ("build", written.build.is_some()),
         ("force", written.force),
         ("check", written.check),
@@ -78,6 +80,7 @@ fn parameters(action: &FaultAction) -> Written {
                 SwapMode::Reset(fields) => written.reset = Some(fields.clone()),
             }
         }
+        FaultAction::GiveUp(_, timeout_ms) => written.timeout_ms = Some(timeout_ms),
         FaultAction::Request(_, ref body) => written.body = Some(body.clone()),
         _ => {}
     }
@@ -156,6 +159,12 @@ impl Names<'_> {
                 let age_ms = written.age_ms.ok_or("`age-ms` is missing; it is the age of the disk's copy")?;
                 let stagger_ms = written.stagger_ms.unwrap_or_default();
                 FaultAction::Restore(targets()?, Backup { age_ms, stagger_ms })
+            }
+            "give-up" => {
+                let timeout_ms = written.timeout_ms.filter(|timeout_ms| (1..=1_000_000).contains(timeout_ms));
+                let advice =
+                    "`timeout-ms` must be from 1 to 1000000; it is how long a client waits for a reply";
+                FaultAction::GiveUp(targets()?, timeout_ms.ok_or(advice)?)
             }
             "loss" => FaultAction::StartLoss(probability()?),
             "duplicate" => FaultAction::StartDuplicate(probability()?),

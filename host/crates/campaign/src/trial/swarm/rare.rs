@@ -1,0 +1,110 @@
+//! Gives some runs a condition that is rare in production: a long outage, a single failed message, unusual
+//! clients, or wall clocks that differ. These choices have a random stream of their own, so the other runs
+//! are the same with and without them.
+
+use glomers_simulator::Test;
+use glomers_simulator::nemesis::Fault;
+use glomers_simulator::random::{Probability, Stream, log_uniform};
+use glomers_simulator::single_message::LONG_DELAY_MS;
+use glomers_simulator::strategies::{Plot, Strategy};
+use rand::RngExt;
+
+use super::fixed::Dimension;
+use super::{NS_PER_MS, Swarm, one_of};
+
+/// The seeds up to this one have none of these conditions, so that a hunt reports the common bugs first.
+const LAST_PLAIN_SEED: u64 = 16;
+
+/// The percentages of the runs of rounds that get a long outage, or a single failed message, instead.
+const OUTAGE_PERCENT: u32 = 9;
+const SINGLE_MESSAGE_PERCENT: u32 = 13;
+
+/// A long outage lasts between one of these times and twice as long, in milliseconds. The long ones come
+/// twice, because they expose most of the bugs that shorter ones do.
+const OUTAGES_MS: [u64; 9] = [4_000, 8_000, 16_000, 32_000, 64_000, 120_000, 120_000, 240_000, 240_000];
+
+/// The longest delay of a single message.
+const MAX_DELAY_MS: u64 = 300_000;
+
+/// After an outage, a back-off that triples its pause may wait twice as long as it has been failing.
+const BACK_OFF_FACTOR: u64 = 2;
+
+const OUTAGES: [Fault; 6] =
+    [Fault::Partition, Fault::OneWay, Fault::Pause, Fault::Kill, Fault::KillProcess, Fault::Service];
+const MESSAGE_FAULTS: [Fault; 3] = [Fault::Loss, Fault::Duplicate, Fault::Slow];
+
+impl Swarm {
+    pub(super) fn choose_rare_conditions(&self, test: &mut Test) {
+        let rng = &mut test.seed.stream("swarm-rare", 0);
+        let (has_skew, lot) = (rng.random_ratio(1, 3), rng.random_range(0..100));
+        let is_plain = test.seed.0 <= LAST_PLAIN_SEED;
+        if test.is_search() && (is_plain || !has_skew) {
+            test.variation.max_skew_ms = 0;
+        }
+        let Some(scale_ms) = test.variation.rounds.filter(|_| !is_plain) else { return };
+        let plot = match lot {
+            _ if lot < OUTAGE_PERCENT => self.long_outage(test, rng),
+            _ if lot < OUTAGE_PERCENT + SINGLE_MESSAGE_PERCENT => self.single_message(test, rng),
+            _ => None,
+        };
+        if let Some(plot) = plot {
+            self.adopt(plot, scale_ms, test);
+        }
+        self.choose_clients(test, rng);
+    }
+
+    /// Whether a run may last for minutes. Without the liveness check, a correct back-off would then seem to
+    /// lose values.
+    fn allows_long_runs(&self, test: &Test) -> bool {
+        self.is_free(Dimension::TimeLimit) && test.liveness.scope.is_some()
+    }
+
+    fn long_outage(&self, test: &Test, rng: &mut Stream) -> Option<Plot> {
+        let least_ms = one_of(&OUTAGES_MS, rng);
+        (allows(test, Strategy::Outages, &OUTAGES) && self.allows_long_runs(test))
+            .then(|| Plot::Outage { length_ms: rng.random_range(least_ms..2 * least_ms) })
+    }
+
+    fn single_message(&self, test: &Test, rng: &mut Stream) -> Option<Plot> {
+        let delay_ms = match rng.random_ratio(1, 8) && self.allows_long_runs(test) {
+            true => log_uniform(rng, 2 * LONG_DELAY_MS, MAX_DELAY_MS),
+            // A delay that outlasts a timeout exposes more bugs than a short one.
+            false => log_uniform(rng, 2, LONG_DELAY_MS).max(log_uniform(rng, 2, LONG_DELAY_MS)),
+        };
+        allows(test, Strategy::Messages, &MESSAGE_FAULTS).then_some(Plot::SingleMessage { delay_ms })
+    }
+
+    fn adopt(&self, plot: Plot, scale_ms: u64, test: &mut Test) {
+        let load_ns = plot.load_ms(scale_ms) * NS_PER_MS;
+        test.variation.plot = Some(plot);
+        self.vary(Dimension::TimeLimit, test, |test| test.time_limit_ns = load_ns);
+        self.vary(Dimension::Loss, test, |test| test.network.loss = Probability::NEVER);
+        match plot {
+            Plot::Outage { .. } => self.vary(Dimension::RecoveryTime, test, |test| {
+                test.liveness.recovery_time_ns +=
+                    (BACK_OFF_FACTOR * load_ns).next_multiple_of(60_000 * NS_PER_MS)
+            }),
+            _ => test.variation.max_skew_ms = 0,
+        }
+    }
+
+    fn choose_clients(&self, test: &mut Test, rng: &mut Stream) {
+        let is_chosen = rng.random_ratio(1, if test.variation.plot.is_some() { 2 } else { 5 });
+        if !is_chosen || !test.strategies.contain(Strategy::Clients) {
+            return;
+        }
+        let is_quiet = matches!(test.variation.plot, Some(Plot::SingleMessage { .. }));
+        // `--availability` would count a request that its client has abandoned as a failure.
+        let may_give_up = !is_quiet && test.availability.is_none() && self.is_free(Dimension::RequestTimeout);
+        test.variation.clients_give_up = may_give_up && rng.random_ratio(3, 4);
+        test.variation.clients_retry = !test.variation.clients_give_up || rng.random();
+    }
+}
+
+/// Whether the test has a strategy, and one of the faults that it needs. A run with swaps keeps its rounds,
+/// because only those plan swaps.
+fn allows(test: &Test, strategy: Strategy, faults: &[Fault]) -> bool {
+    test.strategies.contain(strategy)
+        && faults.iter().any(|fault| test.faults.has(*fault))
+        && test.faults.successor().is_none()
+}
