@@ -30,6 +30,7 @@ mod growth;
 mod guests;
 mod handover;
 mod harness;
+mod hunts;
 mod inspect;
 mod javascript;
 mod jobs;

@@ -40,6 +40,7 @@ mod options;
 mod planners;
 mod plugin_recovery;
 mod programs;
+mod rare_conditions;
 mod rare_states;
 mod readiness;
 mod reruns;

@@ -1,0 +1,155 @@
+//! A default hunt finds ordinary bugs, and passes the correct twin of each. A plugin with a twin has the line
+//! [`SWITCH`].
+
+use std::fs;
+use std::path::PathBuf;
+
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::support::{host, new_project};
+
+const SWITCH: &str = "const BUG = false";
+
+/// A project with one of the plugins in this directory.
+struct Project {
+    directory: PathBuf,
+    workload: &'static str,
+    _place: TempDir,
+}
+
+impl Project {
+    fn new(name: &str, workload: &'static str, has_bug: bool) -> Project {
+        let place = tempfile::tempdir().unwrap();
+        let directory = new_project(place.path(), "mine", "js");
+        let source =
+            fs::read_to_string(root().join(format!("host/tests/languages/hunts/{name}.js"))).unwrap();
+        let source = source.replace(SWITCH, &format!("const BUG = {has_bug}"));
+        fs::write(directory.join("plugin.js"), source).unwrap();
+        Project { directory, workload, _place: place }
+    }
+
+    /// The standard output of a command, with each run of white space replaced by one space.
+    fn run(&self, words: &str) -> String {
+        let output = host(&self.directory, &Vec::from_iter(words.split_whitespace()));
+        assert!(!output.stdout.is_empty(), "{words}: {}", String::from_utf8_lossy(&output.stderr));
+        Vec::from_iter(String::from_utf8_lossy(&output.stdout).split_whitespace()).join(" ")
+    }
+
+    fn hunt_text(&self, flags: &str) -> String {
+        self.run(&format!("hunt -w {} --plugin . --first --for 1h --no-report {flags}", self.workload))
+    }
+
+    fn hunt(&self, flags: &str) -> Value {
+        serde_json::from_str(&self.hunt_text(&format!("{flags} --json"))).unwrap()
+    }
+}
+
+fn assert_found_only_in_the_wrong_twin(plugins: &[(&str, &'static str)]) {
+    with_language("js", |_| {
+        for (name, workload) in plugins {
+            let wrong = Project::new(name, workload, true).hunt("--runs 300");
+            assert_eq!(wrong["verdict"], "invalid", "{name}: {wrong}");
+            let correct = Project::new(name, workload, false).hunt("--runs 60 --seed 65");
+            assert_eq!(correct["verdict"], "valid", "{name}: {correct}");
+        }
+    });
+}
+
+#[test]
+#[ignore = "suite: js-hunts"]
+fn a_hunt_finds_the_bugs_of_replicas() {
+    assert_found_only_in_the_wrong_twin(&[
+        ("abandoned-batch", "g-counter"),
+        ("down-peers-forgotten", "pn-counter"),
+        ("eight-attempts", "g-set"),
+        ("evicted-backlog", "broadcast"),
+        ("sequence-after-restart", "g-set"),
+        ("stream-first-batch", "broadcast"),
+    ]);
+}
+
+#[test]
+#[ignore = "suite: js-hunts"]
+fn a_hunt_finds_the_bugs_of_clocks_calls_and_disks() {
+    assert_found_only_in_the_wrong_twin(&[
+        ("cache-before-commit", "txn-rw-register"),
+        ("cached-rejection", "kafka"),
+        ("clock-steps-back", "unique-ids"),
+        ("gap-timeout", "kafka"),
+        ("lease-no-fencing", "txn-rw-register"),
+        ("retry-unknown-commit", "g-counter"),
+        ("reused-call-slot", "lin-kv"),
+        ("visible-before-durable", "lin-kv"),
+        ("wall-clock-lease", "lin-kv"),
+    ]);
+}
+
+#[test]
+#[ignore = "suite: js-hunts"]
+fn a_finding_says_how_much_skew_it_needs_and_that_much_can_be_excluded() {
+    with_language("js", |_| {
+        let project = Project::new("wall-clock-lease", "lin-kv", true);
+        let finding = &project.hunt("--runs 300")["findings"][0];
+        assert!(finding["needed-skew-ms"].as_u64().is_some_and(|ms| (1..1_000).contains(&ms)), "{finding}");
+        let (seed, runs) = (&finding["seed"], &finding["runs"]);
+        let text = project.hunt_text(&format!("--seed {seed} --runs 1"));
+        assert!(
+            text.contains("fails if they differ by ") && text.contains("state it with --max-skew"),
+            "{text}"
+        );
+        assert_eq!(project.hunt(&format!("--runs {runs} --max-skew 0s"))["verdict"], "valid");
+
+        // This bug does not depend on the clocks, although the run that shows it has different ones.
+        let other = Project::new("retry-unknown-commit", "g-counter", true);
+        let hunts = (17..).map(|seed| other.hunt(&format!("--seed {seed} --runs 1")));
+        let skewed =
+            hunts.take(200).find(|it| it["verdict"] == "invalid" && it["faults"]["skew"] == 1).unwrap();
+        assert_eq!(skewed["findings"][0]["needed-skew-ms"], Value::Null);
+    });
+}
+
+#[test]
+#[ignore = "suite: js-hunts"]
+fn a_back_off_without_a_limit_gets_its_time_after_a_long_outage() {
+    with_language("js", |_| {
+        let hunt = Project::new("unbounded-back-off", "g-set", false).hunt("--runs 300 --seed 65");
+        assert_eq!(hunt["verdict"], "valid", "{hunt}");
+        assert!(hunt["reach"]["longest-outage-ms"].as_u64().unwrap() > 300_000, "{hunt}");
+    });
+}
+
+#[test]
+#[ignore = "suite: js-hunts"]
+fn the_liveness_check_does_not_wait_for_retries_that_pile_up() {
+    with_language("js", |_| {
+        let project = Project::new("endless-retries", "broadcast", true);
+        let hunt = project.hunt("--runs 16");
+        assert_eq!(hunt["findings"][0]["problem"], "lost-element", "{hunt}");
+        assert!(hunt["events"].as_u64().unwrap() < 200_000, "{hunt}");
+        let replay = project.run("test --schedule store/latest --no-report");
+        assert!(replay.contains("the liveness check therefore waited only 32 s"), "{replay}");
+    });
+}
+
+#[test]
+#[ignore = "suite: js-hunts"]
+fn skew_sets_a_monotonic_clock_back_only_in_older_run_models() {
+    with_language("js", |_| {
+        let project = Project::new("monotonic-ids", "unique-ids", false);
+        for (model, verdict) in [(3, "invalid"), (4, "valid")] {
+            let generate = |at: u32| json!({"at": at, "node": "n1", "f": "generate"});
+            let skew = json!({"at": 5, "until": 8, "fault": "skew", "clocks": {"n1": {"offset-ms": -4000}}});
+            let scenario = json!({
+                "test": format!("-w unique-ids --plugin . --nodes n1 --time-limit 10 --run-model {model}"),
+                "schedule": [generate(4), skew, generate(6), generate(7), generate(9)],
+            });
+            fs::write(project.directory.join("skew.json"), scenario.to_string()).unwrap();
+            let results: Value =
+                serde_json::from_str(&project.run("test --schedule skew.json --no-report --json")).unwrap();
+            assert_eq!(results["verdict"], verdict, "model {model}");
+        }
+    });
+}
