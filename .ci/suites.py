@@ -4,10 +4,10 @@
 Without arguments it runs one test of each language, each suite whose inputs have changed since it last passed, and
 one more suite in rotation. The cheapest start first, and none starts after 55 minutes.
 suites.toml lists the suites. A pass is recorded in passes.toml; commit that file.
+With --all it ignores those passes, and skips only the tests and commands that have passed here on an identical tree.
 """
 
 import argparse
-import hashlib
 import json
 import math
 import os
@@ -25,9 +25,9 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from lint import CHECKS, ROOT, tree_files
+from progress import PASSES, Progress, file_hashes, short_hash
 
 CONFIGURATION = Path(".ci/suites.toml")
-PASSES = Path(".ci/passes.toml")
 PASSES_HEADING = "# Each suite's last pass: the hash of its inputs, and its time. Only .ci/suites.py writes this file.\n"
 # The name under which the tests of `every-run` are shown.
 EVERY_RUN = "each-language"
@@ -117,14 +117,12 @@ def untested_sources(root: Path, suites: list[Suite]) -> list[str]:
 
 def input_hashes(root: Path, suites: list[Suite]) -> dict[str, str]:
     """Hashes each suite's commands and tests, and the names and contents of its input files."""
-    files = sorted(map(str, tree_files(root)))
-    digests = {file: hashlib.sha256((root / file).read_bytes()).hexdigest() for file in files}
+    digests = file_hashes(root)
     hashes = {}
     for suite in suites:
         prefixes = tuple(f"{path}/" for path in suite.inputs)
-        inputs = [(file, digests[file]) for file in files if f"{file}/".startswith(prefixes)]
-        contents = json.dumps([suite.commands, [(test.target, test.name) for test in suite.tests], inputs])
-        hashes[suite.name] = hashlib.sha256(contents.encode()).hexdigest()[:16]
+        inputs = [(file, digest) for file, digest in digests.items() if f"{file}/".startswith(prefixes)]
+        hashes[suite.name] = short_hash([suite.commands, [(test.target, test.name) for test in suite.tests], inputs])
     return hashes
 
 
@@ -219,16 +217,33 @@ class Runner:
         self.postponed: set[str] = set()
         self.started: set[Test] = set()
         self.passed: set[Test] = set()
-        self.succeeded: set[str] = set()
+        self.passed_commands: set[str] = set()
+        # The output of each command that failed.
+        self.failed_commands: dict[str, str] = {}
+        # The times of each suite that has ended, as the summary shows them.
+        self.times: dict[str, str] = {}
+        self.progress = Progress.of_tree(root)
+        self.resumed: set[str] = set()
+        self.is_interrupted = False
         self.lock = threading.Lock()
         # The test processes build their shared fixtures once.
         self.environment = {**os.environ, "GLOMERS_TEST_RUN": str(uuid.uuid4())}
 
-    def call(self, command: list[str]) -> tuple[bool, str, float]:
+    def resume(self) -> None:
+        """Skips the tests and commands that have passed on this tree."""
+        self.passed = {Test(target, name) for target, name in self.progress.passed_tests()}
+        self.started = set(self.passed)
+        for suite in self.suites:
+            commands = {command for command in suite.commands if self.progress.marker(command).exists()}
+            self.passed_commands |= commands
+            if commands or not self.passed.isdisjoint(suite.tests):
+                self.resumed.add(suite.name)
+
+    def call(self, command: list[str], kept_log: Path | None = None) -> tuple[bool, str, float]:
         """Returns whether a command succeeded, its output and its CPU time."""
         # A pipe would stay open for as long as any descendant lives.
         with (
-            tempfile.TemporaryFile("w+", errors="replace") as log,
+            kept_log.open("w+", errors="replace") if kept_log else tempfile.TemporaryFile("w+", errors="replace") as log,
             tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as temporary,
         ):
             # Browsers, package managers and killed compilers do not remove their temporary files.
@@ -238,8 +253,21 @@ class Runner:
             )
             _, status, usage = os.wait4(child.pid, 0)
             child.returncode = status
+            if self.is_interrupted:
+                # Only the main thread gets the signal. This thread must not start the suite's next command.
+                raise KeyboardInterrupt
             log.seek(0)
             return status == 0, log.read(), usage.ru_utime + usage.ru_stime
+
+    def run_command(self, command: str) -> tuple[bool, str, float]:
+        self.progress.marker(command).unlink(missing_ok=True)
+        succeeded, output, cpu_seconds = self.call(["bash", "-c", command])
+        if succeeded:
+            self.progress.marker(command).touch()
+            self.passed_commands.add(command)
+        else:
+            self.failed_commands[command] = output
+        return succeeded, output, cpu_seconds
 
     def test_command(self, target: str, names: Iterable[str]) -> list[str]:
         return ["cargo", "test", "--locked", "--test", target, "--", "--ignored", "--show-output", "--exact", *names]
@@ -253,56 +281,84 @@ class Runner:
             if not self.has_time_for(suite):
                 self.postponed.add(suite.name)
                 return
+            if suite.name in self.resumed and not self.failures(suite):
+                self.times[suite.name] = "passed earlier"
+                self.record()
+                return
+            commands = [command for command in suite.commands if command not in self.passed_commands]
             tests = [test for test in suite.tests if test not in self.started]
             self.started.update(tests)
         began, passed = self.clock(), set()
-        results = [self.call(["bash", "-c", command]) for command in suite.commands]
-        commands_passed = all(succeeded for succeeded, _, _ in results)
+        results = [self.run_command(command) for command in commands]
         for target in sorted({test.target for test in tests}):
-            results.append(self.call(self.test_command(target, [test.name for test in tests if test.target == target])))
+            names = [test.name for test in tests if test.target == target]
+            results.append(self.call(self.test_command(target, names), self.progress.new_log(target)))
             passed |= passed_tests(target, results[-1][1])
         duration = math.ceil(self.clock() - began)
         times = f"{duration} s, {sum(seconds for _, _, seconds in results):.0f} CPU s"
         with self.lock:
-            self.seconds[suite.name] = duration
+            if suite.name in self.resumed:
+                # The time of a part must not replace the recorded time of the whole suite.
+                times += ", resumed"
+            else:
+                self.seconds[suite.name] = duration
+            self.times[suite.name] = times
             self.passed |= passed
-            self.succeeded |= {suite.name} if commands_passed else set()
             for succeeded, output, _ in results:
                 brief = re.sub(r"\nsuccesses:\n.*(?=\ntest result)", "", output, flags=re.DOTALL)
                 print(brief if succeeded else output)
-            is_ok = commands_passed and passed >= set(tests)
+            is_ok = self.passed_commands >= set(commands) and passed >= set(tests)
             print(f"== suite {suite.name}: {'ok' if is_ok else 'FAILED'} ({times})", flush=True)
             self.record()
 
+    def failures(self, suite: Suite) -> list[str]:
+        """Names the suite's tests and commands that have not passed, and the tests that failed in those commands."""
+        names = [f"{test.target} {test.name}" for test in suite.tests if test not in self.passed]
+        for command in suite.commands:
+            if command not in self.passed_commands:
+                output = self.failed_commands.get(command, "")
+                names += [command, *re.findall(r"^test (.+) \.\.\. FAILED$", output, re.MULTILINE)]
+        return names
+
     def has_passed(self, suite: Suite) -> bool:
-        return suite.name in self.succeeded and self.passed >= set(suite.tests)
+        return suite.name in self.times and not self.failures(suite)
 
     def record(self) -> None:
         passes = read_passes(self.root)
         for suite in filter(self.has_passed, self.suites):
-            passes[suite.name] = Pass(self.hashes.get(suite.name, ""), self.seconds[suite.name])
+            passes[suite.name] = Pass(self.hashes.get(suite.name, ""), self.seconds.get(suite.name))
         write_passes(self.root, {name: value for name, value in passes.items() if name in self.hashes})
 
     def run_all(self) -> list[str]:
         """Returns the names of the suites that failed."""
         with ThreadPoolExecutor(self.concurrent_suites) as pool:
-            list(pool.map(self.run, self.suites))
+            try:
+                list(pool.map(self.run, self.suites))
+            except KeyboardInterrupt:
+                self.is_interrupted = True
+                sys.exit("interrupted")
         return [suite.name for suite in self.suites if suite.name not in self.postponed and not self.has_passed(suite)]
 
     def summary(self, decisions: dict[str, Decision]) -> str:
+        """The totals, and then one line for each suite that was not left out or postponed."""
         # The suite in rotation was not due.
         due = sorted(name for name in self.postponed if decisions.get(name) != ROTATION)
         left_out = sum(not decision.runs for decision in decisions.values()) + len(self.postponed) - len(due)
-        text = f"{sum(map(self.has_passed, self.suites))} suites passed; {left_out} were left out"
+        minutes, seconds = divmod(int(self.clock()), 60)
+        text = f"\n== {minutes}:{seconds:02} finished\n"
+        text += f"{sum(map(self.has_passed, self.suites))} suites passed; {left_out} were left out"
         if due:
             text += f"\nstill due, because time ran out: {', '.join(due)}\nrun .ci/suites.py to continue"
+        for suite in sorted(self.suites, key=lambda suite: suite.name):
+            if suite.name in self.times:
+                text += f"\n{'ok    ' if self.has_passed(suite) else 'FAILED'} {suite.name} ({self.times[suite.name]})"
         return text
 
 
 def main(clock: Callable[[], float] = time.monotonic) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="SUITE", help="run only these suites, without a time limit")
-    parser.add_argument("--all", action="store_true", help="run every suite, without a time limit")
+    parser.add_argument("--all", action="store_true", help="run all that has not passed on this tree, without a time limit")
     parser.add_argument("--dry-run", action="store_true", help="print which suites would run")
     parser.add_argument("--elapsed", type=int, default=0, metavar="SECONDS", help="the time that earlier steps took")
     arguments = parser.parse_args()
@@ -327,10 +383,13 @@ def main(clock: Callable[[], float] = time.monotonic) -> None:
     if arguments.dry_run:
         return
     runner = Runner(ROOT, selected, hashes, lambda: clock() - began, is_limited=not is_requested)
+    if arguments.all:
+        runner.resume()
     failed = runner.run_all()
     print(runner.summary(decisions), flush=True)
     if failed:
-        sys.exit(f"failed suites: {', '.join(failed)}")
+        lines = [f"  {suite.name}: {name}" for suite in selected if suite.name in failed for name in runner.failures(suite)]
+        sys.exit("\n".join([f"failed suites: {', '.join(failed)}", *lines]))
 
 
 if __name__ == "__main__":

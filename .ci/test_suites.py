@@ -1,10 +1,16 @@
 #!/usr/bin/env python3
-"""Tests the selection of suites on a copy of the checkout, their time limit and their passes. It compiles nothing."""
+"""Tests the selection of suites on a copy of the checkout, their time limit, their passes and resumed runs.
+
+It compiles nothing.
+"""
 
 import contextlib
 import io
+import os
 import shutil
+import signal
 import subprocess
+import sys
 import tempfile
 import tomllib
 import unittest
@@ -13,6 +19,7 @@ from unittest import mock
 
 import suites
 from lint import ROOT, tree_files
+from progress import Progress, results_in
 from suites import Pass, Runner, Suite, Test
 
 CONFIGURATION = tomllib.loads((ROOT / suites.CONFIGURATION).read_text())
@@ -165,7 +172,7 @@ class TimeLimit(unittest.TestCase):
         """Returns the suites that started."""
         started: list[str] = []
 
-        def call(_: Runner, command: list[str]) -> tuple[bool, str, float]:
+        def call(_: Runner, command: list[str], _log: Path | None = None) -> tuple[bool, str, float]:
             started.append(command[-1])
             return command[-1] != self.failing, "", 0
 
@@ -203,13 +210,187 @@ class TimeLimit(unittest.TestCase):
 
     def test_a_failure_is_reported_beside_the_rest(self) -> None:
         self.failing = "short"
-        with self.assertRaisesRegex(SystemExit, "failed suites: short$"):
+        with self.assertRaisesRegex(SystemExit, "failed suites: short\n  short: short$"):
             self.run_script(45 * 60)
         self.assertIn("still due", self.output.getvalue())
 
     def test_requested_suites_have_no_limit_and_the_longest_start_first(self) -> None:
         self.assertEqual(self.run_script(99 * 60, "--all"), ["unmeasured", "long", "medium", "short", "unchanged"])
         self.assertEqual(self.run_script(99 * 60, "short", "long"), ["long", "short"])
+
+
+def write_script(file: Path, text: str) -> None:
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(text)
+    file.chmod(0o755)
+
+
+class TreeState(unittest.TestCase):
+    def test_every_change_starts_a_new_record_except_in_passes_and_ignored_files(self) -> None:
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (root / ".ci").mkdir()
+        (root / ".gitignore").write_text("/target\n")
+        file, records = root / "notes.md", [Progress.of_tree(root)]
+        for change in [file.touch, lambda: file.write_text("a"), lambda: file.chmod(0o755), lambda: file.rename(root / "b")]:
+            change()
+            self.assertNotIn(Progress.of_tree(root), records)
+            records.append(Progress.of_tree(root))
+        suites.write_passes(root, {"go": Pass("new")})
+        (root / "target/output").touch()
+        self.assertEqual(Progress.of_tree(root), records[-1])
+
+    def test_only_complete_lines_of_the_outer_harness_are_results(self) -> None:
+        lines = "test a ... ok\ntest b ... FAILED\ntest c - should panic ... ok\ntest d ... ignored\ntest e ... \n"
+        for heading in ["successes", "failures"]:
+            output = f"{lines}\n{heading}:\n\ntest b ... ok\ntest nested ... ok\n"
+            self.assertEqual(results_in(output), {"a": True, "b": False, "c": True})
+
+
+# Stands in for Cargo and for other checks. It appends each test to target/calls. A file in target makes a test fail or hang.
+HARNESS = """#!/bin/bash
+passed=
+for name; do
+    echo "$name" >>target/calls
+    if [ -e "target/hang-$name" ]; then echo hanging >"$NOTIFY"; exec sleep 600; fi
+    if [ -e "target/fail-$name" ]; then echo "test $name ... FAILED"; else echo "test $name ... ok"; passed+="    $name\\n"; fi
+done
+printf "\\nsuccesses:\\n$passed\\n"
+for name; do [ ! -e "target/fail-$name" ] || exit 1; done
+"""
+
+# Runs suites.py in the current directory, with two suites of HARNESS.
+SUITES = """
+import signal
+from pathlib import Path
+import suites
+from suites import Runner, Suite, Test
+signal.signal(signal.SIGINT, signal.default_int_handler)
+first = Suite("first", commands=["./harness c1", "./harness c2"], tests=[Test("t-1", "a"), Test("t-1", "b"), Test("t-2", "a2")])
+suites.ROOT, suites.ignored_tests = Path.cwd(), dict
+suites.load = lambda *_: ([first, Suite("second", tests=[Test("t-1", "z")])], None)
+Runner.concurrent_suites, Runner.test_command = 1, lambda _, target, names: ["./harness", *names]
+suites.main()
+"""
+
+
+class Checkout(unittest.TestCase):
+    """A tree whose checks are calls of HARNESS."""
+
+    def setUp(self) -> None:
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.root / ".ci").mkdir()
+        (self.root / "target").mkdir()
+        (self.root / ".gitignore").write_text("/target\n__pycache__/\n")
+        write_script(self.root / "harness", HARNESS)
+
+    def take_calls(self) -> list[str]:
+        file = self.root / "target/calls"
+        calls = file.read_text().splitlines() if file.exists() else []
+        file.unlink(missing_ok=True)
+        return calls
+
+    def run_with_failures(self, command: list[str], failing: list[str], **variables: str) -> list[str]:
+        """Checks the exit status, keeps the lines of the output, and returns the checks that ran."""
+        markers = [self.root / f"target/fail-{name}" for name in failing]
+        for marker in markers:
+            marker.touch()
+        options = {"cwd": self.root, "env": os.environ | variables, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+        result = subprocess.run(command, text=True, check=False, **options)
+        for marker in markers:
+            marker.unlink()
+        self.assertEqual(result.returncode, int(bool(failing)), result.stdout)
+        self.lines = result.stdout.splitlines()
+        return self.take_calls()
+
+
+class ResumedSuites(Checkout):
+    everything = ("c1", "c2", "a", "b", "a2", "z")
+
+    def run_suites(self, argument: str, *failing: str) -> tuple[str, ...]:
+        command = [sys.executable, "-c", SUITES, argument]
+        return tuple(self.run_with_failures(command, list(failing), PYTHONPATH=str(ROOT / ".ci")))
+
+    def test_a_second_run_skips_everything_until_a_file_changes(self) -> None:
+        self.assertEqual(self.run_suites("--all"), self.everything)
+        self.assertRegex("\n".join(self.lines[-2:]), r"^ok +first \(\d+ s, \d+ CPU s\)\nok +second \(\d+ s, \d+ CPU s\)$")
+        self.assertEqual(self.run_suites("--all"), ())
+        self.assertEqual(self.lines[-2:], ["ok     first (passed earlier)", "ok     second (passed earlier)"])
+        (self.root / "input-of-no-suite").touch()
+        self.assertEqual(self.run_suites("--all"), self.everything)
+
+    def test_a_clone_runs_everything_despite_the_committed_passes(self) -> None:
+        self.run_suites("--all")
+        shutil.rmtree(Progress.of_tree(self.root).directory)
+        self.assertEqual(suites.read_passes(self.root).keys(), {"first", "second"})
+        self.assertEqual(self.run_suites("--all"), self.everything)
+
+    def test_the_last_lines_name_the_failures_and_only_those_run_again(self) -> None:
+        suites.write_passes(self.root, {"first": Pass("old", 900)})
+        self.run_suites("--all", "c2", "b")
+        self.assertEqual([line.split()[:2] for line in self.lines[-6:-4]], [["FAILED", "first"], ["ok", "second"]])
+        self.assertEqual(self.lines[-4:], ["failed suites: first", "  first: t-1 b", "  first: ./harness c2", "  first: c2"])
+        self.assertEqual(self.run_suites("--all", "b"), ("c2", "b"))
+        self.assertEqual(suites.read_passes(self.root)["first"], Pass("old", 900))
+        self.assertEqual(self.run_suites("--all"), ("b",))
+        last = suites.read_passes(self.root)["first"]
+        self.assertNotEqual(last.inputs, "old")
+        self.assertEqual(last.seconds, 900)
+
+    def test_a_named_suite_runs_again_and_its_failures_replace_the_passes(self) -> None:
+        self.run_suites("--all")
+        self.assertEqual(self.run_suites("first", "c1", "a"), self.everything[:-1])
+        self.assertEqual(self.run_suites("--all"), ("c1", "a"))
+
+    def test_a_stopped_run_continues_with_the_test_that_was_running(self) -> None:
+        for stop in [signal.SIGINT, signal.SIGKILL]:
+            shutil.rmtree(Progress.of_tree(self.root).directory)
+            (self.root / suites.PASSES).unlink(missing_ok=True)
+            (self.root / "target/hang-b").touch()
+            fifo = self.root / f"target/{stop.name}"
+            os.mkfifo(fifo)
+            environment = os.environ | {"PYTHONPATH": str(ROOT / ".ci"), "NOTIFY": str(fifo), "TMPDIR": str(fifo.parent)}
+            options = {"cwd": self.root, "env": environment, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+            with subprocess.Popen([sys.executable, "-c", SUITES, "--all"], start_new_session=True, **options) as child:
+                fifo.read_text()
+                os.killpg(child.pid, stop)
+            (self.root / "target/hang-b").unlink()
+            self.assertEqual(self.take_calls(), ["c1", "c2", "a", "b"], stop)
+            self.assertEqual(self.run_suites("--all"), ("b", "a2", "z"), stop)
+
+
+class ResumedSteps(Checkout):
+    """Runs a copy of .ci/run, in which each program is HARNESS."""
+
+    checks = ("fmt", "test_suites.py", "book.py", "no-leftovers.sh", "clippy", "doc", "gate.py")
+
+    def setUp(self) -> None:
+        super().setUp()
+        for name in ["run", "progress.py"]:
+            shutil.copy(ROOT / ".ci" / name, self.root / ".ci")
+        write_script(self.root / ".ci/lint.py", (ROOT / ".ci/lint.py").read_text().replace("    main()", "    pass"))
+        (self.root / ".ci/tools.sh").touch()
+        write_script(self.root / "bin/cargo", '#!/bin/sh\nexec ./harness "$1"\n')
+        scripts = ["test_suites.py", "no-leftovers.sh", "api/test_gate.py", "api/gate.py", "suites.py"]
+        for name in ["host/docs/book.py", "target/debug/host", *(f".ci/{script}" for script in scripts)]:
+            write_script(self.root / name, f"#!/bin/sh\nexec ./harness {Path(name).name}\n")
+
+    def run_steps(self, arguments: list[str], *failing: str) -> tuple[str, ...]:
+        path = f"{self.root / 'bin'}:{os.environ['PATH']}"
+        calls = self.run_with_failures([".ci/run", *arguments], list(failing), PATH=path)
+        self.assertEqual("suites.py" in calls, not failing)
+        return tuple(call for call in calls if call in self.checks)
+
+    def test_a_run_continues_with_the_step_that_failed_until_a_file_changes(self) -> None:
+        self.assertEqual(self.run_steps(["--all"], "doc"), self.checks[:-1])
+        self.assertEqual(self.run_steps(["--all"]), ("doc", "gate.py"))
+        self.assertEqual(self.run_steps(["--all"]), ())
+        (self.root / "new").touch()
+        self.assertEqual(self.run_steps(["--all"]), self.checks)
+
+    def test_a_plain_run_skips_no_step_and_its_failure_replaces_the_pass(self) -> None:
+        self.run_steps(["--all"])
+        self.assertEqual(self.run_steps([], "clippy"), self.checks[:-2])
+        self.assertEqual(self.run_steps(["--all"]), ("clippy",))
 
 
 class TemporaryFiles(unittest.TestCase):
@@ -219,7 +400,8 @@ class TemporaryFiles(unittest.TestCase):
             self.assertEqual(subprocess.run(command, capture_output=True, check=False).returncode, status, script)
 
     def test_the_files_of_a_suite_are_removed(self) -> None:
-        succeeded, output, _ = Runner(ROOT, [], {}, lambda: 0, is_limited=False).call(["mktemp"])
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        succeeded, output, _ = Runner(root, [], {}, lambda: 0, is_limited=False).call(["mktemp"])
         self.assertTrue(succeeded)
         self.assertFalse(Path(output.strip()).exists())
 
