@@ -12,6 +12,7 @@ import json
 import math
 import os
 import re
+import signal
 import subprocess
 import sys
 import tempfile
@@ -239,8 +240,13 @@ class Runner:
             if commands or not self.passed.isdisjoint(suite.tests):
                 self.resumed.add(suite.name)
 
+    def passed_earlier(self, suite: Suite) -> bool:
+        return suite.name in self.resumed and not self.failures(suite)
+
     def call(self, command: list[str], kept_log: Path | None = None) -> tuple[bool, str, float]:
         """Returns whether a command succeeded, its output and its CPU time."""
+        if self.is_interrupted:
+            raise KeyboardInterrupt
         # A pipe would stay open for as long as any descendant lives.
         with (
             kept_log.open("w+", errors="replace") if kept_log else tempfile.TemporaryFile("w+", errors="replace") as log,
@@ -253,8 +259,9 @@ class Runner:
             )
             _, status, usage = os.wait4(child.pid, 0)
             child.returncode = status
-            if self.is_interrupted:
-                # Only the main thread gets the signal. This thread must not start the suite's next command.
+            # Python interrupts only the main thread, which may notice Ctrl-C later than this one.
+            if os.waitstatus_to_exitcode(status) == -signal.SIGINT:
+                self.is_interrupted = True
                 raise KeyboardInterrupt
             log.seek(0)
             return status == 0, log.read(), usage.ru_utime + usage.ru_stime
@@ -281,7 +288,7 @@ class Runner:
             if not self.has_time_for(suite):
                 self.postponed.add(suite.name)
                 return
-            if suite.name in self.resumed and not self.failures(suite):
+            if self.passed_earlier(suite):
                 self.times[suite.name] = "passed earlier"
                 self.record()
                 return
@@ -378,13 +385,14 @@ def main(clock: Callable[[], float] = time.monotonic) -> None:
         decisions = select(suites, hashes, passes, commit_count())
         selected = [sample, *cheapest_first(suites, decisions, passes)]
         print(f"running  {sample.name}: it is part of every run")
-    for name, decision in sorted(decisions.items(), key=lambda item: (not item[1].runs, item[0])):
-        print(f"{'running ' if decision.runs else 'left out'} {name}: {decision.reason}", flush=True)
-    if arguments.dry_run:
-        return
     runner = Runner(ROOT, selected, hashes, lambda: clock() - began, is_limited=not is_requested)
     if arguments.all:
         runner.resume()
+    skipped = {suite.name: Decision(False, "it has passed on this tree") for suite in selected if runner.passed_earlier(suite)}
+    for name, decision in sorted((decisions | skipped).items(), key=lambda item: (not item[1].runs, item[0])):
+        print(f"{'running ' if decision.runs else 'left out'} {name}: {decision.reason}", flush=True)
+    if arguments.dry_run:
+        return
     failed = runner.run_all()
     print(runner.summary(decisions), flush=True)
     if failed:

@@ -315,6 +315,7 @@ class ResumedSuites(Checkout):
         self.assertRegex("\n".join(self.lines[-2:]), r"^ok +first \(\d+ s, \d+ CPU s\)\nok +second \(\d+ s, \d+ CPU s\)$")
         self.assertEqual(self.run_suites("--all"), ())
         self.assertEqual(self.lines[-2:], ["ok     first (passed earlier)", "ok     second (passed earlier)"])
+        self.assertIn("left out first: it has passed on this tree", self.lines)
         (self.root / "input-of-no-suite").touch()
         self.assertEqual(self.run_suites("--all"), self.everything)
 
