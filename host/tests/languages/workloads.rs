@@ -113,9 +113,8 @@ fn a_mistake_of_a_workload_in_python_is_told_with_its_place_and_not_blamed_on_a_
         let dir = new_workload(place.path(), "trial-workload", "python");
         fs::write(dir.join("workload.py"), MISTAKEN).unwrap();
         let plugins = place.path().join("plugins");
-        for source in [&dir, &root().join("plugins/echo")] {
-            glomers_toolchains::one(source, Some(&plugins)).expect("it compiles");
-        }
+        glomers_toolchains::one(&dir, Some(&plugins)).expect("it compiles");
+        fs::copy(plugin("echo"), plugins.join("echo.wasm")).unwrap();
         for (mistake, expected) in [
             ("next", "Mistaken.next returned 'echo': an operation must be a name and a value"),
             ("begin", "Mistaken.begin returned {'type': 'echo'}: a step must be the result of `request`"),
