@@ -8,7 +8,7 @@ use glomers_test_support::http::get;
 use glomers_test_support::process::Process;
 use glomers_test_support::terminal::{CTRL_C, Terminal};
 use glomers_test_support::tools::with_language;
-use glomers_test_support::{host_executable, scratch};
+use glomers_test_support::{cargo_directory, host_executable};
 use rustix::process::Signal;
 
 use super::modules::{assembled, example};
@@ -56,7 +56,7 @@ fn edit_a_rust_plugin() {
     host_ok(&dir, &["build", "--draft", "."]);
     let mut dev = Command::new(host_executable());
     dev.args(["dev", "--serve"]).current_dir(&dir);
-    dev.env("CARGO_TARGET_DIR", scratch().join("projects"));
+    dev.env("CARGO_TARGET_DIR", cargo_directory::of_test());
     let source = dir.join("src/lib.rs");
     let text = fs::read_to_string(&source).unwrap();
     let mut work = Work { source, text, dev: Process::start(&mut dev) };
@@ -106,7 +106,7 @@ fn edit_a_rust_plugin() {
     // A compile error is readable on a terminal, even if the user forces Cargo's colours.
     fs::write(&work.source, work.text.replace("Ok(", "Ook(")).unwrap();
     let mut terminal = Terminal::open(&dir);
-    terminal.export("CARGO_TARGET_DIR", scratch().join("projects"));
+    terminal.export("CARGO_TARGET_DIR", cargo_directory::of_test());
     let error = ["error[E0425]: cannot find function", "src/lib.rs:"];
     for colours in ["", "CARGO_TERM_COLOR=always"] {
         terminal.start(&format!("{colours} host dev"));

@@ -4,9 +4,8 @@ use std::path::Path;
 use std::process::Command;
 use std::{fs, panic};
 
-use glomers_test_support::root;
-use glomers_test_support::tier;
 use glomers_test_support::tools::{self, with_language};
+use glomers_test_support::{cargo_directory, root, tier};
 use glomers_toolchains::{LANGUAGES, Language, has_program};
 
 use super::support::{guest, host};
@@ -95,6 +94,18 @@ fn a_missing_tool_fails_the_test() {
         return declare();
     }
     assert!(panic_message(declare).contains("`no-such-program --version` does not work; install it"));
+}
+
+#[test]
+fn a_cargo_directory_has_one_holder_and_is_reused_after_it() {
+    let place = tempfile::tempdir().unwrap();
+    let claim = || cargo_directory::claim(place.path());
+    let claims: Vec<_> = std::iter::from_fn(claim).take(5).collect();
+    let names: Vec<_> = claims.iter().map(|(directory, _)| directory.file_name().unwrap()).collect();
+    assert_eq!(names, ["projects", "projects-1", "projects-2", "projects-3"]);
+    // Closing the file would not be enough while another test's child process is starting.
+    claims[1].1.unlock().unwrap();
+    assert_eq!(claim().unwrap().0, claims[1].0);
 }
 
 /// Runs `cargo` with a subcommand in an empty crate, both from `PATH` and as the host finds it. Returns the errors.

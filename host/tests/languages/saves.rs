@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use glomers_test_support::scratch;
+use glomers_test_support::cargo_directory;
 use glomers_test_support::terminal::{CTRL_C, CTRL_D, Terminal};
 use glomers_test_support::tools::with_language;
 use glomers_toolchains::Language;
@@ -49,7 +49,7 @@ impl Source {
 
 fn terminal_in(dir: &Path) -> Terminal {
     let mut terminal = Terminal::open(dir).with_patience(PATIENCE);
-    terminal.export("CARGO_TARGET_DIR", scratch().join("projects"));
+    terminal.export("CARGO_TARGET_DIR", cargo_directory::of_test());
     terminal
 }
 

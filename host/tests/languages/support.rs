@@ -9,7 +9,7 @@ use glomers_campaign::trial::load;
 use glomers_runtime::guest::Plugin;
 use glomers_test_support::plugins::plugin;
 use glomers_test_support::process::output_within;
-use glomers_test_support::{host_executable, once, root, scratch, tools};
+use glomers_test_support::{cargo_directory, host_executable, once, root, scratch, tools};
 use glomers_toolchains::{LANGUAGES, Language};
 
 /// Long enough for a loaded machine to compile a new project with all its crates.
@@ -100,7 +100,7 @@ pub fn idioms(language: &Language) -> PathBuf {
 pub fn call(program: &str, dir: &Path, words: &[&str]) -> Output {
     let mut command = Command::new(program);
     command.args(words).current_dir(dir);
-    command.env("CARGO_TARGET_DIR", scratch().join("projects"));
+    command.env("CARGO_TARGET_DIR", cargo_directory::of_test());
     output_within(&mut command, PATIENCE)
 }
 

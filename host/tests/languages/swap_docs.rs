@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use glomers_test_support::plugins::plugin;
 use glomers_test_support::terminal::{CTRL_C, CTRL_D, Terminal};
 use glomers_test_support::tools::with_language;
-use glomers_test_support::{host_executable, root, scratch};
+use glomers_test_support::{cargo_directory, host_executable, root};
 use glomers_toolchains::Language;
 
 use crate::support::{PATIENCE, build_source, new_project};
@@ -53,7 +53,7 @@ fn apply(diff: &str, source: String) -> String {
 
 fn terminal_in(dir: &Path) -> Terminal {
     let mut terminal = Terminal::open(dir).with_patience(PATIENCE);
-    terminal.export("CARGO_TARGET_DIR", scratch().join("projects"));
+    terminal.export("CARGO_TARGET_DIR", cargo_directory::of_test());
     terminal
 }
 

@@ -100,7 +100,7 @@ fn twins_get_their_own_plugins([shared, own]: [&str; 2]) {
     for (place, text) in &projects {
         let mut build = std::process::Command::new(glomers_test_support::host_executable());
         build.arg("build").current_dir(place.path().join("twin"));
-        build.env(shared, glomers_test_support::scratch().join("projects"));
+        build.env(shared, glomers_test_support::cargo_directory::of_test());
         build.envs((own == "CARGO_TARGET_DIR").then(|| (own, place.path().join("target"))));
         assert!(build.status().unwrap().success());
         let wasm = fs::read(place.path().join("twin/plugins/twin.wasm")).unwrap();

@@ -3,6 +3,8 @@
 //! A test target calls [`prepare_process!`] once. `host/tests/README.md` describes the two tiers of tests, which [`tier`] enforces.
 
 #[cfg(unix)]
+pub mod cargo_directory;
+#[cfg(unix)]
 pub mod chromium;
 pub mod crashing;
 pub mod design;
