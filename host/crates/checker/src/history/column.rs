@@ -1,11 +1,11 @@
-//! Integers in a row, each in as few bytes as it needs (LEB128).
+//! A sequence of integers in a variable-length encoding (LEB128).
 
-/// Such integers, to be written.
+/// A buffer of LEB128-encoded integers.
 #[derive(Clone, Debug, Default)]
 pub struct Column(pub Vec<u8>);
 
 impl Column {
-    /// Adds one.
+    /// Appends an integer.
     pub fn push(&mut self, mut number: u64) {
         while number >= 0x80 {
             self.0.push(number as u8 | 0x80);
@@ -15,7 +15,7 @@ impl Column {
     }
 }
 
-/// Takes the next integer from what a [`Column`] has written.
+/// Decodes the next integer from the bytes of a [`Column`], and advances `bytes` past it.
 pub fn take(bytes: &mut &[u8]) -> u64 {
     let (mut number, mut shift) = (0, 0);
     while let Some((byte, rest)) = bytes.split_first() {

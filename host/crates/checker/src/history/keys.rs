@@ -1,16 +1,17 @@
-//! Keys that operations name beside their values, `{"f": "write", "key": "a", "value": 1}`. Jepsen has them in the values,
-//! `["a", 1]`, and so have the checkers that judge each key by itself. To all others a field `key` means nothing.
+//! Keys that operations give in a separate field, as in `{"f": "write", "key": "a", "value": 1}`. Jepsen puts the key
+//! inside the value, as in `["a", 1]`, and the checkers that check each key separately expect that form. All other
+//! checkers ignore the `key` field.
 
 use std::mem;
 
 use super::{History, Op, Value};
 
-/// The key of each operation, `null` where none is named; empty if that is everywhere.
+/// The `key` field of each record, or `null` for a record without one. Empty if no record has a key.
 #[derive(Clone, Debug, Default)]
 pub struct Keys(Vec<Value>);
 
 impl Keys {
-    /// Notes the key of the operation at `place`, which comes after all others that were noted.
+    /// Stores the key of the record at index `place`. Calls must come in ascending order of `place`.
     pub(super) fn add(&mut self, place: usize, key: Option<Value>) {
         if let Some(key) = key.filter(|key| !key.is_null()) {
             self.0.resize(place, Value::Null);
@@ -18,7 +19,7 @@ impl Keys {
         }
     }
 
-    /// The same after so many operations that were added before all others.
+    /// Shifts the keys to account for `added` records that were inserted at the start of the history.
     pub(super) fn after(mut self, added: usize) -> Keys {
         if !self.0.is_empty() {
             self.0.splice(0..0, vec![Value::Null; added]);
@@ -26,7 +27,7 @@ impl Keys {
         self
     }
 
-    /// The key of an operation, which its invocation or its completion may name.
+    /// The key of the operation at `index`, taken from either its invocation or its completion.
     pub fn of(&self, history: &History, index: usize) -> Option<&Value> {
         let named = [Some(index), history.partner(index)].into_iter().flatten();
         named.filter_map(|index| self.0.get(index)).find(|key| !key.is_null())
@@ -34,7 +35,7 @@ impl Keys {
 }
 
 impl History {
-    /// The same with each of these keys in the value of its operation.
+    /// Returns this history with each operation's value replaced by `[key, value]`.
     pub fn keyed(mut self, keys: &Keys) -> History {
         if keys.0.is_empty() {
             return self;
@@ -42,7 +43,7 @@ impl History {
         let key_of = |op: &Op| keys.of(&self, op.index);
         let begins_with_it =
             |op: &Op| matches!(op.value.as_list(), Some([first, _]) if Some(first) == key_of(op));
-        // Some say it twice.
+        // Some tools write the key both in the `key` field and in the value.
         let are_there = self.client_ops().all(|op| op.value.is_null() || begins_with_it(op));
         let keyed = |op: &Op| {
             let (key, value) = (key_of(op)?, self.result_of(op));

@@ -1,5 +1,6 @@
-//! Operations as Jepsen logs them: `process type f value`, and an error after a tab. `history.txt` holds only such
-//! lines. In `jepsen.log` and on the console they follow the logger's prefix, among lines about other things.
+//! Parses operations in Jepsen's log format: `process type f value`, optionally followed by a tab and an error.
+//! `history.txt` holds only such lines. In `jepsen.log` and in console output, they have a logger prefix and are mixed
+//! with unrelated lines.
 
 use super::Value;
 use super::value::edn;
@@ -12,8 +13,8 @@ const TYPES: [&str; 4] = [":invoke", ":ok", ":fail", ":info"];
 /// The length of `2024-02-22 07:31:46,533`.
 const TIMESTAMP_BYTES: usize = 23;
 
-/// Reads a line as the map that `history.edn` would have. `None` if the line is not about an operation; an error if it
-/// is, but is damaged.
+/// Parses a log line into the map that `history.edn` has for the same operation. Returns `None` if the line is not an
+/// operation, and an error if it is a malformed operation.
 pub(super) fn operation(line: &str) -> Option<Result<Value, String>> {
     let (prefix, message) = split_prefix(line);
     let (process, rest) = word(message);
@@ -30,7 +31,7 @@ pub(super) fn operation(line: &str) -> Option<Result<Value, String>> {
         Err(_) if process == ":nemesis" => (rest.trim().into(), Value::Null),
         Err(error) => return Some(Err(format!("in the value of this operation, {}", error.reason))),
     };
-    // Early versions logged the error in place of the value: `:info :write :timed-out`.
+    // Early versions of Jepsen logged the error in place of the value: `:info :write :timed-out`.
     if matches!(kind, ":fail" | ":info")
         && number.is_some()
         && error.is_null()
@@ -51,14 +52,14 @@ pub(super) fn operation(line: &str) -> Option<Result<Value, String>> {
     Some(Ok(Value::Map(present.map(|(key, value)| (key.into(), value)).collect())))
 }
 
-/// Whether Jepsen logs this line once at the start of each test.
+/// Whether this is the line that Jepsen logs once at the start of each test.
 pub(super) fn starts_test(line: &str) -> bool {
     line.split_once("jepsen.core").is_some_and(|(_, message)| message.trim_end().ends_with("Running test:"))
 }
 
-/// Splits a line after the logger's name and its separator, if it has one.
+/// Splits a line into the logger's prefix and the message. The prefix is empty if the line names no logger.
 fn split_prefix(line: &str) -> (&str, &str) {
-    // A value or an error may name the logger too, but these follow a keyword.
+    // Search only before the operation's type keyword, because a value or an error may also contain a logger's name.
     let head = &line[..TYPES.iter().filter_map(|kind| line.find(kind)).min().unwrap_or(0)];
     let Some(end) = LOGGERS.iter().find_map(|logger| Some(head.find(logger)? + logger.len())) else {
         return ("", line);
@@ -67,13 +68,14 @@ fn split_prefix(line: &str) -> (&str, &str) {
     (prefix, rest.strip_prefix(':').or_else(|| rest.strip_prefix(" - ")).unwrap_or(rest))
 }
 
-/// The first word, and what follows it.
+/// Splits a text into its first word and the remainder.
 fn word(text: &str) -> (&str, &str) {
     let text = text.trim_ascii_start();
     text.split_at(text.bytes().position(|byte| byte.is_ascii_whitespace()).unwrap_or(text.len()))
 }
 
-/// Jepsen prints an error without quoting strings, so it need not be EDN.
+/// Parses an error as EDN, or else keeps it as text. Jepsen prints errors without quoting strings, so an error may not
+/// be valid EDN.
 fn text_or_value(text: &str) -> Value {
     match text.trim() {
         "" => Value::Null,

@@ -1,5 +1,6 @@
-//! Operations as clients saw them, in the order they were seen (spec §6.2), and which completion belongs to which
-//! invocation. Checkers judge it, the bench writes it, the report draws it.
+//! A history: the operations that clients observed, in order (spec
+//! 6.2), with each completion matched to its invocation. The simulator writes histories, checkers check them, and the
+//! report draws them.
 
 pub mod column;
 mod keys;
@@ -34,42 +35,44 @@ pub use value::{Elements, Sharing, Value};
 
 /// A history whose invocations and completions have been matched.
 ///
-/// There are two ways to look at it. [`Outline`]s and single records cost no memory, however long it is. [`ops`](History::ops) and
-/// all that is built on it have the records side by side, for those who compare them.
+/// There are two ways to read a history. Reading [`Outline`]s or single records needs no extra memory, however long the
+/// history is. [`ops`](History::ops) and the methods built on it unpack all records into one slice, for checkers that
+/// need random access.
 #[derive(Clone, Debug, Default)]
 pub struct History {
-    /// The records of a run.
+    /// The packed records of a run. Empty if the history was built from a list of operations.
     records: Arc<Records>,
-    /// The records side by side: those that came so, or those of the run once somebody has asked.
+    /// The unpacked records. They are either passed to the constructor, or unpacked from `records` on first use.
     ops: OnceLock<Vec<Op>>,
-    /// For each invocation the place of its completion, and the other way round; or else [`NONE`].
+    /// For each record, the index of the matching completion or invocation, or [`NONE`].
     partner: Vec<u32>,
     contacts: Option<Contacts>,
-    /// The indices that the operations came with, if they are not their places.
+    /// The operations' original indices, if they differ from the operations' positions.
     indices: Option<Vec<usize>>,
-    /// Whether it was read from a file without timestamps.
+    /// Whether the history was read from a file without timestamps.
     is_untimed: bool,
     notes: FileNotes,
-    /// In the view of a part, the indices of its operations.
+    /// If this history is a view of part of another history, the indices of the operations in that part.
     part: Option<Vec<usize>>,
 }
 
 const NONE: u32 = u32::MAX;
 
-/// Who speaks to whom. Of `w` workers and `n` nodes, worker `i` speaks to node `i` mod `n`, and process `p` is worker `p`
-/// mod `w` (spec §6.3).
+/// The assignment of client processes to nodes. With `w` workers and `n` nodes, process `p` runs on worker `p` mod `w`,
+/// and worker `i` sends its requests to node `i` mod `n` (spec
+/// 6.3).
 #[derive(Clone, Debug)]
 pub struct Contacts {
     /// The nodes' names.
     pub nodes: Vec<String>,
-    /// How many workers there are.
+    /// The number of workers.
     pub workers: usize,
 }
 
 impl History {
-    /// Matches each client's invocations with their completions. A process has at most one open operation; an
-    /// invocation at the end of its process may stay open. Whatever their indices were, operations are numbered densely
-    /// from 0. The fault injector's records are kept but not matched.
+    /// Builds a history by matching each client's invocations with their completions. A process has at most one open
+    /// operation, and its last invocation may stay open. The records are renumbered consecutively from 0. The fault
+    /// injector's records are kept but not matched.
     pub fn new(mut ops: Vec<Op>) -> Result<History, HistoryError> {
         let is_dense = ops.iter().enumerate().all(|(place, op)| op.index == place);
         let indices = (!is_dense).then(|| ops.iter().map(|op| op.index).collect());
@@ -77,12 +80,13 @@ impl History {
         History { ops: ops.into(), indices, ..History::default() }.matched()
     }
 
-    /// The same for the records of a run.
+    /// Like [`History::new`], for the packed records of a run.
     pub fn of_run(records: Records) -> Result<History, HistoryError> {
         History { records: records.into(), ..History::default() }.matched()
     }
 
-    /// Like [`History::new`], for operations derived from this history, whose timestamps may be missing.
+    /// Like [`History::new`], for operations derived from this history. If this history has no timestamps, the new
+    /// history is also marked as having none.
     pub fn derive(&self, ops: Vec<Op>) -> Result<History, HistoryError> {
         Ok(History { is_untimed: self.is_untimed, ..History::new(ops)? })
     }
@@ -92,12 +96,12 @@ impl History {
         !self.is_untimed
     }
 
-    /// What the reader noticed in the file that this history comes from.
+    /// The parser's notes about the file that this history was read from.
     pub fn file_notes(&self) -> &FileNotes {
         &self.notes
     }
 
-    /// The same history with each record's time replaced.
+    /// Returns this history with each record's timestamp replaced by the result of `time_ns`.
     pub fn with_times(mut self, time_ns: impl Fn(&Op) -> u64) -> History {
         let mut ops = self.ops.take().unwrap_or_else(|| self.each().map(Cow::into_owned).collect());
         ops.iter_mut().for_each(|op| op.time_ns = time_ns(op));
@@ -125,13 +129,13 @@ impl History {
         Ok(History { partner, ..self })
     }
 
-    /// The same, when it is known who spoke to whom: then people are told of nodes and not of processes.
+    /// Adds the assignment of processes to nodes, so that messages can name nodes instead of processes.
     pub fn between(self, contacts: Contacts) -> History {
         let is_possible = contacts.workers > 0 && !contacts.nodes.is_empty();
         History { contacts: is_possible.then_some(contacts), ..self }
     }
 
-    /// The node that a process speaks to, if that is known.
+    /// The node that a process sends its requests to, if known.
     pub fn node_of(&self, process: Process) -> Option<&str> {
         let (Some(Contacts { nodes, workers }), Process::Client(number)) = (&self.contacts, process) else {
             return None;
@@ -139,22 +143,22 @@ impl History {
         Some(&nodes[(number % *workers as u64) as usize % nodes.len()])
     }
 
-    /// The node that a process speaks to, or else the process: `n1`, `process 1`.
+    /// The name for a process in messages: its node (`n1`) if known, and otherwise its number (`process 1`).
     pub fn speaker(&self, process: Process) -> String {
         self.node_of(process).map_or_else(|| format!("process {process}"), str::to_owned)
     }
 
-    /// How many records there are.
+    /// The number of records.
     pub fn len(&self) -> usize {
         if self.records.is_empty() { self.ops().len() } else { self.records.len() }
     }
 
-    /// Whether there are none.
+    /// Whether the history has no records.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// A record without what it says.
+    /// The metadata of the record at `index`, without its value or error.
     pub fn outline(&self, index: usize) -> Option<Outline<'_>> {
         if self.records.is_empty() {
             self.ops().get(index).map(Outline::from)
@@ -163,25 +167,25 @@ impl History {
         }
     }
 
-    /// All records without what they say, in order.
+    /// The metadata of all records, in order.
     pub fn outlines(&self) -> impl Iterator<Item = Outline<'_>> {
-        // Only one of the two has any.
+        // Use `ops` only if `records` is empty, so that no record appears twice.
         let ops = if self.records.is_empty() { self.ops() } else { &[] };
         self.records.outlines().chain(ops.iter().map(Outline::from))
     }
 
-    /// The clients' invocations without what they say, in order.
+    /// The metadata of the clients' invocations, in order.
     pub fn requests(&self) -> impl Iterator<Item = Outline<'_>> {
         self.outlines().filter(Outline::is_request)
     }
 
-    /// The clients' operations that were completed, each with its invocation and its completion, in the order of their completions.
+    /// The invocation and completion of each completed client operation, in order of completion.
     pub fn completed(&self) -> impl Iterator<Item = (Outline<'_>, Outline<'_>)> {
         let ends = self.outlines().filter(|op| op.kind != Kind::Invoke);
         ends.filter_map(|end| Some((self.outline(self.partner(end.index)?)?, end)))
     }
 
-    /// One record.
+    /// The record at `index`.
     pub fn op(&self, index: usize) -> Option<Cow<'_, Op>> {
         match self.ops.get() {
             Some(ops) => ops.get(index).map(Cow::Borrowed),
@@ -189,29 +193,30 @@ impl History {
         }
     }
 
-    /// All records in order, one at a time.
+    /// Iterates over all records in order, unpacking one record at a time.
     pub fn each(&self) -> impl Iterator<Item = Cow<'_, Op>> {
         (0..self.len()).filter_map(|index| self.op(index))
     }
 
-    /// The place of the completion of an invocation, or of the invocation of a completion, if there is one.
+    /// The index of the record that matches the record at `index`: an invocation's completion, or a completion's
+    /// invocation.
     pub fn partner(&self, index: usize) -> Option<usize> {
         self.partner.get(index).filter(|partner| **partner != NONE).map(|partner| *partner as usize)
     }
 
-    /// All records side by side, in order; each one's `index` is its place here.
+    /// All records as a slice, in order. Each record's `index` is its position in the slice.
     pub fn ops(&self) -> &[Op] {
         self.ops.get_or_init(|| (0..self.records.len()).filter_map(|index| self.records.op(index)).collect())
     }
 
-    /// The index that an operation came with, if that is not its place: of a history of which a part was left out, for
-    /// instance.
+    /// The index that a record had in the input, if that differs from `index`. The two differ, for example, when the
+    /// input omits part of a history.
     pub fn original_index(&self, index: usize) -> Option<usize> {
         let original = *self.indices.as_ref()?.get(index)?;
         (original != index).then_some(original)
     }
 
-    /// The clients' records in order, without the fault injector's.
+    /// The clients' records in order, excluding the fault injector's records.
     pub fn client_ops(&self) -> impl Iterator<Item = &Op> {
         let ops = self.ops();
         let (whole, part) = self.part().map_or((ops, &[][..]), |part| (&[], part));
@@ -228,22 +233,22 @@ impl History {
         self.client_ops().filter(|op| op.kind != Kind::Invoke)
     }
 
-    /// The clients' operations `f` that are known to have happened, in the order of their completions.
+    /// The `ok` completions of the client operations named `f`, in order.
     pub fn oks<'h>(&'h self, f: &'h str) -> impl Iterator<Item = &'h Op> {
         self.completions().filter(move |op| op.kind == Kind::Ok && op.f == f)
     }
 
-    /// The completion of the invocation at `index`. `None` if it has none, or if there is no invocation.
+    /// The completion of the invocation at `index`. `None` if that record is not an invocation, or was never completed.
     pub fn completion_of(&self, index: usize) -> Option<&Op> {
         self.partner_of(index).filter(|op| op.kind != Kind::Invoke)
     }
 
-    /// The invocation of the completion at `index`. `None` if there is no completion of a client there.
+    /// The invocation of the completion at `index`. `None` if that record is not a client's completion.
     pub fn invocation_of(&self, index: usize) -> Option<&Op> {
         self.partner_of(index).filter(|op| op.kind == Kind::Invoke)
     }
 
-    /// What a completion says of its operation: its own value, or that of the invocation if it has none.
+    /// The result of an operation: the completion's value, or the invocation's value if the completion's is null.
     pub fn result_of<'h>(&'h self, completion: &'h Op) -> &'h Value {
         match self.invocation_of(completion.index) {
             Some(invocation) if completion.value.is_null() => &invocation.value,
@@ -256,32 +261,32 @@ impl History {
     }
 }
 
-/// Why records are not a history. Indices are places in the list of records, from 0.
+/// The reason why a list of records is not a valid history. Indices are zero-based positions in that list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HistoryError {
-    /// A process invoked an operation at `index` while the one from `earlier` was open.
+    /// A process invoked an operation at `index` while its operation at `earlier` was still open.
     AlreadyOpen {
-        /// The second invocation.
+        /// The index of the second invocation.
         index: usize,
-        /// The first one.
+        /// The index of the first invocation.
         earlier: usize,
     },
     /// A process completed an operation at `index` without having invoked one.
     NothingOpen {
-        /// The completion.
+        /// The index of the completion.
         index: usize,
     },
-    /// The completion at `index` has another name than its invocation.
+    /// The completion at `index` has a different operation name than its invocation.
     OtherOperation {
-        /// The completion.
+        /// The index of the completion.
         index: usize,
-        /// The invocation.
+        /// The index of the invocation.
         invocation: usize,
     },
 }
 
 impl HistoryError {
-    /// The same if the history's first `added` records do not count.
+    /// Subtracts `added` from the error's indices, to discount records that were inserted at the start of the history.
     pub(crate) fn without_first(self, added: usize) -> HistoryError {
         let before = |index: usize| index.saturating_sub(added);
         match self {
@@ -295,7 +300,7 @@ impl HistoryError {
         }
     }
 
-    /// The place of the record that does not fit.
+    /// The index of the record that caused the error.
     pub fn index(&self) -> usize {
         match *self {
             HistoryError::AlreadyOpen { index, .. }
@@ -323,9 +328,9 @@ impl fmt::Display for HistoryError {
 
 impl std::error::Error for HistoryError {}
 
-/// A history in shorthand for tests: a line `process type f value` for each record, 1 ms apart. A `!` after `f` marks
-/// a final read.
-// Public because the unit tests of dependent crates use it too.
+/// Builds a history from a shorthand for tests. Each record is a line `process type f value`, and records are 1 ms
+/// apart. A `!` after `f` marks a final read.
+// This function is public because the unit tests of dependent crates also use it.
 #[doc(hidden)]
 pub fn written(lines: &[&str]) -> History {
     let op = |(position, line): (usize, &&str)| {

@@ -1,21 +1,21 @@
-//! Operations as people write them: `read x → 1`, `cas key 0 from 1 to 2 → failed (precondition-failed)`.
+//! Formats operations for people: `read x → 1`, `cas key 0 from 1 to 2 → failed (precondition-failed)`.
 //!
-//! The notation follows from an operation's name and the shape of its value, so it also serves histories from other tools. An
-//! operation of any other shape prints as its name and its value. Every result is short, whatever the size of the value.
+//! The format depends only on an operation's name and the shape of its value, so it also works for histories from other
+//! tools. An unrecognized operation prints as its name and its value. Long values are truncated.
 
 use super::{Kind, Op, Value};
 
-/// Bytes of a request or a result, after which it is cut.
+/// A formatted request or result is truncated after this many bytes.
 const MAX_BYTES: usize = 120;
-/// Bytes of an error, after which it is cut.
+/// A formatted error is truncated after this many bytes.
 const MAX_ERROR_BYTES: usize = 80;
 
-/// The request of an invocation: `read x`, `write key 0 = 3`, `broadcast 5`.
+/// Formats the request of an invocation: `read x`, `write key 0 = 3`, `broadcast 5`.
 pub fn request(invocation: &Op) -> String {
     call(&invocation.f, &invocation.value)
 }
 
-/// The request with this name and argument.
+/// Formats a request from its operation name and argument.
 pub fn call(f: &str, argument: &Value) -> String {
     let text = steps(f, argument, false).unwrap_or_else(|| match (f, argument.as_list()) {
         ("read" | "get", Some([name, _])) => format!("{f} {}", key(name)),
@@ -31,7 +31,7 @@ pub fn call(f: &str, argument: &Value) -> String {
     cut(text, MAX_BYTES)
 }
 
-/// An operation with its outcome: `read x → 1`, `write key 0 = 3 → ok`, `add 2 → unknown (net-timeout)`.
+/// Formats an operation with its outcome: `read x → 1`, `write key 0 = 3 → ok`, `add 2 → unknown (net-timeout)`.
 pub fn operation(invocation: &Op, completion: Option<&Op>) -> String {
     let done = completion.filter(|end| end.kind == Kind::Ok);
     match done.and_then(|end| steps(&end.f, &end.value, true)) {
@@ -55,7 +55,7 @@ fn outcome(invocation: &Op, completion: Option<&Op>) -> String {
 
 fn result(invocation: &Op, returned: &Value) -> String {
     match (&*invocation.f, invocation.value.as_list(), returned) {
-        // `as_list` would expand a long list and keep the copy, for every read in a report.
+        // Avoid `as_list`, which would expand a long list and cache the copy for every read in a report.
         ("read" | "get", Some([asked, _]), Value::List(pair)) if pair.len() == 2 && pair[0] == *asked => {
             value(&pair[1])
         }
@@ -66,7 +66,7 @@ fn result(invocation: &Op, returned: &Value) -> String {
     }
 }
 
-/// The error of an operation, `name` or `[name, text]`, as `name: text`.
+/// Formats an operation's error, which is either `name` or `[name, text]`, as `name` or `name: text`.
 pub fn error(error: &Value) -> String {
     let word = |part: &Value| part.as_str().map_or_else(|| value(part), str::to_owned);
     let text = match error.as_list() {
@@ -77,10 +77,11 @@ pub fn error(error: &Value) -> String {
     cut(text, MAX_ERROR_BYTES)
 }
 
-/// A list of micro-operations, as transactions and kafka have them. `is_done` says that they hold results.
+/// Formats the list of micro-operations of a transaction or a Kafka operation. If `is_done`, their results are
+/// included.
 fn steps(f: &str, list: &Value, is_done: bool) -> Option<String> {
     let has_steps = match f {
-        // Tests of several registers name their transactions so.
+        // Multi-register tests name their transactions `read` and `write`.
         "read" | "write" => matches!(list, Value::List(steps) if !steps.is_empty()),
         _ => matches!(f, "txn" | "send" | "poll"),
     };
@@ -111,8 +112,8 @@ fn step(step: &Value, is_done: bool) -> Option<String> {
     })
 }
 
-/// The messages of a poll, by key. If they would be cut off, only their offsets are shown, so that later keys
-/// remain visible.
+/// Formats the messages of a poll, by key. If the text would be truncated, only the offsets are shown, so that later
+/// keys remain visible.
 fn polled(logs: &Value) -> Option<String> {
     let (mut whole, mut brief) = (Vec::new(), Vec::new());
     for (name, log) in logs.as_map()?.iter().take(MAX_BYTES) {
@@ -137,7 +138,7 @@ fn polled(logs: &Value) -> Option<String> {
     })
 }
 
-/// The offsets of a log's entries in their order, with consecutive ones as a range: `0–7, 9`.
+/// Formats the offsets of log entries in order, joining consecutive offsets into a range: `0–7, 9`.
 fn offset_ranges(entries: &[(&Value, &Value)]) -> String {
     let follows = |(earlier, _): &(&Value, &Value), (later, _): &(&Value, &Value)| {
         earlier
@@ -152,7 +153,8 @@ fn offset_ranges(entries: &[(&Value, &Value)]) -> String {
     entries.chunk_by(follows).take(MAX_BYTES).map(range).collect::<Vec<_>>().join(", ")
 }
 
-/// A key: `x` if it is a word, otherwise `key 0`, so that it cannot be taken for a value.
+/// Formats a key. A word prints as itself (`x`). Any other key gets a prefix (`key 0`), so that it cannot be mistaken
+/// for a value.
 pub(crate) fn key(key: &Value) -> String {
     let is_word = |name: &&str| {
         name.starts_with(char::is_alphabetic) && name.len() <= 32 && name.chars().all(char::is_alphanumeric)
@@ -161,7 +163,7 @@ pub(crate) fn key(key: &Value) -> String {
     word.map_or_else(|| format!("key {}", value(key)), str::to_owned)
 }
 
-/// A value. Only the first elements of a long list are visited.
+/// Formats a value. Only the first elements of a long list are visited.
 fn value(value: &Value) -> String {
     let Some(elements) = value.elements() else { return value.told().to_string() };
     let mut text = "[".to_owned();

@@ -1,4 +1,4 @@
-//! One record of a history: its fields, and its form as a map in `history.jsonl` and in Jepsen's `history.edn`.
+//! The record type of a history, and its representation as a map in `history.jsonl` and in Jepsen's `history.edn`.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -9,21 +9,22 @@ use super::Value;
 use super::value::shortened;
 use super::value::text::{display, serialize, write_string};
 
-/// What an operation record says (spec §6.2).
+/// The type of a record: an invocation, or one of three kinds of completion (spec
+/// 6.2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Kind {
-    /// A request is about to be sent.
+    /// The client is about to send a request.
     Invoke,
-    /// It is known to have happened.
+    /// The operation definitely took effect.
     Ok,
-    /// It is known not to have happened.
+    /// The operation definitely did not take effect.
     Fail,
-    /// It may have happened, may happen later, or never.
+    /// The outcome is unknown: the operation may have taken effect, may take effect later, or may never do so.
     Info,
 }
 
 impl Kind {
-    /// As written under `type`.
+    /// The name of this kind in a record's `type` field.
     pub fn as_str(self) -> &'static str {
         match self {
             Kind::Invoke => "invoke",
@@ -38,10 +39,11 @@ impl Kind {
     }
 }
 
-/// Who did it.
+/// The process that performed an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Process {
-    /// A logical client process; a worker takes a new one after every `info` (spec §6.3).
+    /// A logical client process. A worker switches to a new process number after every `info` completion (spec
+    /// 6.3).
     Client(u64),
     /// The fault injector.
     Nemesis,
@@ -68,32 +70,32 @@ impl Serialize for Process {
 /// One record of a history.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Op {
-    /// Position in the history: dense, from 0.
+    /// The record's position in the history, numbered consecutively from 0.
     pub index: usize,
-    /// Nanoseconds since the load began.
+    /// The record's timestamp, in nanoseconds since the load began.
     pub time_ns: u64,
-    /// Invocation or one of the three completions.
+    /// Whether the record is an invocation or an `ok`, `fail` or `info` completion.
     pub kind: Kind,
-    /// The logical process.
+    /// The client process or fault injector that performed the operation.
     pub process: Process,
     /// The operation's name: `read`, `broadcast`, `txn`, …
     pub f: Cow<'static, str>,
-    /// Argument of an invocation, result of a completion.
+    /// The argument of an invocation, or the result of a completion.
     pub value: Value,
-    /// Why it failed or is indeterminate: `name` or `[name, text]`.
+    /// The reason why the operation failed or has an unknown outcome: `name` or `[name, text]`.
     pub error: Option<Box<Value>>,
-    /// Set when the client itself failed, for instance on a malformed reply: the message in words.
+    /// The error message if the client itself failed, for example on a malformed reply.
     pub exception: Option<Box<str>>,
-    /// `final?`: one of the reads after the quiet period.
+    /// The `final?` field: whether this is a final read, made after the quiet period at the end of a test.
     pub is_final: bool,
-    /// `seek-to-beginning?` of kafka's `assign`.
+    /// The `seek-to-beginning?` field of the Kafka workload's `assign` operation.
     pub seek_to_beginning: bool,
 }
 
 impl Op {
-    /// Reads a record from its map. `type`, `process` and `f` must be there; a missing `index` is taken to be
-    /// `position`, a missing `time` 0, and so is what cannot be one: where there is none, Jepsen writes -1. Fields that
-    /// are not ours are ignored. Fails with the reason.
+    /// Converts a map to a record, or returns the reason why the map is invalid. `type`, `process` and `f` are
+    /// required, and unknown fields are ignored. A missing or invalid `index` defaults to `position`. A missing or
+    /// invalid `time` defaults to 0 (Jepsen writes -1 for a missing value).
     pub fn from_value(mut record: Value, position: usize) -> Result<Op, String> {
         if record.as_map().is_none() {
             return Err("an operation must be a map".to_owned());
@@ -123,8 +125,8 @@ impl Op {
 }
 
 impl Op {
-    /// Appends the record as it stands in `history.jsonl`: a map of the fields of [`Op::from_value`], those that say nothing
-    /// left out.
+    /// Appends the record to `out` in the format of `history.jsonl`: a JSON map with the fields that [`Op::from_value`]
+    /// reads. Unset optional fields are omitted.
     pub fn write(&self, out: &mut Vec<u8>) {
         let Op { index, time_ns, kind, process, .. } = self;
         write_natural(out, r#"{"index":"#, *index as u64);
@@ -154,13 +156,13 @@ impl Op {
     }
 }
 
-/// Appends a number behind the text of its field.
+/// Appends the text `field` to `out`, followed by `number` in decimal.
 pub fn write_natural(out: &mut Vec<u8>, field: &str, number: u64) {
     out.extend_from_slice(field.as_bytes());
     out.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
 }
 
-/// As [`Op::write`] has it.
+/// Formats the record as JSON, like [`Op::write`].
 impl fmt::Display for Op {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         display(f, |text| self.write(text))
@@ -173,7 +175,8 @@ impl Serialize for Op {
     }
 }
 
-/// Why a map without `type` is no operation. Mostly it is something else, which its keys show.
+/// The error message for a map without `type`. Such a map is usually not an operation at all, so the message uses its
+/// keys to guess the user's mistake.
 fn without_type(record: &Value) -> String {
     let entries = record.as_map().unwrap_or_default();
     let holds_maps =
@@ -208,13 +211,14 @@ fn flag(record: &Value, key: &str) -> Result<bool, String> {
     }
 }
 
-/// The message of an exception: Jepsen writes `Throwable->map`, which has it under `cause`.
+/// Extracts the message of an exception. Jepsen writes exceptions with `Throwable->map`, which puts the message under
+/// `cause`.
 fn message(exception: &Value) -> Box<str> {
     let text = exception.as_str().or_else(|| exception.get("cause")?.as_str());
     text.map_or_else(|| exception.told().to_string().into(), |text| shortened(text, 4_000).into())
 }
 
-/// The operations of Maelstrom's workloads need no allocation for their names.
+/// Returns a static string for the operation names of Maelstrom's workloads, to avoid an allocation per record.
 fn interned(name: &str) -> Cow<'static, str> {
     const NAMES: [&str; 12] = [
         "read",

@@ -1,5 +1,5 @@
-//! What a run has to remember, however long it is: the last pages as they are, since they are needed most, those before packed
-//! beside the run, where a processor is free.
+//! Paged storage for data that grows throughout a run. The newest pages are used most, so they stay uncompressed. Older
+//! pages are compressed ("packed") on background threads.
 
 use std::collections::VecDeque;
 use std::ops::Deref;
@@ -7,49 +7,50 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use super::column::Column;
 
-/// A stretch of something long.
+/// One chunk of a long sequence, compressed as a unit.
 pub trait Page: Send + Sync + 'static {
-    /// How much memory it takes.
+    /// The page's size in memory, in bytes.
     fn bytes(&self) -> usize;
-    /// All of it in columns: equal things beside each other are compressed best.
+    /// Serializes the page column by column, because similar values compress best when they are adjacent.
     fn columns(&self) -> Column;
-    /// The page that has these columns.
+    /// Rebuilds a page from the bytes that `columns` produced.
     fn read(columns: &[u8]) -> Self;
 }
 
-/// So much is kept as it is before the oldest page is packed: more than most runs have to say.
+/// The oldest page is packed once the uncompressed pages exceed this size. Most runs never reach it.
 const PLAIN_BYTES: usize = 8 << 20;
 
-/// So many packed pages are kept open: what is looked at together was mostly said at about the same time.
+/// The number of unpacked pages to cache. A small cache suffices, because consecutive lookups usually hit nearby pages.
 const OPENED: usize = 4;
 
-/// So many pages may wait to be packed. If there are more, the run is too fast for the others, and packs itself.
+/// The number of pages that may wait for background compression. If the backlog grows beyond this, the writing thread
+/// compresses pages itself.
 const WAITING: usize = 8;
 
-/// Pages in order, of which the last one is written.
+/// A sequence of pages. Only the last page is writable.
 #[derive(Debug)]
 pub struct Pages<P> {
     packed: Vec<Arc<Packed<P>>>,
     plain: VecDeque<P>,
     plain_bytes: usize,
-    /// The packed pages that were needed last, by their places.
+    /// A cache of the most recently unpacked pages, with their indices.
     opened: Mutex<VecDeque<(usize, Arc<P>)>>,
 }
 
-/// A page in a few bytes, now or soon.
+/// A page that is compressed, or is waiting to be compressed.
 #[derive(Debug)]
 struct Packed<P> {
     plain: Mutex<Option<P>>,
-    /// What is left of its columns, and how many bytes they have.
+    /// The compressed columns, and their uncompressed length in bytes.
     bytes: OnceLock<(Vec<u8>, usize)>,
 }
 
-/// A page to be read.
+/// Read access to a page.
 #[derive(Debug)]
 pub enum Opened<'p, P> {
-    /// It was there.
+    /// A page that is stored uncompressed.
     Plain(&'p P),
-    /// It had to be unpacked.
+    /// A decompressed copy of a packed page.
     Unpacked(Arc<P>),
 }
 
@@ -65,13 +66,14 @@ impl<P> Deref for Opened<'_, P> {
 }
 
 impl<P: Page> Packed<P> {
-    /// The page's bytes. Whoever needs them first packs it.
+    /// Returns the compressed bytes and the uncompressed length. The first call compresses the page.
     fn pack(&self) -> &(Vec<u8>, usize) {
         self.bytes.get_or_init(|| {
             let plain = self.plain.lock().unwrap_or_else(PoisonError::into_inner).take();
             let Column(columns) = plain.expect("it is packed once").columns();
             let packed = zstd::bulk::compress(&columns, 1).expect("memory takes everything");
-            // Shrinking the buffer in place would leave a hole in the heap that is too small for the next page.
+            // Copy the bytes, because shrinking the buffer in place would leave a heap gap that is too small for the
+            // next page.
             (packed.as_slice().to_vec(), columns.len())
         })
     }
@@ -89,17 +91,17 @@ impl<P> Default for Pages<P> {
 }
 
 impl<P: Page> Pages<P> {
-    /// The one that is written.
+    /// The last page, which receives new data.
     pub fn last(&self) -> Option<&P> {
         self.plain.back()
     }
 
-    /// The one that is written.
+    /// Mutable access to the last page, which receives new data.
     pub fn last_mut(&mut self) -> Option<&mut P> {
         self.plain.back_mut()
     }
 
-    /// Turns over to a new page, and packs the first ones if they take too much.
+    /// Appends a page. Packs the oldest uncompressed pages if they take too much memory.
     pub fn push(&mut self, page: P) {
         self.plain_bytes += self.plain.back().map_or(0, P::bytes);
         while self.plain_bytes > PLAIN_BYTES
@@ -115,7 +117,7 @@ impl<P: Page> Pages<P> {
         let packed = Arc::new(Packed { plain: Mutex::new(Some(page)), bytes: OnceLock::new() });
         let meant = Arc::downgrade(&packed);
         rayon::spawn(move || {
-            // The run may be over, and its pages gone.
+            // The pages may already have been dropped, if the run has ended.
             if let Some(packed) = meant.upgrade() {
                 packed.pack();
             }
@@ -126,7 +128,7 @@ impl<P: Page> Pages<P> {
         }
     }
 
-    /// A page by its place.
+    /// The page at index `place`, decompressed if necessary.
     pub fn get(&self, place: usize) -> Option<Opened<'_, P>> {
         match self.packed.get(place) {
             Some(packed) => Some(Opened::Unpacked(self.open(place, packed))),
@@ -147,7 +149,7 @@ impl<P: Page> Pages<P> {
         page
     }
 
-    /// All in order: the way to go over many.
+    /// Iterates over all pages in order, bypassing the cache. Prefer this to `get` for reading many pages.
     pub fn iter(&self) -> impl Iterator<Item = Opened<'_, P>> {
         let packed = self.packed.iter().map(|page| Opened::Unpacked(page.unpack()));
         packed.chain(self.plain.iter().map(Opened::Plain))
@@ -159,7 +161,7 @@ mod tests {
     use super::super::column::take;
     use super::*;
 
-    /// A page with a number on it, which takes a megabyte.
+    /// A test page that holds one number and reports a size of one megabyte.
     #[derive(Debug, PartialEq)]
     struct Numbered(u64);
 

@@ -1,13 +1,14 @@
-//! Views of a history that hold only some of its operations, under their original indices. Making one and walking
-//! through it takes time in proportion to the part, not to the whole.
+//! Views that expose a subset of a history's operations under their original indices. Creating and iterating over a
+//! view takes time proportional to the subset, not to the whole history.
 
 use std::sync::OnceLock;
 
 use super::{History, NONE, Op, Process, Value};
 
 impl History {
-    /// Calls `visit` with a history for each part, a list of indices in ascending order that splits no invocation from
-    /// its completion. `value` maps the operations' values. All other places hold records that are no client's.
+    /// Calls `visit` with a view of each part. A part is an ascending list of indices, and must contain both the
+    /// invocation and the completion of each of its operations. `value` transforms the operations' values. Records
+    /// outside the part appear as blank nemesis records.
     pub(crate) fn for_each_part(
         &self,
         parts: Vec<Vec<usize>>,
@@ -48,7 +49,7 @@ impl History {
         self.ops.get_mut().expect("a view has its records side by side")[index] = op;
     }
 
-    /// The indices of this view's operations, if it is the view of a part.
+    /// The indices of the operations in this view. `None` if this history is not a view.
     pub(crate) fn part(&self) -> Option<&[usize]> {
         self.part.as_deref()
     }

@@ -1,5 +1,6 @@
-//! Processes that a file calls by name, such as `client-2` or `:reader`. Checkers need numbers, and no name may get
-//! the number of another process, even of one that appears later in the file.
+//! Assigns numbers to processes that a file identifies by name, such as `client-2` or `:reader`. Checkers need numeric
+//! process IDs. An assigned number must not collide with that of any other process, including processes that appear
+//! later in the file.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -7,15 +8,16 @@ use rustc_hash::FxHashSet;
 
 use super::{Op, Process};
 
-/// Provisional numbers count down from here, far from any that a file uses.
+/// Provisional process numbers count down from this value, which is far above the numbers that files use.
 const HIGHEST: u64 = i64::MAX as u64;
 
-/// The names seen so far, each with its provisional number.
+/// The process names seen so far, each with its provisional number.
 #[derive(Default)]
 pub(super) struct ProcessNames(HashMap<String, u64>);
 
 impl ProcessNames {
-    /// A number that stands for the name until [`ProcessNames::renumber`]. `"3"` is simply process 3.
+    /// Returns a provisional number for the name, valid until [`ProcessNames::renumber`]. A numeric name such as `"3"`
+    /// gets that number.
     pub fn number(&mut self, name: &str) -> u64 {
         let plain = name.parse::<u32>().ok().filter(|number| number.to_string() == name);
         plain.map(u64::from).or_else(|| self.0.get(name).copied()).unwrap_or_else(|| {
@@ -25,7 +27,8 @@ impl ProcessNames {
         })
     }
 
-    /// Gives each name the number that it ends with, or else the lowest free one. Returns the names by number.
+    /// Replaces the provisional numbers in `ops`. Each name gets its numeric suffix if that number is free, and
+    /// otherwise the lowest free number. Returns the names, keyed by their final numbers.
     pub fn renumber(self, ops: &mut [Op]) -> BTreeMap<u64, String> {
         if self.0.is_empty() {
             return BTreeMap::new();

@@ -1,5 +1,6 @@
-//! Histories in files: records of judged histories, our own `history.jsonl`, Jepsen's `history.edn`, and what other
-//! tools make of them; each plain or compressed with gzip or LZ4. Which it is shows in the content, not in the name.
+//! Reads histories from files: this project's `history.jsonl`, Jepsen's `history.edn`, similar formats from other
+//! tools, and files of histories with expected verdicts. A file may be compressed. The format is detected from the
+//! content, not from the file name.
 
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -12,78 +13,85 @@ use super::unnamed::{Unnamed, begun_before, invoked};
 use super::{History, HistoryError, Kind, Op, Sharing, log_line};
 use crate::input::memory;
 
-/// A history and what was recorded with it.
+/// A history from a file, with its metadata.
 #[derive(Clone, Debug, Default)]
 pub struct Recorded {
     /// The name of the history, in a file that holds several.
     pub id: Option<String>,
-    /// The workload that made it.
+    /// The workload that produced the history.
     pub workload: Option<String>,
-    /// How it was made; `null` or a map.
+    /// The options of the test that produced the history: `null` or a map.
     pub options: Value,
     /// The operations.
     pub history: History,
-    /// The keys that they name beside their values.
+    /// The operations' `key` fields.
     pub keys: Keys,
-    /// What another checker found, as that checker writes it.
+    /// Another checker's result for this history, in that checker's format.
     pub expect: Option<Value>,
-    /// What the file does not say of operations.
+    /// The information that is missing from the file.
     pub lacks: Lacks,
 }
 
-/// What a history may lack, so that nothing can be built on it.
+/// The kinds of information that are missing from a history. A verdict must not rely on them.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Lacks {
-    /// Operations overlap and name no process: a completion may be of another invocation than it was taken for.
+    /// The pairing is ambiguous: operations overlap and have no `process`, so a completion may have been matched with
+    /// the wrong invocation.
     pub pairs: bool,
-    /// No operation has a time.
+    /// No operation has a timestamp.
     pub times: bool,
-    /// Operations were invoked before the history begins: it was cut off there.
+    /// The start of the history is missing: some operations were invoked before the first record.
     pub beginning: bool,
 }
 
-/// What the reader noticed in a file, beyond its operations.
+/// Facts that the parser noticed about a file, apart from its operations.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct FileNotes {
-    /// The names of processes that have one in the file, by the numbers that they were given.
+    /// The original names of processes that the file identifies by name, keyed by their assigned numbers.
     pub process_names: BTreeMap<u64, String>,
     /// The first `time` that is neither a number nor a date.
     pub unreadable_time: Option<Value>,
-    /// Whether reads succeeded, but none of them has a `value` field: their results are missing, or have another name.
+    /// Whether reads succeeded, but none of them has a `value` field. Their results are then missing, or are in a field
+    /// with another name.
     pub lacks_results: bool,
 }
 
-/// Reads one history after the other from `input`, which holds JSON or EDN values, several a line or one over several
-/// lines, alone or all of them in one array, vector or list:
+/// Reads the histories in `input`, one at a time.
 ///
-/// * maps with a `history`: each is such a record, with `id`, `workload`, `options` and `expect`;
-/// * any other maps: each is one operation of one history (`history.jsonl`, `history.edn`).
+/// The input is a sequence of JSON or EDN maps, optionally wrapped in one array, vector or list. Line breaks, other
+/// white space and comments are ignored, and an input with nothing else holds no history. There are two layouts:
 ///
-/// Any other text is read as Jepsen's log or `history.txt`, with one operation in a line.
+/// * Each map has a `history` field with a whole history, and optionally `id`, `workload`, `options` and `expect`.
+/// * Each map is one operation of a single history (`history.jsonl`, `history.edn`).
 ///
-/// What operations may lack is described at [`Op::from_value`]. They may also lack `f` and `process`: an operation
-/// without `f` is a `txn` if its value is a list of micro-operations, and a completion without it has that of its
-/// invocation. Where no operation has a `process`, each invocation is of a process of its own, and a completion is of
-/// the open invocation that it fits: the oldest with the same micro-operations or value, else with the same key, else
-/// with the same `f`. In a history of completed transactions alone each was invoked when its process had completed the
-/// one before, or at the beginning. Of a history that was cut off at its beginning, so were the operations that are completed
-/// there and not invoked.
+/// Any other text is read as Jepsen's log or `history.txt`, with one operation per line.
 ///
-/// Times are nanoseconds, seconds where some have a fraction, or dates. An operation without one has that of the one before.
+/// [`Op::from_value`] describes the optional fields of an operation. This function also infers missing data:
 ///
-/// White space and comments do not count; an input of nothing else holds no history.
+/// * An operation without `f` is a `txn` if its value is a list of micro-operations. Otherwise, a completion without
+///   `f` takes the `f` of its invocation.
+/// * If no operation has a `process`, each invocation gets its own process. A completion is then matched with the
+///   oldest open invocation that has the same micro-operations or value, or else the same key, or else the same `f`.
+/// * If a history has only completions of transactions, each transaction is assumed to start when its process completed
+///   the previous one. The first transaction of each process starts at the beginning of the history.
+/// * If the start of a history is missing, completions without an invocation are assumed to have been invoked at the
+///   beginning.
+///
+/// Timestamps are nanoseconds, seconds (if some have a fraction) or dates. An operation without a timestamp takes that
+/// of the previous operation.
 pub fn read_histories<'r>(input: impl Read + 'r) -> Recordings<'r> {
     Recordings { source: Source::new(input), state: State::Beginning, closing: None, is_first: true }
 }
 
-/// The histories in an input. One that cannot be read is an error, and those in the lines after it follow.
+/// An iterator over the histories in an input. An unreadable history yields an error, and iteration continues with the
+/// histories on later lines.
 pub struct Recordings<'r> {
     source: Source<'r>,
     state: State,
-    /// What ends the list around the values, if there is one.
+    /// The closing bracket of the list that wraps the values, if there is such a list.
     closing: Option<u8>,
-    /// Whether no value was read yet.
+    /// Whether no value has been read yet.
     is_first: bool,
 }
 
@@ -103,7 +111,7 @@ impl Iterator for Recordings<'_> {
             State::Beginning => self.first(),
             State::InRecords => self.next_record(),
         };
-        // Records mostly have a line each.
+        // Files with several histories usually have one per line, so try to resume at a later line.
         if recorded.is_err() && matches!(self.state, State::Done) && self.closing.is_none() {
             let follows = self.source.recover() && self.source.line().contains("history");
             self.state = if follows { State::InRecords } else { State::Done };
@@ -134,7 +142,7 @@ impl Recordings<'_> {
         self.operations(first, place, Self::next_value).map(Some)
     }
 
-    /// The next value and where it begins.
+    /// Reads the next value, and returns it with its start position.
     fn next_value(&mut self) -> Result<Option<(Value, Place)>, ReadError> {
         let next = self.source.peek()?;
         match (next, self.closing) {
@@ -147,7 +155,7 @@ impl Recordings<'_> {
             (Some(byte), Some(closing)) if byte == closing => return self.end().map(|()| None),
             (Some(b','), _) if !self.is_first && self.source.notation() == Notation::Json => {
                 self.source.pass();
-                // Lines may all end with a comma, the last one too.
+                // Allow a trailing comma after the last value.
                 if self.source.peek()?.is_none() && self.closing.is_none() {
                     return Ok(None);
                 }
@@ -162,7 +170,7 @@ impl Recordings<'_> {
         Ok(Some((self.source.value()?, place)))
     }
 
-    /// Passes the end of the list around the values, after which nothing may come.
+    /// Consumes the closing bracket of the wrapping list. Fails if any text follows.
     fn end(&mut self) -> Result<(), ReadError> {
         self.source.pass();
         match self.source.peek()? {
@@ -171,7 +179,7 @@ impl Recordings<'_> {
         }
     }
 
-    /// The history in a log.
+    /// Reads the input as a Jepsen log.
     fn log(&mut self) -> Result<Recorded, ReadError> {
         let foreign = self.source.error(
             "this is not a history: it is neither JSON nor EDN, and no line is a Jepsen log entry for \
@@ -181,7 +189,7 @@ impl Recordings<'_> {
         self.operations(first, place, |this| this.next_line(false))
     }
 
-    /// The next operation in a log, and where it is.
+    /// Reads the next operation in a log, and returns it with its position.
     fn next_line(&mut self, is_first: bool) -> Result<Option<(Value, Place)>, ReadError> {
         while self.source.peek()?.is_some() {
             let (place, line) = (self.source.place(), self.source.line());
@@ -197,7 +205,7 @@ impl Recordings<'_> {
         Ok(None)
     }
 
-    /// One history of the first operation and all that `following` yields.
+    /// Builds one history from `first` and all the operations that `following` returns.
     fn operations(
         &mut self,
         first: Value,
@@ -223,7 +231,7 @@ impl Recordings<'_> {
         self.record(record, place).map(Some)
     }
 
-    /// One history in one value.
+    /// Converts a map with a `history` field into a history with its metadata.
     fn record(&mut self, mut record: Value, place: Place) -> Result<Recorded, ReadError> {
         self.state = State::InRecords;
         let text = |key: &str| record.get(key).and_then(Value::as_str).map(str::to_owned);
@@ -248,7 +256,8 @@ fn history_of(field: Option<Value>) -> Result<Recorded, String> {
     operations.matched().map_err(|error| error.to_string())
 }
 
-/// Fails if a checker's result, which may quote an operation many times, would pass the memory limit.
+/// Fails if the record is so large that a checker's result, which may quote it many times, would exceed the memory
+/// limit.
 fn ensure_quotable(record: &Value) -> Result<(), String> {
     const SMALL_BYTES: usize = 1 << 20;
     const QUOTES: usize = 32;
@@ -259,7 +268,7 @@ fn ensure_quotable(record: &Value) -> Result<(), String> {
     memory::ensure_room(bytes.saturating_mul(QUOTES)).map_err(|error| error.to_string())
 }
 
-/// About how long a value is as text.
+/// Estimates the length of a value as text, in bytes.
 fn approximate_bytes(value: &Value) -> usize {
     4 + match value {
         Value::Str(text) | Value::Name(text) => text.len(),
@@ -271,17 +280,17 @@ fn approximate_bytes(value: &Value) -> usize {
     }
 }
 
-/// The operations of one history as they come.
+/// Collects the operations of one history while they are read.
 #[derive(Default)]
 struct Operations {
     ops: Vec<Op>,
     keys: Keys,
     sharing: Sharing,
     unnamed: Unnamed,
-    /// Whether some index was not higher than the one before.
+    /// Whether any record's index was less than or equal to the previous record's index.
     is_disordered: bool,
     times: Times,
-    /// Whether any successful read has a `value` field; `None` before the first.
+    /// Whether any successful read has a `value` field. `None` until the first successful read.
     has_results: Option<bool>,
 }
 
@@ -304,7 +313,8 @@ impl Operations {
         Ok(())
     }
 
-    /// The history, with its keys and what it lacks. Errors name places as they were added.
+    /// Matches invocations with completions and builds the result. The indices in an error count only the records that
+    /// were passed to `add`.
     fn matched(mut self) -> Result<Recorded, HistoryError> {
         self.times.apply(&mut self.ops);
         let notes = FileNotes {
@@ -321,8 +331,8 @@ impl Operations {
         Ok(Recorded { history, keys, lacks, ..Recorded::default() })
     }
 
-    /// Operations may have been left out of a file, but not put in another order. Where some indices occur twice, they
-    /// do not say the order: some tools count for each process, or pairs. Then the file's order counts.
+    /// Fails if the records' indices are out of order. Gaps are allowed. If an index occurs twice, the indices are
+    /// ignored and the file's order applies, because some tools number records per process or per operation.
     fn require_order(&self) -> Result<(), (usize, String)> {
         let moved = self.ops.windows(2).position(|pair| pair[1].index <= pair[0].index);
         let Some(moved) = moved.filter(|_| self.is_disordered) else { return Ok(()) };

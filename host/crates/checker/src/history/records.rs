@@ -1,5 +1,5 @@
-//! The records of a run, in a tenth of the memory that they take side by side: what all of them have in common in a few bytes each,
-//! and what they say in pages of its own.
+//! Compact storage for the records of a run, in about a tenth of the memory of a `Vec<Op>`. Each record's metadata
+//! takes a few bytes, and its value and error are stored separately in compressible pages.
 
 use std::borrow::Cow;
 
@@ -8,28 +8,28 @@ use super::pages::{self, Pages};
 use super::value::Words;
 use super::{Kind, Op, Process};
 
-/// So many records share a page: no list has to move as a whole when it grows.
+/// The number of records per page. Paging avoids reallocating one large vector as the history grows.
 const PAGE: usize = 1 << 14;
 
-/// A record without what it says.
+/// The metadata of a record, without its value or error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Outline<'h> {
-    /// Position in the history.
+    /// The record's position in the history.
     pub index: usize,
-    /// Nanoseconds since the load began.
+    /// The record's timestamp, in nanoseconds since the load began.
     pub time_ns: u64,
-    /// Invocation or one of the three completions.
+    /// Whether the record is an invocation or an `ok`, `fail` or `info` completion.
     pub kind: Kind,
-    /// The logical process.
+    /// The client process or fault injector that performed the operation.
     pub process: Process,
     /// The operation's name.
     pub f: &'h str,
-    /// Whether it is one of the reads after the quiet period.
+    /// Whether this is a final read, made after the quiet period at the end of a test.
     pub is_final: bool,
 }
 
 impl Outline<'_> {
-    /// Whether it is a client's invocation.
+    /// Whether the record is a client's invocation.
     pub fn is_request(&self) -> bool {
         self.kind == Kind::Invoke && self.process != Process::Nemesis
     }
@@ -42,20 +42,20 @@ impl<'h> From<&'h Op> for Outline<'h> {
     }
 }
 
-/// Records in order, to which more can be added.
+/// An append-only list of records in compact form.
 #[derive(Debug, Default)]
 pub struct Records {
     heads: Vec<Vec<Head>>,
     said: Pages<Said>,
-    /// The names of operations.
+    /// The distinct operation names, indexed by `Head::f`.
     names: Vec<Cow<'static, str>>,
     words: Words,
 }
 
-/// What the records of a page say.
+/// The encoded values, errors and exceptions of one page of records.
 #[derive(Debug, Default)]
 struct Said {
-    /// Where each begins.
+    /// The offset in `values` at which each record's data starts.
     starts: Vec<u32>,
     values: Column,
 }
@@ -63,12 +63,12 @@ struct Said {
 #[derive(Clone, Copy, Debug)]
 struct Head {
     time_ns: u64,
-    /// [`NEMESIS`] or a client's process.
+    /// A client's process number, or [`NEMESIS`].
     process: u32,
-    /// A place in the names.
+    /// The operation's name, as an index into `Records::names`.
     f: u16,
     kind: Kind,
-    /// What few records have.
+    /// Bit flags for rarely used fields, such as `IS_FINAL` and `HAS_ERROR`.
     marks: u8,
 }
 
@@ -80,17 +80,17 @@ const HAS_ERROR: u8 = 4;
 const HAS_EXCEPTION: u8 = 8;
 
 impl Records {
-    /// How many there are.
+    /// The number of records.
     pub fn len(&self) -> usize {
         self.heads.last().map_or(0, |last| (self.heads.len() - 1) * PAGE + last.len())
     }
 
-    /// Whether there are none.
+    /// Whether there are no records.
     pub fn is_empty(&self) -> bool {
         self.heads.is_empty()
     }
 
-    /// Adds a record, whose index is its place.
+    /// Appends a record. The record's index becomes its position in the list, regardless of `op.index`.
     pub fn push(&mut self, op: &Op) {
         if self.len().is_multiple_of(PAGE) {
             self.heads.push(Vec::new());
@@ -124,12 +124,12 @@ impl Records {
         heads.push(Head { time_ns: op.time_ns, process, f, kind: op.kind, marks });
     }
 
-    /// A record without what it says.
+    /// The metadata of the record at `index`.
     pub fn outline(&self, index: usize) -> Option<Outline<'_>> {
         self.heads.get(index / PAGE)?.get(index % PAGE).map(|head| self.outlined(index, head))
     }
 
-    /// All records without what they say, in order.
+    /// The metadata of all records, in order.
     pub fn outlines(&self) -> impl Iterator<Item = Outline<'_>> {
         self.heads.iter().flatten().enumerate().map(|(index, head)| self.outlined(index, head))
     }
@@ -141,7 +141,7 @@ impl Records {
         Outline { index, time_ns, kind, process, f, is_final: marks & IS_FINAL != 0 }
     }
 
-    /// A whole record.
+    /// Decodes the complete record at `index`.
     pub fn op(&self, index: usize) -> Option<Op> {
         let Outline { time_ns, kind, process, is_final, .. } = self.outline(index)?;
         let Head { f, marks, .. } = self.heads[index / PAGE][index % PAGE];

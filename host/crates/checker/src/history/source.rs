@@ -1,5 +1,5 @@
-//! A file as a sequence of values, in JSON or in EDN, whichever its beginning shows: read piece by piece, so that only
-//! the value at hand is in memory, and always knowing the line and column.
+//! Reads a file as a sequence of JSON or EDN values, and tracks the line and column. The notation is detected from the
+//! start of the file. The file is read in chunks, so that only the current value must fit in memory.
 
 use std::fmt;
 use std::io::{self, Read};
@@ -8,13 +8,13 @@ use super::Value;
 use super::value::{ParseError, edn, json};
 use crate::input::{decoded, decompressed};
 
-/// A single value longer than this is refused, however much memory there is.
+/// A single value longer than this is rejected, regardless of the available memory.
 const MAX_VALUE_BYTES: usize = 1 << 30;
 
-/// How much is read at a time, at least.
+/// The minimum number of bytes to read at a time.
 const PIECE_BYTES: usize = 1 << 16;
 
-/// What files begin with that hold no text, and what to do with them.
+/// The magic bytes of unsupported binary formats, each with an error message that tells the user what to do.
 const FOREIGN: &[(&[u8], &str)] = &[
     (b"PK", "this is a zip archive; unpack it"),
     (b"\xfd7zXZ", "this is compressed with xz; unpack it, or use gzip, zstd or lz4"),
@@ -22,7 +22,7 @@ const FOREIGN: &[(&[u8], &str)] = &[
     (b"JEPSEN", "this is Jepsen's binary test file; pass the history.edn next to it"),
 ];
 
-/// How values are written.
+/// The syntax of a file's values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Notation {
     Json,
@@ -52,14 +52,14 @@ impl Notation {
     }
 }
 
-/// Where something stands in the file; both count from 1, columns in characters.
+/// A position in the file. Lines and columns count from 1, and columns count characters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Place {
     pub line: u32,
     pub column: u32,
 }
 
-/// Why a file holds no histories: one line, with the place it speaks of.
+/// A one-line parse error, with its position in the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadError {
     pub(super) place: Place,
@@ -67,7 +67,7 @@ pub struct ReadError {
 }
 
 impl ReadError {
-    /// The line of the file, from 1.
+    /// The line number of the error, counted from 1.
     pub fn line(&self) -> usize {
         self.place.line as usize
     }
@@ -83,23 +83,23 @@ impl std::error::Error for ReadError {}
 
 pub(super) struct Source<'r> {
     input: Box<dyn Read + 'r>,
-    /// What was read, up to the end of a line or of the input.
+    /// The buffered input. It ends at the end of a line, or at the end of the input.
     text: String,
-    /// The beginning of the next line, as far as it was read.
+    /// The incomplete line that has been read after `text`.
     unfinished: Vec<u8>,
-    /// Bytes of `text` that were taken.
+    /// The number of bytes of `text` that have been consumed.
     at: usize,
     is_at_end: bool,
-    /// Why nothing more could be read, unless the input has ended.
+    /// The message of the I/O error that stopped reading, if any.
     failure: Option<String>,
     notation: Notation,
-    /// The place of byte `counted` of `text`.
+    /// The line and column of the byte at offset `counted` in `text`.
     place: Place,
     counted: usize,
 }
 
 impl<'r> Source<'r> {
-    /// Of plain or compressed input.
+    /// Creates a source from plain or compressed input.
     pub fn new(input: impl Read + 'r) -> Source<'r> {
         Source {
             input: Box::new(decoded(decompressed(input))),
@@ -114,10 +114,11 @@ impl<'r> Source<'r> {
         }
     }
 
-    /// Finds out the notation. Must come first.
+    /// Detects the notation. Call this before any other method.
     pub fn begin(&mut self) -> Result<(), ReadError> {
         self.fill()?;
-        // What EDN passes over is all that JSON passes over, and comments.
+        // `peek` can use EDN's rules before the notation is known, because EDN skips all JSON white space, plus
+        // comments.
         let begins_with_comment = self.text.trim_start().starts_with([';', '#']);
         if self.peek()?.is_none() || begins_with_comment {
             return Ok(());
@@ -132,7 +133,7 @@ impl<'r> Source<'r> {
         }
     }
 
-    /// The byte that begins the next token; `None` at the end.
+    /// Returns the first byte of the next token, or `None` at the end of the input.
     pub fn peek(&mut self) -> Result<Option<u8>, ReadError> {
         loop {
             match self.notation.token_at(&self.text, self.at) {
@@ -151,23 +152,23 @@ impl<'r> Source<'r> {
         }
     }
 
-    /// The rest of the line from the next token on, after [`Source::peek`].
+    /// The rest of the current line, starting at the next token. Call [`Source::peek`] first.
     pub fn line(&self) -> &str {
         self.text[self.at..].lines().next().unwrap_or_default()
     }
 
-    /// Passes the rest of the line. From here on, only white space is skipped between tokens.
+    /// Skips the rest of the line. After this call, only white space is skipped between tokens, not EDN comments.
     pub fn pass_line(&mut self) {
         self.at += self.line().len();
         self.notation = Notation::Json;
     }
 
-    /// Passes the byte that [`Source::peek`] found.
+    /// Consumes the byte that [`Source::peek`] returned.
     pub fn pass(&mut self) {
         self.at += 1;
     }
 
-    /// The value that begins with the next token.
+    /// Parses the value that starts at the next token.
     pub fn value(&mut self) -> Result<Value, ReadError> {
         loop {
             match self.notation.value_at(&self.text, self.at) {
@@ -182,12 +183,12 @@ impl<'r> Source<'r> {
         }
     }
 
-    /// Passes what could not be read, up to a line behind the mistake that begins with `{`. Says whether there is one.
+    /// After a parse error, skips to the next line that starts with `{`. Returns whether there is such a line.
     pub fn recover(&mut self) -> bool {
         let from = self.text.floor_char_boundary(self.at.max(self.counted.saturating_sub(1)));
         let mut line_end = self.text[from..].find("\n{").map(|end| from + end + 1);
         while line_end.is_none() {
-            // What is read next begins with a line.
+            // The buffer ends at a line boundary, so the next chunk starts a new line.
             self.at = self.text.len();
             if !matches!(self.fill(), Ok(true)) {
                 return false;
@@ -199,7 +200,8 @@ impl<'r> Source<'r> {
         true
     }
 
-    /// The same where the value that begins here goes on to the end of the text: then the mistake is at its beginning.
+    /// Converts a parse error in a value to a `ReadError`. If the value is still unclosed at the end of the text, the
+    /// message also gives the value's start, because the mistake is probably there.
     fn refusal_of_value(&mut self, error: &ParseError) -> ReadError {
         let Place { line, column } = self.place();
         let is_at_end = error.offset >= self.text.len();
@@ -210,7 +212,7 @@ impl<'r> Source<'r> {
         refusal
     }
 
-    /// Where the next token stands, after [`Source::peek`].
+    /// The position of the next token. Call [`Source::peek`] first.
     pub fn place(&mut self) -> Place {
         self.place_of(self.at)
     }
@@ -219,7 +221,7 @@ impl<'r> Source<'r> {
         self.notation
     }
 
-    /// An error at the next token.
+    /// Creates an error at the position of the next token.
     pub fn error(&mut self, reason: impl Into<String>) -> ReadError {
         let place = self.place();
         ReadError { place, reason: reason.into() }
@@ -233,12 +235,12 @@ impl<'r> Source<'r> {
         ReadError { place, reason: format!("in this {}, {}", self.notation.name(), error.reason) }
     }
 
-    /// Whether the error may vanish when more is read.
+    /// Whether the error is at the end of the buffer, so that reading more input may resolve it.
     fn is_cut_short(&self, error: &ParseError) -> bool {
         !self.is_at_end && error.offset >= self.text.len()
     }
 
-    /// The place of a byte that does not lie before the last one asked for.
+    /// The line and column of the byte at `offset`. Offsets must not decrease from one call to the next.
     fn place_of(&mut self, offset: usize) -> Place {
         let passed = &self.text[self.counted..offset.max(self.counted)];
         let columns = |text: &str| text.chars().count() as u32;
@@ -254,8 +256,8 @@ impl<'r> Source<'r> {
         self.place
     }
 
-    /// Reads on, to the end of a line: as much again as there is, so that a long value is not begun too often. Says
-    /// whether anything came.
+    /// Reads more complete lines into the buffer, and returns whether any were added. Each read is at least as large as
+    /// the unconsumed text, so that a long value is reparsed only a few times.
     fn fill(&mut self) -> Result<bool, ReadError> {
         self.place_of(self.at);
         self.text.drain(..self.at);
@@ -304,7 +306,7 @@ impl<'r> Source<'r> {
     }
 }
 
-/// What the beginning of a text shows. `None` if it shows too little.
+/// Detects the notation from the start of a text. `None` if the text is too short to decide.
 fn notation_of(text: &str) -> Option<Notation> {
     let mut rest = text.trim_start();
     while let Some(inside) = rest.strip_prefix('[') {
@@ -326,7 +328,7 @@ fn notation_of(text: &str) -> Option<Notation> {
             let Some(value) = colon.strip_prefix(':') else {
                 return (!colon.is_empty()).then_some(Notation::Edn);
             };
-            // EDN's keys may be strings, and its values keywords.
+            // `{"a" :b}` is EDN with a string key and a keyword value, although it looks like JSON.
             let is_word = ["true", "false", "null"].iter().any(|word| value.starts_with(word));
             let is_keyword =
                 after != colon && value.starts_with(|first: char| first.is_alphabetic()) && !is_word;
@@ -335,7 +337,7 @@ fn notation_of(text: &str) -> Option<Notation> {
     }
 }
 
-/// Where a string ends whose opening quote was passed.
+/// The offset just past the closing quote of a string. `text` starts after the opening quote.
 fn end_of_string(text: &str) -> Option<usize> {
     let mut is_escaped = false;
     let is_end = |(_, byte): &(usize, u8)| {

@@ -1,4 +1,5 @@
-//! The `time` field of a file's operations. Tools write nanoseconds, seconds, either of them in a string, or a date.
+//! Parses the `time` field of operations. Tools write a date, or a number of nanoseconds or seconds. The number may be
+//! inside a string.
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
@@ -6,7 +7,8 @@ use jiff::tz::Offset;
 
 use super::{Op, Value};
 
-/// Eleven days in seconds, a millisecond in nanoseconds: a history's duration shows which unit it uses.
+/// The longest duration that is interpreted as seconds. It means eleven days in seconds but only a millisecond in
+/// nanoseconds, so a longer history must be in nanoseconds.
 const LONGEST_S: f64 = 1e6;
 
 /// The times of the operations read so far.
@@ -20,7 +22,8 @@ pub(super) struct Times {
 }
 
 impl Times {
-    /// Records the `time` field of the next operation, and returns it in nanoseconds, if it is one.
+    /// Records the `time` field of the next operation. Returns the time, assumed to be in nanoseconds, or `None` if the
+    /// field is missing or invalid.
     pub fn add(&mut self, field: Option<Value>) -> Option<u64> {
         let field = field.unwrap_or_default();
         let time = match field.as_str() {
@@ -56,8 +59,8 @@ impl Times {
         i64::try_from(moment.as_nanosecond()).ok().map(Value::Int)
     }
 
-    /// Corrects the operations' times, now that all are known: dates count from the earliest, and numbers are seconds
-    /// if some have a fraction and nanoseconds would make the history last only a moment.
+    /// Corrects the operations' times after all have been read. Dates become offsets from the earliest date. Numbers
+    /// are interpreted as seconds if some have a fraction and the history's duration is at most `LONGEST_S`.
     pub fn apply(&self, ops: &mut [Op]) {
         if self.has_dates {
             let known = ops.iter().zip(&self.numbers).filter(|(_, time)| time.is_some());
@@ -71,7 +74,7 @@ impl Times {
         }
         let mut time_ns = 0;
         for (op, time) in ops.iter_mut().zip(&self.numbers) {
-            // Since 1970 a float is exact to the microsecond.
+            // A float that counts seconds since 1970 has only microsecond precision, so round to microseconds.
             time_ns = time.map_or(time_ns, |seconds| ((seconds * 1e6).round() as u64).saturating_mul(1_000));
             op.time_ns = time_ns;
         }

@@ -1,5 +1,5 @@
-//! Operations as other tools write them, without `f`, without a number for their process or without an invocation: gives them
-//! what they lack, by what they do. See [`read_histories`](super::read_histories) for the rules.
+//! Infers the data that other tools omit from their operations: the `f` field, a process number, or the invocation. See
+//! [`read_histories`](super::read_histories) for the rules.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -9,17 +9,17 @@ use super::Value;
 use super::process_names::ProcessNames;
 use super::{Kind, Op, Process};
 
-/// The operations that are open, as far as completions without a process need them.
+/// The state for inferring missing `process` and `f` fields while a history is read.
 #[derive(Default)]
 pub(super) struct Unnamed {
-    /// Whether operations of clients name their process, once the first of them was seen.
+    /// Whether the clients' operations have a `process` field. `None` until the first client operation.
     is_named: Option<bool>,
     next_process: i64,
     has_only_completions: bool,
     /// Invocations without a process that have no completion yet, oldest first.
     open: Vec<Invocation>,
     pub names: ProcessNames,
-    /// Whether a completion could have been of another open invocation as well.
+    /// Whether some completion matched several open invocations equally well.
     pub is_guessed: bool,
 }
 
@@ -30,8 +30,8 @@ struct Invocation {
 }
 
 impl Unnamed {
-    /// Adds `f` and `process` to a record that lacks them, which comes after `ops`. Fails where there is nothing to take
-    /// them from.
+    /// Fills in a record's missing `f` and `process` fields. `ops` holds the preceding records. Fails if a field cannot
+    /// be inferred.
     pub fn name(&mut self, record: &mut Value, ops: &[Op]) -> Result<(), String> {
         let name = record.get("process").and_then(Value::as_str).filter(|name| *name != "nemesis");
         if let Some(number) = name.map(|name| self.names.number(name)) {
@@ -74,7 +74,7 @@ impl Unnamed {
                 self.open.push(Invocation { process, f: f.clone(), value });
                 (Value::Int(process), f)
             }
-            // Nothing is ever invoked, as it seems: each operation is a process of its own.
+            // The history appears to have only completions, so give each operation its own process.
             (None, false)
                 if f.as_ref().and_then(Value::as_str) == Some("txn")
                     && (self.next_process == 0 || self.has_only_completions) =>
@@ -97,7 +97,8 @@ impl Unnamed {
         Ok(())
     }
 
-    /// The open invocation that a completion fits best, as a place in the list, and whether no other fits as well.
+    /// Finds the open invocation that best matches a completion. Returns its index in `open`, and whether the match is
+    /// unique.
     fn answered(&self, f: Option<&Value>, value: &Value) -> Option<(usize, bool)> {
         let is_same_f = |invocation: &Invocation| f.is_none_or(|f| f.as_str() == invocation.f.as_str());
         let fits: [&dyn Fn(&Invocation) -> bool; 3] = [
@@ -114,8 +115,9 @@ impl Unnamed {
     }
 }
 
-/// A history of transactions' completions alone, as Elle's examples are, with an invocation for each. Nobody knows when they began: each
-/// does where its process had completed the one before, or at the beginning, so that no order is made up.
+/// Adds invocations to a history that has only transaction completions, as Elle's examples do. The real start times are
+/// unknown. To avoid inventing an order, each transaction starts as early as possible: when its process completed the
+/// previous transaction, or at the beginning of the history.
 pub(super) fn invoked(ops: Vec<Op>) -> Vec<Op> {
     let is_of_client = |op: &&Op| op.process != Process::Nemesis;
     let mut of_clients = ops.iter().filter(is_of_client).peekable();
@@ -143,8 +145,9 @@ pub(super) fn invoked(ops: Vec<Op>) -> Vec<Op> {
     invoked
 }
 
-/// Adds the invocations that were cut off with the beginning of a history, and says how many. Where the first that a process does
-/// is to complete something, it had begun that before the history does; nobody knows in which order.
+/// Inserts the invocations that were lost when the start of a history was cut off, and returns their number. If a
+/// process's first record is a completion, its invocation is inserted at the start of the history. The real order of
+/// these invocations is unknown.
 pub(super) fn begun_before(ops: &mut Vec<Op>) -> usize {
     let is_of_client = |op: &&Op| op.process != Process::Nemesis;
     if !ops.iter().filter(is_of_client).any(|op| op.kind == Kind::Invoke) {
@@ -161,7 +164,7 @@ pub(super) fn begun_before(ops: &mut Vec<Op>) -> usize {
     count
 }
 
-/// Replaces a field of a map or adds it.
+/// Sets a field of a map, adding the field if it is missing.
 fn set(record: &mut Value, key: &str, value: Value) {
     let Value::Map(entries) = record else { return };
     match entries.iter_mut().find(|(name, _)| name.as_str() == Some(key)) {
@@ -172,7 +175,7 @@ fn set(record: &mut Value, key: &str, value: Value) {
     }
 }
 
-/// Whether a value is a list of `[function, key, value]`, or `["r", key]` for a read.
+/// Whether a value is a list of micro-operations. Each must be `[function, key, value]`, or `["r", key]` for a read.
 pub fn is_transaction(value: &Value) -> bool {
     let is_micro_op = |step: &Value| {
         let step = step.as_list().unwrap_or_default();
@@ -184,7 +187,7 @@ pub fn is_transaction(value: &Value) -> bool {
     value.as_list().is_some_and(|steps| steps.iter().all(is_micro_op))
 }
 
-/// Whether a completion does what the invocation asks: the same, but for what reads returned.
+/// Whether a completion's value equals an invocation's value, ignoring the results of read micro-operations.
 fn is_answer(asked: &Value, done: &Value) -> bool {
     match (asked, done) {
         (Value::List(asked), Value::List(done)) if asked.len() == done.len() => {

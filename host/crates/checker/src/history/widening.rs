@@ -1,17 +1,18 @@
-//! Reconciles a file's order with its timestamps when some records are misplaced. An invocation that was logged late
-//! moves up to its time, and a completion that was logged early moves down to its time. Operations only get longer, so
-//! one precedes another only if the file and the times both say so.
+//! Reconciles a file's record order with its timestamps when some records are misplaced. An invocation that was logged
+//! late moves earlier, and a completion that was logged early moves later, each to match its timestamp. This only
+//! widens an operation's interval, so one operation precedes another only if the file order and the timestamps agree.
 
 use rustc_hash::FxHashMap;
 
 use super::{History, Kind, Op, Process};
 
-/// If more than one record in this many cannot be widened, the file holds separate logs, whose clocks may differ.
+/// Widening is abandoned if more than one in this many records conflicts with the order of its process. The file then
+/// probably concatenates separate logs, whose clocks may differ.
 const CONFLICT_SHARE: usize = 10;
 
 impl History {
-    /// This history with its misplaced operations widened. [`History::original_index`] leads back to the file. `None` if
-    /// the file is not one run with some misplaced records.
+    /// Returns this history with the intervals of misplaced operations widened. [`History::original_index`] gives each
+    /// record's index in the file. Returns `None` if the file seems to hold several runs or separate logs.
     #[doc(hidden)]
     pub fn widened(&self) -> Option<History> {
         let mut ranks = self.ranks();
@@ -27,7 +28,8 @@ impl History {
         self.original_index(place).unwrap_or(place)
     }
 
-    /// The time by which to sort each record: its own or that of its place in the file, whichever widens the operation.
+    /// Computes a sort key for each record. The key is either the record's own timestamp or the time implied by its
+    /// position in the file, whichever makes the operation longer.
     fn ranks(&self) -> Vec<u64> {
         let mut anchors = longest_ordered(self.client_ops()).into_iter().peekable();
         let mut place_ns = 0;
@@ -44,13 +46,14 @@ impl History {
         self.ops().iter().map(rank).collect()
     }
 
-    /// Keeps the operations of each process from overlapping. Where widening would make them, their times decide.
+    /// Adjusts `ranks` so that the operations of one process do not overlap. Where widening would cause an overlap, the
+    /// timestamps decide the order. Returns `None` if the file is not a single log of one run.
     fn keep_process_order(&self, ranks: &mut [u64]) -> Option<()> {
         let (mut conflicts, mut last_of) = (0, FxHashMap::default());
         for op in self.client_ops() {
             let Some(before) = last_of.insert(op.process, op) else { continue };
             let end_ns = self.completion_of(op.index).unwrap_or(op).time_ns;
-            // Another run begins here.
+            // The index or the time jumps backwards, so another run starts here.
             if self.file_index(op.index) < self.file_index(before.index)
                 || op.kind == Kind::Invoke && end_ns < before.time_ns
             {
@@ -71,7 +74,7 @@ impl History {
 
 /// The indices of a longest subsequence of records whose times never decrease.
 fn longest_ordered<'h>(ops: impl Iterator<Item = &'h Op>) -> Vec<usize> {
-    // For each length, the record with the earliest time that ends a subsequence of that length.
+    // `ends[n]` is the record with the earliest time that ends an ordered subsequence of length `n + 1`.
     let mut ends: Vec<&Op> = Vec::new();
     let mut previous = FxHashMap::default();
     for op in ops {
@@ -92,8 +95,8 @@ fn longest_ordered<'h>(ops: impl Iterator<Item = &'h Op>) -> Vec<usize> {
 mod tests {
     use crate::history::written;
 
-    /// The widened order of records that are given by process and time. Those of a process alternate between
-    /// invocation and completion.
+    /// Widens a history of `(process, time)` records, and returns their original indices in the new order. Each
+    /// process's records alternate between invocation and completion.
     fn order(records: &[(u8, u64)]) -> Option<Vec<usize>> {
         let line = |(place, (process, _)): (usize, &(u8, u64))| {
             let earlier = records[..place].iter().filter(|(other, _)| other == process).count();

@@ -5,7 +5,7 @@ use std::io::{self, Read};
 
 const CHUNK_BYTES: usize = 1 << 16;
 
-/// The longest byte-order mark.
+/// The length of the longest byte-order mark.
 const MARK_BYTES: usize = 3;
 
 /// Decodes UTF-16, drops a byte-order mark, and turns CR LF and CR into LF.
@@ -22,7 +22,7 @@ enum Encoding {
 }
 
 impl Encoding {
-    /// The encoding of a text that begins like this, and the length of its byte-order mark.
+    /// Detects the encoding from the first bytes of a text. Also returns the length of the byte-order mark.
     fn detect(beginning: &[u8]) -> (Encoding, usize) {
         match beginning {
             [0xef, 0xbb, 0xbf, ..] => (Encoding::Utf8, 3),
@@ -37,14 +37,14 @@ impl Encoding {
 
 struct Decoder<R> {
     input: R,
-    /// Known once the first bytes have arrived.
+    /// `None` until enough bytes have arrived to detect the encoding.
     encoding: Option<Encoding>,
     /// Input that is not decoded yet.
     raw: Vec<u8>,
-    /// Output, of which the reader has `taken` some.
+    /// Decoded output. The caller has already read the first `taken` bytes.
     text: Vec<u8>,
     taken: usize,
-    /// Whether the last byte of output was a CR.
+    /// Whether the last decoded byte was a CR, so that a following LF must be dropped.
     follows_cr: bool,
 }
 

@@ -1,26 +1,28 @@
-//! The memory limit for reading input. A small compressed file can expand without bound, and a failed allocation
-//! aborts the process, so readers ask here and stop with an error first.
+//! The memory limit for reading input. A small compressed file can expand without bound, and a failed allocation aborts
+//! the process. Readers therefore check this limit, and stop with an error before memory runs out.
 //!
-//! The limit is a share of the memory that the process may use: the least of `ulimit -d`, `ulimit -v`, the cgroup's
-//! limit and the machine's memory. Only Linux reports these through files; elsewhere there is no such limit.
+//! The limit is a share of the memory that the process may use: the minimum of `ulimit -d`, `ulimit -v`, the cgroup's
+//! limit and the machine's memory. Only Linux reports these values through files, so other systems have no limit.
 
 use std::fs;
 use std::io::{self, Read};
 use std::path::Path;
 use std::sync::LazyLock;
 
-/// The share that input may fill. The rest lets the largest vector double once more, and the checker do its work.
+/// The share of memory that input may fill. The remainder leaves room for the largest vector to double once more, and
+/// for the checker to run.
 const SHARE_PERCENT: u64 = 40;
 
-/// A stream checks the limit after this many bytes. Parsed values take up to 40 times as much.
+/// A stream checks the memory limit each time it has read this many bytes. Parsed values take up to 40 times as much
+/// memory as their text.
 const CHECK_INTERVAL_BYTES: usize = 1 << 19;
 
-/// Fails if the process would pass the limit by allocating `more_bytes`.
+/// Fails if allocating `more_bytes` would take the process over the memory limit.
 pub fn ensure_room(more_bytes: usize) -> io::Result<()> {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let usage = |name: &str| number_after(&status, name).unwrap_or(0) << 10;
     let (data, resident) = (usage("VmData:"), usage("VmRSS:"));
-    // Code and reserved ranges take address space, but do not grow with the input.
+    // Exclude code and reserved ranges from the cap. They use address space, but do not grow with the input.
     let address_space =
         CAPS.address_space.map(|cap| cap.saturating_sub(usage("VmSize:").saturating_sub(data)));
     let budgets = [(CAPS.data, data), (address_space, data), (CAPS.resident, resident)];
@@ -59,7 +61,7 @@ impl<R: Read> Read for Guard<R> {
     }
 }
 
-/// What the system allows this process, in bytes.
+/// The system's memory limits for this process, in bytes.
 struct Caps {
     data: Option<u64>,
     address_space: Option<u64>,
@@ -87,7 +89,7 @@ fn cgroup_cap(membership: &str) -> Option<u64> {
     Path::new(group).ancestors().filter_map(cap).min()
 }
 
-/// The number that follows a label at the start of a line. `unlimited` is none.
+/// Parses the number that follows `label` at the start of a line. Returns `None` for `unlimited`.
 fn number_after(table: &str, label: &str) -> Option<u64> {
     table.lines().find_map(|line| line.strip_prefix(label))?.split_whitespace().next()?.parse().ok()
 }

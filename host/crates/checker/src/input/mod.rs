@@ -1,7 +1,7 @@
-//! Reads the files that users bring: compressed or plain, UTF-8 or UTF-16, with any kind of line end.
+//! Reads input files: compressed or plain, UTF-8 or UTF-16, with any kind of line ending.
 //!
-//! Use [`read_text`] for a file that a person may have written or saved again, and [`decompressed`] with [`decoded`]
-//! for a stream. They fail with an error before the input exhausts the [memory].
+//! Use [`read_text`] for a file that a person may have written or edited. For a stream, combine [`decompressed`] with
+//! [`decoded`]. Reading fails with an error before the input exhausts the [memory].
 
 mod encoding;
 pub mod memory;
@@ -20,7 +20,7 @@ const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
 const LZ4_MAGIC: &[u8] = &[0x04, 0x22, 0x4d, 0x18];
 const ZSTD_MAGIC: &[u8] = &[0x28, 0xb5, 0x2f, 0xfd];
 
-/// Reads a text file as UTF-8 with `\n` line ends and no byte-order mark. It replaces `fs::read_to_string`.
+/// Reads a text file as UTF-8 with `\n` line endings and no byte-order mark. Use it instead of `fs::read_to_string`.
 pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
     text_of(decompressed(File::open(path)?))
 }
@@ -37,7 +37,7 @@ pub fn text_of(input: impl Read) -> io::Result<String> {
     })
 }
 
-/// The content of a file that is plain or compressed with gzip, LZ4 or Zstandard.
+/// Wraps a stream so that it is decompressed if it uses gzip, LZ4 or Zstandard. Other input passes through unchanged.
 ///
 /// Reading fails with [`io::ErrorKind::OutOfMemory`] once the process has reached the [memory] limit.
 pub fn decompressed<'r>(input: impl Read + 'r) -> Box<dyn Read + 'r> {

@@ -1,4 +1,4 @@
-//! Every arrangement in which a history may come, and damage with its place.
+//! Tests every supported layout of a history file, and the positions reported for malformed input.
 
 use std::io::Write;
 

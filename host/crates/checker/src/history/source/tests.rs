@@ -1,4 +1,4 @@
-//! What the beginning of a file shows, and values that come in pieces.
+//! Tests notation detection, and values that span several chunks of input.
 
 use super::*;
 

@@ -1,18 +1,19 @@
-//! A place in a text that is being read, and what JSON and EDN have in common: bytes and quoted strings.
+//! A cursor over the text being parsed. It has the scanning code that the JSON and EDN parsers share: bytes and quoted
+//! strings.
 
 use std::borrow::Cow;
 
 use super::ParseError;
 use crate::input::memory;
 
-/// A value in a file is checked against the memory limit after this many bytes of it.
+/// While parsing a value from a file, the cursor checks the memory limit at intervals of this many bytes.
 const CHECK_INTERVAL_BYTES: usize = 1 << 18;
 
 pub(super) struct Cursor<'t> {
     pub text: &'t str,
-    /// Bytes read so far; always at a character boundary.
+    /// The number of bytes consumed so far. It is always at a character boundary.
     pub at: usize,
-    /// Where the memory limit is checked next.
+    /// The offset at which the memory limit is checked next.
     next_check: usize,
 }
 
@@ -21,17 +22,19 @@ impl<'t> Cursor<'t> {
         Cursor { text, at: 0, next_check: usize::MAX }
     }
 
-    /// A cursor in a piece of a file, where a value may be of any size.
+    /// Creates a cursor at offset `at` in a chunk of a file. This cursor checks the memory limit, because a value in a
+    /// file can have any size.
     pub fn in_file(text: &'t str, at: usize) -> Cursor<'t> {
         Cursor { text, at, next_check: at + CHECK_INTERVAL_BYTES }
     }
 
-    /// Fails if what was parsed of a file has reached the memory limit.
+    /// Fails if the process has reached the memory limit. Checks at most once per `CHECK_INTERVAL_BYTES`.
     pub fn ensure_room(&mut self) -> Result<(), ParseError> {
         if self.at < self.next_check {
             return Ok(());
         }
-        // An error at the end of the text would only ask for more text.
+        // Report the error before the end of the text, because the caller responds to an error at the end by reading
+        // more input.
         let offset = self.text.floor_char_boundary(self.at - 1);
         self.next_check = self.at + CHECK_INTERVAL_BYTES;
         memory::ensure_room(0).map_err(|error| ParseError { offset, reason: error.to_string() })
@@ -41,7 +44,8 @@ impl<'t> Cursor<'t> {
         self.text.as_bytes().get(self.at).copied()
     }
 
-    /// Passes the bytes that `accept` likes and returns them. It must accept all or none of the bytes ≥ 128.
+    /// Consumes and returns bytes while `accept` returns true. To keep UTF-8 characters whole, `accept` must accept
+    /// either all or none of the bytes ≥ 128.
     pub fn take_while(&mut self, accept: impl Fn(u8) -> bool) -> &'t str {
         let rest = &self.text[self.at..];
         let length = rest.bytes().position(|byte| !accept(byte)).unwrap_or(rest.len());
@@ -49,14 +53,14 @@ impl<'t> Cursor<'t> {
         &rest[..length]
     }
 
-    /// Passes an ASCII character if it comes next.
+    /// Consumes `ascii` if it is the next byte, and returns whether it was.
     pub fn take_byte(&mut self, ascii: u8) -> bool {
         let found = self.peek() == Some(ascii);
         self.at += usize::from(found);
         found
     }
 
-    /// Passes `prefix` if it comes next.
+    /// Consumes `prefix` if the remaining text starts with it, and returns whether it did.
     pub fn take(&mut self, prefix: &str) -> bool {
         let found = self.text[self.at..].starts_with(prefix);
         if found {
@@ -69,7 +73,7 @@ impl<'t> Cursor<'t> {
         ParseError { offset: self.at, reason: reason.into() }
     }
 
-    /// A string from its opening quote to its closing one. Control characters may stand for themselves.
+    /// Parses a quoted string, starting at the opening quote. Unescaped control characters are allowed.
     pub fn string(&mut self) -> Result<Cow<'t, str>, ParseError> {
         self.at += 1;
         let plain = self.take_while(|byte| !matches!(byte, b'"' | b'\\'));
@@ -90,7 +94,7 @@ impl<'t> Cursor<'t> {
         }
     }
 
-    /// One escape, from its backslash.
+    /// Parses one escape sequence, starting at the backslash.
     fn escape(&mut self) -> Result<char, ParseError> {
         self.at += 1;
         let character = match self.peek() {
@@ -107,7 +111,7 @@ impl<'t> Cursor<'t> {
         Ok(character)
     }
 
-    /// `uXXXX` or a surrogate pair `uXXXX\uXXXX`, from the first `u`.
+    /// Parses `uXXXX` or a surrogate pair `uXXXX\uXXXX`, starting at the first `u`.
     pub fn unicode_escape(&mut self) -> Result<char, ParseError> {
         let unit = self.utf16_unit()?;
         let end = self.at;
@@ -134,8 +138,8 @@ impl<'t> Cursor<'t> {
     }
 }
 
-/// The character for half of a surrogate pair whose other half is missing. Maelstrom's reader takes such a string as it
-/// is, which Rust's strings cannot hold; a private character for each half keeps different strings different.
+/// Maps an unpaired surrogate to a private-use character. Maelstrom's parser accepts unpaired surrogates, but Rust
+/// strings cannot hold them. Each surrogate gets its own character, so that different strings stay different.
 fn stand_in(surrogate: u16) -> char {
     char::from_u32(0x10_f000 + u32::from(surrogate) - 0xd800).expect("plane 16 has characters there")
 }

@@ -1,5 +1,6 @@
-//! A reader for EDN as Jepsen writes it (github.com/edn-format/edn), with the numbers, regular expressions and namespaced maps of
-//! Clojure's reader. Metadata and the tags of anything but text are dropped; maps as keys, which no history holds, are refused.
+//! A parser for EDN as Jepsen writes it (github.com/edn-format/edn), plus the numbers, regular expressions and
+//! namespaced maps of Clojure's reader. Metadata is dropped, and so are tags on values other than strings. Maps are
+//! rejected as keys, because no history needs them.
 
 use num_bigint::BigInt;
 
@@ -17,14 +18,14 @@ pub(super) fn parse(text: &str) -> Result<Value, ParseError> {
     }
 }
 
-/// The value that begins at a place, and where it ends.
+/// Parses the value that starts at offset `at`, and returns it with its end offset.
 pub(in super::super) fn value_at(text: &str, at: usize) -> Result<(Value, usize), ParseError> {
     let mut parser = Parser { cursor: Cursor::in_file(text, at) };
     let value = parser.value(0)?;
     Ok((value, parser.cursor.at))
 }
 
-/// Where the next token begins, at or after a place.
+/// The offset of the first token at or after `at`.
 pub(in super::super) fn token_at(text: &str, at: usize) -> Result<usize, ParseError> {
     let mut parser = Parser { cursor: Cursor::in_file(text, at) };
     parser.peek_token(0)?;
@@ -36,7 +37,7 @@ struct Parser<'t> {
 }
 
 impl<'t> Parser<'t> {
-    /// `depth` counts everything that recurses: collections, tags and discarded values.
+    /// Parses one value. `depth` counts every level of recursion: collections, tags and discarded values.
     fn value(&mut self, depth: usize) -> Result<Value, ParseError> {
         self.cursor.ensure_room()?;
         if depth > MAX_DEPTH {
@@ -59,7 +60,7 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// The values between an opening bracket, which comes next, and a closing one.
+    /// Parses the elements of a collection, from the opening bracket at the cursor to `closing`.
     fn elements(&mut self, closing: u8, depth: usize) -> Result<Vec<Value>, ParseError> {
         let mut elements = Vec::new();
         self.cursor.at += 1;
@@ -90,13 +91,14 @@ impl<'t> Parser<'t> {
         Ok(Value::map_of(entries))
     }
 
-    /// What begins with `#`: a set, `##Inf`, a regular expression, a map with a namespace or a tagged value. (`#_` is white space.)
+    /// Parses a form that starts with `#`: a set, `##Inf`, a regular expression, a namespaced map or a tagged value.
+    /// `peek_token` has already skipped any `#_` form.
     fn dispatch(&mut self, depth: usize) -> Result<Value, ParseError> {
         self.cursor.at += 1;
         match self.cursor.peek() {
             Some(b'{') => {
                 let mut elements = self.elements(b'}', depth)?;
-                // Sets are equal in any order.
+                // Sort the elements, so that equal sets become equal lists.
                 elements.sort_unstable();
                 Ok(Value::List(elements))
             }
@@ -124,7 +126,8 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// As it is written: `\\d` is not an escape here. Equal to no string.
+    /// Parses a regular expression verbatim, without interpreting escapes. The result is a name, so it never equals a
+    /// string.
     fn regular_expression(&mut self) -> Result<Value, ParseError> {
         let start = self.cursor.at;
         self.cursor.at += 1;
@@ -154,7 +157,7 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// `\a`, `\newline`, `\u00e4`, … as the name of that character.
+    /// Parses a character literal, such as `\a`, `\newline` or `\u00e4`, into a `Value::Name`.
     fn character(&mut self) -> Result<Value, ParseError> {
         let start = self.cursor.at;
         self.cursor.at += 1;
@@ -182,7 +185,7 @@ impl<'t> Parser<'t> {
         Ok(Value::Name(format!("\\{text}").into()))
     }
 
-    /// A number, `nil`, `true`, `false`, a keyword or a symbol.
+    /// Parses a number, `nil`, `true`, `false`, a keyword or a symbol.
     fn atom(&mut self) -> Result<Value, ParseError> {
         let start = self.cursor.at;
         let token = self.token();
@@ -198,12 +201,12 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// The characters up to the next delimiter.
+    /// Consumes and returns the characters up to the next delimiter.
     fn token(&mut self) -> &'t str {
         self.cursor.take_while(|byte| !is_space(byte) && !b"()[]{}\";\\^".contains(&byte))
     }
 
-    /// The next byte that is neither white space (which commas are) nor part of a comment or discarded value.
+    /// Skips white space, commas, comments and discarded (`#_`) values, and returns the next byte.
     fn peek_token(&mut self, depth: usize) -> Result<Option<u8>, ParseError> {
         loop {
             self.cursor.take_while(is_space);
@@ -218,7 +221,8 @@ impl<'t> Parser<'t> {
     }
 }
 
-/// Maps in keys in maps in keys … would make comparing values take exponential time.
+/// Whether a key contains a map. Such keys are rejected, because comparing maps nested in keys can take exponential
+/// time.
 fn contains_map(key: &Value) -> bool {
     match key {
         Value::Map(_) => true,
@@ -227,7 +231,7 @@ fn contains_map(key: &Value) -> bool {
     }
 }
 
-/// The entries of a map whose keys are names in a namespace, unless they have one of their own: `#:a{:b 1}` is `{:a/b 1}`.
+/// Adds `namespace` to each keyword or symbol key that has no namespace: `#:a{:b 1}` becomes `{:a/b 1}`.
 fn in_namespace(namespace: &str, entries: Box<[(Value, Value)]>) -> Vec<(Value, Value)> {
     let key = |key: Value| match &key {
         Value::Name(name)
@@ -242,7 +246,8 @@ fn in_namespace(namespace: &str, entries: Box<[(Value, Value)]>) -> Vec<(Value, 
     entries.into_iter().map(|(name, value)| (key(name), value)).collect()
 }
 
-/// A ratio in lowest terms, which is an integer or a name that equals no other number.
+/// Reduces a ratio to lowest terms. The result is an integer if the denominator becomes 1, and otherwise a name such as
+/// `1/2`.
 fn ratio(numerator: &str, denominator: &str) -> Result<Value, String> {
     let part = |digits: &str| -> Result<BigInt, String> {
         match digits.bytes().all(|byte| byte.is_ascii_digit()) && !digits.is_empty() {
@@ -279,8 +284,8 @@ fn is_number(token: &str) -> bool {
     unsigned.starts_with(|first: char| first.is_ascii_digit())
 }
 
-/// Clojure's `1N` is the integer 1; its decimal `1.5M` is read as a float. `0x1f`, `2r101` and, with nothing but a
-/// leading zero, the octal `017` are integers too.
+/// Parses a number in Clojure's syntax. `1N` is the integer 1, and the decimal `1.5M` is read as a float. Hexadecimal
+/// (`0x1f`), radix (`2r101`) and octal (`017`) integers are also accepted.
 fn number(token: &str) -> Result<Value, String> {
     let unsigned = token.strip_prefix(['+', '-']).unwrap_or(token);
     let sign = if token.starts_with('-') { "-" } else { "" };

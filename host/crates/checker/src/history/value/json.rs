@@ -1,5 +1,5 @@
-//! A JSON reader (RFC 8259) for values. Unlike serde_json it keeps integers of any size; unlike the standard it lets
-//! control characters stand in strings.
+//! A JSON parser (RFC 8259) for values. Unlike serde_json, it keeps integers of any size exact. Unlike the standard, it
+//! allows unescaped control characters in strings.
 
 use super::cursor::Cursor;
 use super::long::{Growing, LONG};
@@ -7,13 +7,13 @@ use super::number::number_of;
 use super::{MAX_DEPTH, ParseError, Sharing, Value};
 
 impl Sharing {
-    /// Reads exactly one JSON value, which shares what it can with those before.
+    /// Parses exactly one JSON value, sharing its strings and long lists with previously seen values.
     pub fn read(&mut self, json: &str) -> Result<Value, ParseError> {
         parse(json, Some(self))
     }
 }
 
-/// Reads exactly one value, which shares what it can with others, if there are any.
+/// Parses exactly one value. With `sharing`, the value shares its strings and long lists with previously seen values.
 pub(super) fn parse(text: &str, sharing: Option<&mut Sharing>) -> Result<Value, ParseError> {
     let mut parser = Parser { cursor: Cursor::new(text), sharing };
     let value = parser.value(0)?;
@@ -23,14 +23,14 @@ pub(super) fn parse(text: &str, sharing: Option<&mut Sharing>) -> Result<Value, 
     }
 }
 
-/// The value that begins at a place, and where it ends.
+/// Parses the value that starts at offset `at`, and returns it with its end offset.
 pub(in super::super) fn value_at(text: &str, at: usize) -> Result<(Value, usize), ParseError> {
     let mut parser = Parser { cursor: Cursor::in_file(text, at), sharing: None };
     let value = parser.value(0)?;
     Ok((value, parser.cursor.at))
 }
 
-/// Where the next token begins, at or after a place.
+/// The offset of the first token at or after `at`.
 pub(in super::super) fn token_at(text: &str, at: usize) -> usize {
     let mut parser = Parser { cursor: Cursor::in_file(text, at), sharing: None };
     parser.peek_token();
@@ -84,7 +84,8 @@ impl Parser<'_, '_> {
         }
     }
 
-    /// The rest of an array that turns out to be long. Only its pieces are shared, not what is in them.
+    /// Parses the rest of an array that has reached `LONG` elements. Whole pieces are shared, but the strings and lists
+    /// inside the remaining elements are not.
     fn long_array(
         &mut self,
         beginning: Vec<Value>,
@@ -153,7 +154,7 @@ impl Parser<'_, '_> {
         number_of(text, has_fraction || has_exponent).map_err(|reason| ParseError { offset: start, reason })
     }
 
-    /// What nearly every number of a history is, and so in one go: an integer of up to 18 digits.
+    /// A fast path for integers of up to 18 digits, which covers nearly every number in a history.
     fn short_integer(&mut self) -> Option<i64> {
         let text = &self.cursor.text.as_bytes()[self.cursor.at..];
         let (sign, digits) = match text {

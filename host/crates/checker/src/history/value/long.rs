@@ -1,5 +1,5 @@
-//! What the values of a history have in common is kept once: strings that come again and again, and the pieces of long lists. A
-//! set that grows is read all the time, and nearly all of it has been read before; then only what is new takes room.
+//! Deduplicates the values of a history: repeated strings and pieces of long lists are stored once. For example,
+//! successive reads of a growing set return nearly the same list, so only the changed pieces take new memory.
 
 use std::borrow::Borrow;
 use std::hash::{Hash, Hasher};
@@ -10,19 +10,20 @@ use rustc_hash::{FxHashMap, FxHashSet, FxHasher};
 
 use super::Value;
 
-/// A shorter list is not worth it.
+/// The minimum length of a list that is split into shared pieces. Sharing does not pay off for shorter lists.
 pub(super) const LONG: usize = 64;
 
-/// How long pieces are on average, as a power of two. In shorter ones less is new after each change, but there are more of them.
+/// The base-2 logarithm of the average piece length. With shorter pieces, a change to a list copies fewer elements, but
+/// each list has more pieces.
 const PIECE_BITS: u32 = 6;
 
-/// A piece is no longer than this, whatever is in it.
+/// The maximum number of elements in a piece.
 const LONGEST_PIECE: usize = 512;
 
-/// So many strings are known again. Where there are more, most of them are different.
+/// The maximum number of interned strings. In a history with more distinct strings, most strings are unique anyway.
 const MAX_STRINGS: usize = 4096;
 
-/// A list in pieces.
+/// A long list, stored as a sequence of shared pieces.
 #[derive(Clone, Debug)]
 pub struct Long(Arc<Pieces>);
 
@@ -30,11 +31,12 @@ pub struct Long(Arc<Pieces>);
 struct Pieces {
     all: Vec<Arc<Piece>>,
     len: usize,
-    /// The list in one piece, once somebody has wanted it so.
+    /// A contiguous copy of the list, built on first use.
     whole: OnceLock<Box<[Value]>>,
 }
 
-/// Some elements side by side. Their text is kept too: what comes again is read and written as it stands.
+/// A run of consecutive list elements. Their JSON text is cached, so that a repeated piece needs no parsing or
+/// formatting.
 #[derive(Debug)]
 struct Piece {
     elements: Box<[Value]>,
@@ -51,12 +53,12 @@ impl Piece {
 }
 
 impl Long {
-    /// The elements one by one.
+    /// Iterates over the elements.
     pub fn elements(&self) -> Elements<'_> {
         Elements { piece: [].iter(), pieces: self.0.all.iter(), len: self.0.len }
     }
 
-    /// All elements side by side. Takes the memory that the pieces save.
+    /// Returns all elements as a slice. This caches a full copy, which cancels the memory saved by sharing.
     pub(super) fn whole(&self) -> &[Value] {
         self.0.whole.get_or_init(|| self.elements().cloned().collect())
     }
@@ -70,7 +72,7 @@ impl Long {
     }
 }
 
-/// The elements of a list, however it is kept.
+/// An iterator over the elements of a [`Value::List`] or a [`Value::Long`].
 #[derive(Clone, Debug)]
 pub struct Elements<'v> {
     piece: slice::Iter<'v, Value>,
@@ -79,7 +81,7 @@ pub struct Elements<'v> {
 }
 
 impl<'v> Elements<'v> {
-    /// Those of a list in one piece.
+    /// Creates an iterator over the elements of a slice.
     pub fn of(list: &'v [Value]) -> Elements<'v> {
         Elements { piece: list.iter(), pieces: [].iter(), len: list.len() }
     }
@@ -105,16 +107,16 @@ impl<'v> Iterator for Elements<'v> {
 
 impl ExactSizeIterator for Elements<'_> {}
 
-/// What the values of a history have shown so far.
+/// An interner for the strings and list pieces seen so far in a history's values.
 #[derive(Debug, Default)]
 pub struct Sharing {
     strings: FxHashSet<Arc<str>>,
-    /// Each piece, and the place in `pieces` of the one that came after it last.
+    /// Each piece, with the index of the piece that most recently followed it in a list.
     pieces: Vec<(Arc<Piece>, Option<usize>)>,
     places: FxHashMap<ByElements, usize>,
 }
 
-/// A piece that is found by what it holds.
+/// A hash map key that hashes and compares a piece by its elements.
 #[derive(Debug)]
 struct ByElements(Arc<Piece>);
 
@@ -139,7 +141,7 @@ impl PartialEq for ByElements {
 impl Eq for ByElements {}
 
 impl Sharing {
-    /// The same value, which shares what it can with those before.
+    /// Returns an equal value that shares its strings and long lists with previously seen values.
     pub fn share(&mut self, value: Value) -> Value {
         match value {
             Value::Str(text) => {
@@ -161,7 +163,7 @@ impl Sharing {
         }
     }
 
-    /// The string, shared if it has come before.
+    /// Interns a string: returns the shared copy if the string was seen before.
     pub(super) fn string(&mut self, text: &str) -> Arc<str> {
         self.strings.get(text).cloned().unwrap_or_else(|| self.keep(text.into()))
     }
@@ -173,7 +175,7 @@ impl Sharing {
         text
     }
 
-    /// The place of the piece that has these elements, which are taken.
+    /// Interns the piece that consists of `elements`, and returns its index. Leaves `elements` empty.
     fn place_of(&mut self, elements: &mut Vec<Value>) -> usize {
         if let Some(place) = self.places.get(&elements[..]) {
             elements.clear();
@@ -186,20 +188,20 @@ impl Sharing {
     }
 }
 
-/// A list of at least [`LONG`] elements that is put together from its beginning. Where a piece ends is decided by the
-/// element there and not by its place, so that an element more or less changes the piece that it is in and no other.
+/// Builds a list of at least [`LONG`] elements, front to back. Piece boundaries depend on the elements' hashes, not on
+/// their positions, so inserting or removing an element changes only the piece that contains it.
 #[derive(Default)]
 pub(super) struct Growing {
     all: Vec<Arc<Piece>>,
     len: usize,
-    /// The place of the last piece.
+    /// The index of the last finished piece in `Sharing::pieces`.
     last: Option<usize>,
-    /// What comes after it.
+    /// The elements after the last finished piece.
     rest: Vec<Value>,
 }
 
 impl Growing {
-    /// A list that begins with these elements.
+    /// Starts a list with the elements in `beginning`.
     pub fn of(beginning: Vec<Value>, sharing: &mut Sharing) -> Growing {
         let mut list = Growing::default();
         beginning.into_iter().for_each(|element| list.push(element, sharing));
@@ -213,7 +215,8 @@ impl Growing {
         }
     }
 
-    /// Adds what came next the last time, if the text goes on with that; tells how many bytes it takes there.
+    /// Predicts that the last piece has the same successor as last time. If `text` starts with that successor's JSON,
+    /// appends the successor without parsing, and returns the number of bytes to skip.
     pub fn push_known(&mut self, text: &str, sharing: &Sharing) -> Option<usize> {
         let next = self.last.filter(|_| self.rest.is_empty()).and_then(|last| sharing.pieces[last].1)?;
         let piece = &sharing.pieces[next].0;
@@ -251,14 +254,14 @@ impl Growing {
     }
 }
 
-/// Whether a piece ends with these elements, wherever its list does.
+/// Whether these elements form a complete piece even if the list continues after them.
 fn is_whole(elements: &[Value]) -> bool {
     elements.len() == LONGEST_PIECE || elements.last().is_some_and(is_last)
 }
 
 fn is_last(element: &Value) -> bool {
     let hash = match element {
-        // Nearly always, and faster so. The factor is that of Fibonacci hashing, which spreads neighbours evenly.
+        // A fast path for integers, the usual elements. Fibonacci hashing spreads consecutive integers evenly.
         Value::Int(integer) => (*integer as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15),
         other => {
             let mut hasher = FxHasher::default();
@@ -284,7 +287,7 @@ mod tests {
     fn what_was_read_before_is_not_kept_again() {
         let mut sharing = Sharing::default();
         for size in 0..2_000 {
-            // Each time a new one at the end, and one more in the middle.
+            // Successive sets grow both at the end and in the middle.
             sharing.share(set((0..size).filter(|element| element % 7 != 3 || *element < size / 2)));
         }
         let kept: usize = sharing.pieces.iter().map(|(piece, _)| piece.elements.len()).sum();
@@ -301,7 +304,7 @@ mod tests {
             let shared = plain.iter().map(|list| sharing.share(list.clone()));
             let mut shared: Vec<Value> = shared.collect();
             for (place, list) in plain.iter().enumerate() {
-                // Once as it is written here, and once with space between the elements.
+                // Parse each list twice: in compact form, and with spaces between the elements.
                 prop_assert_eq!(&sharing.read(&list.to_string()).unwrap(), list);
                 let elements: Vec<String> = list.elements().unwrap().map(ToString::to_string).collect();
                 shared[place] = sharing.read(&format!("[{}]", elements.join(" , "))).unwrap();

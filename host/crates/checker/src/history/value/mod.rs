@@ -1,6 +1,6 @@
-//! The values of a history: what JSON and EDN can say, compared the way Clojure compares them (`1` is not `1.0`).
-//! Both notations have a parser here, because integers beyond 64 bits must survive: Maelstrom hands them to its
-//! checkers exactly as the node wrote them.
+//! The values in a history: any JSON or EDN data, compared as in Clojure (`1` is not `1.0`). This module has its own
+//! parsers for both notations, because integers beyond 64 bits must stay exact: Maelstrom passes them to its checkers
+//! exactly as the node wrote them.
 
 mod cursor;
 pub(super) mod edn;
@@ -21,12 +21,12 @@ use num_bigint::BigInt;
 pub use long::{Elements, Long, Sharing};
 pub(super) use packed::Words;
 
-/// How deeply lists and maps may be nested in parsed text. Deeper input is refused, so that no walk over a value
-/// can exhaust the stack.
+/// The maximum nesting depth of lists and maps in parsed text. Deeper input is rejected, so that recursion over a value
+/// cannot overflow the stack.
 pub const MAX_DEPTH: usize = 128;
 
-/// A value in an operation. Integers of any size are kept exactly; maps keep their order of appearance but compare
-/// without regard to it.
+/// A value in an operation. Integers of any size are exact. Maps preserve the order of their entries, but comparisons
+/// ignore that order.
 #[derive(Clone, Debug, Default)]
 pub enum Value {
     /// JSON `null`, EDN `nil`.
@@ -36,25 +36,26 @@ pub enum Value {
     Bool(bool),
     /// An integer that fits 64 bits.
     Int(i64),
-    /// An integer that does not fit [`Value::Int`]. [`Value::from_big`] keeps the two apart.
+    /// An integer that is too large for [`Value::Int`]. [`Value::from_big`] selects the right variant.
     BigInt(Box<BigInt>),
     /// A number written with a fraction or an exponent. Never equal to an integer.
     Float(f64),
     /// A string.
     Str(Arc<str>),
-    /// What EDN has apart from strings: a keyword, a symbol, a character or a tagged text, as EDN writes it (`:a`, `a`,
-    /// `\\a`, `#inst 1985`). Equal to no string, as in Clojure.
+    /// An EDN keyword, symbol, character or tagged string, stored in EDN syntax (`:a`, `a`, `\\a`, `#inst 1985`). As in
+    /// Clojure, a name never equals a string.
     Name(Arc<str>),
     /// A JSON array; an EDN vector, list or set.
     List(Vec<Value>),
-    /// A long list that shares its pieces with others: only [`Sharing`] makes such. It is equal to the same list in one piece.
+    /// A long list, stored in pieces that other lists can share. Only [`Sharing`] creates this variant. It equals a
+    /// [`Value::List`] with the same elements.
     Long(Long),
     /// A JSON object or EDN map; a key that occurs twice keeps its last value. Parsed keys contain no maps.
     Map(Box<[(Value, Value)]>),
 }
 
 impl Value {
-    /// Reads one JSON value and nothing after it.
+    /// Parses exactly one JSON value. Trailing text is an error.
     pub fn from_json(text: &str) -> Result<Value, ParseError> {
         json::parse(text, None)
     }
@@ -65,18 +66,19 @@ impl Value {
         Value::from_json(&json).map_err(|error| error.reason)
     }
 
-    /// Reads one EDN value and nothing after it. Tags of anything but text are dropped and their values kept, so that
-    /// a record is a map; sets become lists.
+    /// Parses exactly one EDN value. Trailing text is an error. A tag is dropped unless it tags a string, so a Clojure
+    /// record becomes a map. Sets become lists.
     pub fn from_edn(text: &str) -> Result<Value, ParseError> {
         edn::parse(text)
     }
 
-    /// The value as messages quote it: as JSON, EDN's names in their own notation, and cut where it gets long.
+    /// Formats the value for quoting in a message: as JSON, except that an EDN name keeps its EDN syntax. Long values
+    /// are truncated.
     pub fn told(&self) -> Told<'_> {
         Told(self)
     }
 
-    /// An integer in its one canonical form: [`Value::Int`] whenever it fits.
+    /// Converts an integer to its canonical form: [`Value::Int`] if it fits, and [`Value::BigInt`] otherwise.
     pub fn from_big(integer: BigInt) -> Value {
         match i64::try_from(&integer) {
             Ok(small) => Value::Int(small),
@@ -89,7 +91,7 @@ impl Value {
         matches!(self, Value::Null)
     }
 
-    /// The boolean, if it is one.
+    /// Returns the boolean, or `None` for any other type.
     pub fn as_bool(&self) -> Option<bool> {
         match self {
             Value::Bool(flag) => Some(*flag),
@@ -97,7 +99,7 @@ impl Value {
         }
     }
 
-    /// The integer, if it is one and fits.
+    /// Returns the integer if the value is an integer that fits in an `i64`.
     pub fn as_i64(&self) -> Option<i64> {
         match self {
             Value::Int(integer) => Some(*integer),
@@ -105,7 +107,8 @@ impl Value {
         }
     }
 
-    /// The same of a number that is written with a fraction of nothing, as some tools write all.
+    /// Like [`Value::as_i64`], but also accepts a whole float such as `3.0`, because some tools write all numbers as
+    /// floats.
     pub fn as_whole(&self) -> Option<i64> {
         match self {
             Value::Float(float) if float.fract() == 0.0 && float.abs() < 9e18 => Some(*float as i64),
@@ -113,7 +116,7 @@ impl Value {
         }
     }
 
-    /// The integer, if it is one, of any size.
+    /// Returns the integer, of any size, or `None` for any other type.
     pub fn to_big(&self) -> Option<BigInt> {
         match self {
             Value::Int(integer) => Some(BigInt::from(*integer)),
@@ -122,8 +125,9 @@ impl Value {
         }
     }
 
-    /// The text, if it is a string, or the name, if it is a keyword or symbol: for what both notations have to say,
-    /// such as the kind of an operation. Values that are compared are compared whole.
+    /// Returns the text of a string, or the name of a keyword or symbol without a leading colon. Use this for fields
+    /// that JSON writes as strings and EDN as keywords, such as an operation's type. To compare data, compare the
+    /// `Value`s themselves.
     pub fn as_str(&self) -> Option<&str> {
         match self {
             Value::Str(text) => Some(text),
@@ -132,8 +136,8 @@ impl Value {
         }
     }
 
-    /// The elements side by side, if it is a list. What may be long is better looked at one by one, with
-    /// [`Value::elements`].
+    /// Returns the elements of a list as a slice. Prefer [`Value::elements`] if the list may be long, because this
+    /// method copies a [`Value::Long`].
     pub fn as_list(&self) -> Option<&[Value]> {
         match self {
             Value::List(elements) => Some(elements),
@@ -142,7 +146,7 @@ impl Value {
         }
     }
 
-    /// The elements one by one, if it is a list.
+    /// Returns an iterator over the elements of a list, or `None` for any other type.
     pub fn elements(&self) -> Option<Elements<'_>> {
         match self {
             Value::List(elements) => Some(Elements::of(elements)),
@@ -151,7 +155,7 @@ impl Value {
         }
     }
 
-    /// The entries in order of appearance, if it is a map.
+    /// Returns the entries of a map in their original order, or `None` for any other type.
     pub fn as_map(&self) -> Option<&[(Value, Value)]> {
         match self {
             Value::Map(entries) => Some(entries),
@@ -172,9 +176,9 @@ impl Value {
         Some(std::mem::take(value))
     }
 
-    /// A map of these entries, of which the last with the same key wins.
+    /// Builds a map from entries. If a key occurs more than once, its last value wins.
     fn map_of(entries: Vec<(Value, Value)>) -> Value {
-        // Nearly every map is a message, and needs no table.
+        // Most maps are small messages, which can be checked for duplicate keys without a hash table.
         let is_new = |(place, (key, _)): (usize, &(Value, Value))| {
             entries[..place].iter().all(|(other, _)| other != key)
         };
@@ -227,11 +231,11 @@ impl FromIterator<Value> for Value {
     }
 }
 
-/// See [`Value::told`].
+/// A value formatted for quoting in a message; see [`Value::told`].
 #[derive(Clone, Copy, Debug)]
 pub struct Told<'v>(&'v Value);
 
-/// Bytes of a value that a message quotes.
+/// The maximum number of bytes of a value that a message quotes.
 const TOLD_BYTES: usize = 400;
 
 impl fmt::Display for Told<'_> {
@@ -245,7 +249,7 @@ impl fmt::Display for Told<'_> {
     }
 }
 
-/// A text of at most `most` bytes; of a longer one the beginning and the length.
+/// Returns `text` unchanged if it has at most `most` bytes. Otherwise truncates it and appends its original length.
 pub fn shortened(text: &str, most: usize) -> Cow<'_, str> {
     match text.len() <= most {
         true => Cow::Borrowed(text),
@@ -253,12 +257,12 @@ pub fn shortened(text: &str, most: usize) -> Cow<'_, str> {
     }
 }
 
-/// Why text is not a value, and where.
+/// A syntax error in the text of a value, with its position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParseError {
-    /// Bytes from the beginning of the text.
+    /// The byte offset of the error in the text.
     pub offset: usize,
-    /// What is wrong there.
+    /// A description of the error.
     pub reason: String,
 }
 

@@ -1,13 +1,13 @@
-//! From the text of a number, whose syntax the JSON or EDN reader has checked, to its value.
+//! Converts the text of a number to a value. The JSON or EDN parser has already checked the syntax.
 
 use num_bigint::BigInt;
 
 use super::Value;
 
-/// Reading an integer takes time quadratic in its digits, so their number is limited.
+/// The maximum number of digits in an integer, because parsing takes time quadratic in the number of digits.
 const MAX_DIGITS: usize = 10_000;
 
-/// The value of a number, or why it has none.
+/// Parses a decimal number, or returns the reason why it is invalid.
 pub(super) fn number_of(text: &str, is_float: bool) -> Result<Value, String> {
     if is_float {
         return match text.parse::<f64>() {
@@ -21,7 +21,7 @@ pub(super) fn number_of(text: &str, is_float: bool) -> Result<Value, String> {
     }
 }
 
-/// An integer in some radix, with or without a sign.
+/// Parses an integer in the given radix, with an optional sign.
 pub(super) fn integer_of(text: &str, radix: u32) -> Result<Value, String> {
     if text.len() > MAX_DIGITS {
         return Err(format!("an integer has {} digits; the limit is {MAX_DIGITS}", text.len()));

@@ -1,5 +1,5 @@
-//! Equality, hashing and order of values in Clojure's sense, and Clojure's `compare`, which is partial: it throws
-//! where [`Value::compare`] says `None`.
+//! Equality, hashing and ordering of values, following Clojure's rules. Clojure's `compare` is a partial order: where
+//! it throws an exception, [`Value::compare`] returns `None`.
 
 use std::cmp::Ordering;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -9,9 +9,9 @@ use num_bigint::BigInt;
 use super::{Elements, Value};
 
 impl Value {
-    /// Clojure's `compare`: numbers by value (`1` ties with `1.0`), strings by UTF-16 code units, vectors by length
-    /// and then element by element, `null` before everything. `None` where Clojure throws: maps, and values of
-    /// different types.
+    /// Compares values like Clojure's `compare`. Numbers compare by value (`1` ties with `1.0`), strings by UTF-16 code
+    /// units, and lists by length and then element by element. `null` sorts first. Returns `None` for maps and for
+    /// values of different types, where Clojure throws an exception.
     pub fn compare(&self, other: &Value) -> Option<Ordering> {
         if let (Some(left), Some(right)) = (self.elements(), other.elements()) {
             if left.len() != right.len() {
@@ -27,13 +27,13 @@ impl Value {
             (Value::Map(_), _) | (_, Value::Map(_)) => None,
             _ if self.rank() != other.rank() => None,
             _ if self.rank() == NUMBER => Some(compare_numbers(self, other)),
-            // Keywords with keywords, symbols with symbols.
+            // Names are comparable only within one kind: keywords with keywords, and symbols with symbols.
             (Value::Name(left), Value::Name(right)) if sigil(left) != sigil(right) => None,
             _ => Some(self.cmp(other)),
         }
     }
 
-    /// The place of the type in the total order.
+    /// The position of this value's type in the total order.
     fn rank(&self) -> u8 {
         match self {
             Value::Null => 0,
@@ -49,7 +49,7 @@ impl Value {
 
 const NUMBER: u8 = 2;
 
-/// Clojure's `=`, except that NaN equals itself here, as `Eq` demands.
+/// Equality as in Clojure's `=`, except that NaN equals itself, which `Eq` requires.
 impl PartialEq for Value {
     fn eq(&self, other: &Value) -> bool {
         match (self, other) {
@@ -90,8 +90,9 @@ impl Hash for Value {
     }
 }
 
-/// A total order that agrees with `Eq` and extends [`Value::compare`]: types one after the other, and of two values
-/// that tie, the one with the first integer where the other has a float.
+/// A total order that agrees with `Eq` and extends [`Value::compare`]. Values of different types are ordered by type.
+/// If two values tie numerically, such as `[1]` and `[1.0]`, their first difference decides, and an integer sorts
+/// before a float.
 impl Ord for Value {
     fn cmp(&self, other: &Value) -> Ordering {
         self.order(other, compare_numbers).then_with(|| self.order(other, compare_and_tell_apart))
@@ -130,8 +131,8 @@ impl PartialOrd for Value {
     }
 }
 
-/// Whether maps of the same size are equal. Each pair of values is compared only once: twice would add up to
-/// exponential time in nested maps.
+/// Whether two maps of the same size are equal. Each pair of values is compared only once, because comparing twice
+/// would take exponential time in nested maps.
 fn have_equal_entries(left: &[(Value, Value)], right: &[(Value, Value)]) -> bool {
     if left.iter().zip(right).all(|((a, _), (b, _))| a == b) {
         return left.iter().zip(right).all(|((_, x), (_, y))| x == y);
@@ -139,7 +140,7 @@ fn have_equal_entries(left: &[(Value, Value)], right: &[(Value, Value)]) -> bool
     sorted(left) == sorted(right)
 }
 
-/// The entries in the order of their keys, which are all different.
+/// The entries of a map, sorted by key. The keys are distinct.
 fn sorted(entries: &[(Value, Value)]) -> Vec<&(Value, Value)> {
     let mut entries: Vec<_> = entries.iter().collect();
     entries.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
@@ -157,12 +158,13 @@ fn hash_of(entry: &(Value, Value)) -> u64 {
     hasher.finish()
 }
 
-/// What tells the kind of a name; a symbol has none.
+/// The prefix character that marks a name as a keyword, a character or a tagged string. A symbol has no prefix.
 fn sigil(name: &str) -> Option<char> {
     name.chars().next().filter(|first| matches!(first, ':' | '\\' | '#'))
 }
 
-/// By kind, then names without a namespace before those with one, then by namespace, then by name.
+/// Orders names by kind, then by namespace, then by name. A name without a namespace sorts before the names that have
+/// one.
 fn compare_names(left: &str, right: &str) -> Ordering {
     let parts = |name: &str| -> (Option<char>, Option<Vec<u16>>, Vec<u16>) {
         let sigil = sigil(name);
@@ -176,7 +178,7 @@ fn compare_names(left: &str, right: &str) -> Ordering {
     parts(left).cmp(&parts(right))
 }
 
-/// One zero, one NaN.
+/// The bits of a float, normalized so that `0.0` equals `-0.0` and all NaNs are equal.
 fn canonical_bits(float: f64) -> u64 {
     if float.is_nan() { f64::NAN.to_bits() } else { (float + 0.0).to_bits() }
 }
@@ -195,12 +197,12 @@ fn compare_and_tell_apart(left: &Value, right: &Value) -> Ordering {
     compare_numbers(left, right).then(is_float(left).cmp(&is_float(right)))
 }
 
-/// By value, with NaN above all numbers so that the order is total.
+/// Compares floats by value. NaN sorts above all numbers, so that the order is total.
 fn compare_floats(left: f64, right: f64) -> Ordering {
     left.partial_cmp(&right).unwrap_or_else(|| left.is_nan().cmp(&right.is_nan()))
 }
 
-/// Exact: an integer of any size against a float, without rounding the integer.
+/// Compares an integer of any size with a float exactly, without rounding the integer.
 fn compare_with_float(integer: &Value, float: f64) -> Ordering {
     if !float.is_finite() {
         return if float == f64::NEG_INFINITY { Ordering::Greater } else { Ordering::Less };
@@ -210,7 +212,7 @@ fn compare_with_float(integer: &Value, float: f64) -> Ordering {
     if against_floor == Ordering::Equal && float.fract() != 0.0 { Ordering::Less } else { against_floor }
 }
 
-/// The integer a whole, finite float stands for.
+/// Converts a finite float without a fractional part to the equal integer.
 fn truncated(whole: f64) -> BigInt {
     let bits = whole.to_bits();
     let exponent = ((bits >> 52) & 0x7ff) as i32 - 1075;
@@ -229,7 +231,7 @@ pub(super) mod tests {
 
     use super::*;
 
-    /// Values that JSON can say, with few enough different ones that ties are common.
+    /// Generates arbitrary JSON values. Many come from small ranges, so that ties are common.
     pub fn any_value() -> impl Strategy<Value = Value> {
         let leaf = prop_oneof![
             Just(Value::Null),

@@ -1,4 +1,4 @@
-//! Values in few bytes, one behind the other. What comes again and again is written as a number.
+//! A compact binary encoding for a sequence of values. Repeated strings are encoded as dictionary numbers.
 
 use std::sync::Arc;
 
@@ -8,20 +8,21 @@ use rustc_hash::FxHashMap;
 use super::{Long, Value};
 use crate::history::column::{Column, take};
 
-/// So many strings are known by their numbers. Where there are more, most of them are different.
+/// The maximum number of strings in the dictionary. In a history with more distinct strings, most strings are unique
+/// anyway.
 const MAX_STRINGS: usize = 4096;
 
-/// What values are written with, and are read with again.
+/// The dictionary for encoding values. Decoding needs the same dictionary.
 #[derive(Clone, Debug, Default)]
 pub struct Words {
     strings: Vec<Arc<str>>,
-    /// The number of each string, from 1.
+    /// The dictionary number of each string. Numbers start at 1, because 0 marks an inline string.
     numbers: FxHashMap<Arc<str>, u64>,
-    /// Long lists share their pieces already.
+    /// Long lists are stored by reference instead of being encoded, because they already share their pieces.
     lists: Vec<Long>,
 }
 
-// What a value begins with.
+// The type tags. Each encoded value starts with one.
 const NULL: u64 = 0;
 const FALSE: u64 = 1;
 const TRUE: u64 = 2;
@@ -35,7 +36,7 @@ const LONG: u64 = 9;
 const MAP: u64 = 10;
 
 impl Words {
-    /// Appends a value.
+    /// Encodes a value and appends it to `out`.
     pub fn write(&mut self, value: &Value, out: &mut Column) {
         match value {
             Value::Null => out.push(NULL),
@@ -82,7 +83,7 @@ impl Words {
         }
     }
 
-    /// Takes the next value from what these words have written.
+    /// Decodes the next value that this dictionary encoded, and advances `bytes` past it.
     pub fn read(&self, bytes: &mut &[u8]) -> Value {
         match take(bytes) {
             NULL => Value::Null,

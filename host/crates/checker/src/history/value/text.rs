@@ -1,4 +1,4 @@
-//! Values as JSON on one line.
+//! Formats values as single-line JSON.
 
 use std::fmt;
 use std::io::Write;
@@ -9,9 +9,9 @@ use serde_json::value::RawValue;
 use super::Value;
 
 impl Value {
-    /// Appends the value as JSON. Map keys that are not strings are written as the JSON text of the key, and names as strings
-    /// without their colon, as JSON writers for Clojure do. Numbers that JSON cannot say (EDN's infinities and NaN) become
-    /// `null`.
+    /// Appends the value to `out` as JSON. As in Clojure's JSON writers, a non-string map key is written as its JSON
+    /// text, and a keyword is written as a string without its colon. Infinities and NaN become `null`, because JSON
+    /// cannot represent them.
     pub fn write(&self, out: &mut Vec<u8>) {
         match self {
             Value::Null => out.extend_from_slice(b"null"),
@@ -56,9 +56,10 @@ pub(super) fn write_list<'v>(out: &mut Vec<u8>, elements: impl Iterator<Item = &
     }
 }
 
-/// Appends a string in quotes.
+/// Appends a string as a quoted JSON string.
 pub(in super::super) fn write_string(out: &mut Vec<u8>, text: &str) {
-    // Hardly any needs escapes, and looking for them all at once is much faster than one by one.
+    // Few strings need escapes, so check for them in one pass without branches, which is much faster than escaping byte
+    // by byte.
     if text.bytes().fold(false, |found, byte| found | (byte < 0x20) | (byte == b'"') | (byte == b'\\')) {
         return serde_json::to_writer(out, text).expect("memory takes everything");
     }
@@ -67,19 +68,19 @@ pub(in super::super) fn write_string(out: &mut Vec<u8>, text: &str) {
     out.push(b'"');
 }
 
-/// A keyword without its colon, a character without its backslash.
+/// Strips the colon from a keyword, or the backslash from a character.
 fn plain(name: &str) -> &str {
     name.strip_prefix([':', '\\']).unwrap_or(name)
 }
 
-/// As JSON; see [`Value::write`].
+/// Formats the value as JSON; see [`Value::write`].
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         display(f, |text| self.write(text))
     }
 }
 
-/// Shows what is written as JSON.
+/// Passes the JSON bytes that `write` produces to a formatter.
 pub(in super::super) fn display(f: &mut fmt::Formatter<'_>, write: impl FnOnce(&mut Vec<u8>)) -> fmt::Result {
     let mut text = Vec::new();
     write(&mut text);
@@ -92,7 +93,8 @@ impl Serialize for Value {
     }
 }
 
-/// Hands what is written as JSON to one of serde_json's own serializers: others have no integers beyond 64 bits.
+/// Serializes preformatted JSON text as a raw value, which preserves integers beyond 64 bits. This works only with
+/// serde_json's serializers.
 pub(in super::super) fn serialize<S: Serializer>(
     json: &impl fmt::Display,
     serializer: S,
