@@ -1,6 +1,6 @@
-//! One register's operations as the search sees them: what each call does, and the order in which calls begin and
-//! return. What cannot matter to the verdict is left out here. A mutex is a register as well: to acquire it is to set it
-//! from free to held, to release it the opposite.
+//! Converts one register's operations to the input of the search: the effect of each call, and the order of invocations
+//! and returns. Operations that cannot affect the verdict are dropped. A mutex is modelled as a register: `acquire` is
+//! a compare-and-set from free to held, and `release` is the reverse.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -9,18 +9,19 @@ use super::prefixes::{Prefixes, SuffixId};
 use crate::checker::verdict::Unjudgeable;
 use crate::history::{History, Kind, Op, Value};
 
-/// A value of the register, numbered in order of appearance.
+/// The ID of a register value. IDs are assigned in order of first appearance.
 pub(super) type ValueId = u32;
 
-/// The number of what the register holds at first.
+/// The ID of the register's initial value.
 pub(super) const INITIAL: ValueId = 0;
 
-/// What the operations are on.
+/// The kind of object that the operations access.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Object {
-    /// A register with `read`, `write` and `cas`, and what it holds at first.
+    /// A register that supports `read`, `write` and `cas`, with its initial value.
     Register(Value),
-    /// A lock with `acquire` and `release`, free at first. Who holds it does not matter.
+    /// A lock that supports `acquire` and `release`, and is initially free. The model does not track which process
+    /// holds the lock.
     Mutex,
 }
 
@@ -30,15 +31,15 @@ impl Default for Object {
     }
 }
 
-/// A call's place in [`Calls::calls`].
+/// An index into [`Calls::calls`].
 pub(super) type CallId = usize;
 
-/// What a call does to the register, if it takes effect.
+/// The effect of a call on the register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Effect {
-    /// Observes this value and changes nothing. Also a compare-and-set of a value to itself.
+    /// Observes this value and changes nothing. A compare-and-set from a value to the same value also counts as a read.
     Read(ValueId),
-    /// Observes any other value than this one: a compare-and-set that reported a mismatch.
+    /// Observes that the register does not hold this value, as when a compare-and-set reports a mismatch.
     Differs(ValueId),
     Write(ValueId),
     Cas {
@@ -50,7 +51,7 @@ pub(super) enum Effect {
 }
 
 impl Effect {
-    /// What the register must hold for the call to be legal.
+    /// The value that the register must hold for the call to be legal, if the call needs a specific value.
     pub fn needs(self) -> Option<ValueId> {
         match self {
             Effect::Read(value) | Effect::Cas { from: value, .. } => Some(value),
@@ -58,7 +59,7 @@ impl Effect {
         }
     }
 
-    /// What the register holds after the call, if the call sets it.
+    /// The value that the register holds after the call, if the call sets a specific value.
     pub fn leaves(self) -> Option<ValueId> {
         match self {
             Effect::Read(_) | Effect::Differs(_) | Effect::Append(_) => None,
@@ -67,15 +68,16 @@ impl Effect {
     }
 }
 
-/// A call that took effect, or may have.
+/// A call that took effect, or may have taken effect.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Call {
     pub effect: Effect,
     /// Index of the invocation in the history.
     pub invoked: usize,
-    /// Index of its `ok` completion. Without one the call may take effect at any time after its invocation, or never.
+    /// The index of the call's `ok` completion. If `None`, the call may take effect at any time after its invocation,
+    /// or never.
     pub returned: Option<usize>,
-    /// A small number that no other call has while both are pending.
+    /// The call's bit position in a `SlotSet`. Calls that are pending at the same time have different slots.
     pub slot: usize,
 }
 
@@ -91,24 +93,25 @@ pub(super) struct Calls {
     pub object: Object,
     pub calls: Vec<Call>,
     pub events: Vec<Event>,
-    /// Slots are below this number.
+    /// The number of slots. Every call's `slot` is less than this.
     pub slots: usize,
-    /// What the value numbers stand for.
+    /// The register values, indexed by `ValueId`.
     pub values: Vec<Value>,
-    /// What they stand for instead, if calls append.
+    /// Set if any call appends. A `ValueId` then identifies one of these prefixes, instead of an entry of `values`.
     pub prefixes: Option<Prefixes>,
-    /// Writes of unknown outcome that nobody has read, which are no calls here: index of the invocation, and what they leave.
+    /// The writes with unknown outcomes whose values no call observed, as (invocation index, value). These writes are
+    /// omitted from `calls`.
     pub unread: Vec<(usize, ValueId)>,
-    /// History indices of all `ok` completions on this key, reads of null included.
+    /// The history indices of all `ok` completions on this key, including reads of `null`.
     pub oks: Vec<usize>,
     /// History indices of the `fail` completions on this key.
     pub failed: Vec<usize>,
-    /// Why these are not calls on a register, if something in them is not.
+    /// The first operation that is not a valid operation on this object, if any.
     pub malformed: Option<Unjudgeable>,
 }
 
 impl Calls {
-    /// Puts calls on a timeline.
+    /// Builds the timeline of invocation and return events for these calls, and assigns their slots.
     pub fn of(mut calls: Vec<Call>) -> Calls {
         let mut timeline: Vec<(usize, Event)> = Vec::with_capacity(2 * calls.len());
         for (id, call) in calls.iter().enumerate() {
@@ -123,8 +126,8 @@ impl Calls {
         Calls { calls, events, slots, oks, ..Calls::default() }
     }
 
-    /// Sorts the operations of `history` by key, keys in order of appearance. Fails on an operation whose key cannot be
-    /// determined.
+    /// Groups the operations of `history` by key, in order of the keys' first appearance. Fails if an operation's key
+    /// cannot be determined.
     pub fn by_key(history: &History, negative: NegativeReplies) -> Result<Vec<(Value, Calls)>, Unjudgeable> {
         let mut keys: Vec<(Value, Builder)> = Vec::new();
         let mut place_of: FxHashMap<Value, usize> = FxHashMap::default();
@@ -141,7 +144,7 @@ impl Calls {
         Ok(keys.into_iter().map(|(key, builder)| (key, builder.finish())).collect())
     }
 
-    /// All operations of `history` as calls on one object.
+    /// Converts all operations of `history` to calls on a single object.
     pub fn on(object: &Object, history: &History) -> Calls {
         let mut builder = Builder::of(object.clone());
         for invocation in history.invocations() {
@@ -155,12 +158,13 @@ impl Calls {
         builder.finish()
     }
 
-    /// The first call to return that needs a value which, by then, nobody can have put there: no order of the calls
-    /// could help it.
+    /// Finds the first returning call that needs a value that no call can have written by then. Such a call is illegal
+    /// in every order.
     pub fn impossible(&self) -> Option<CallId> {
         let mut is_obtainable = vec![false; self.values.len().max(1)];
         is_obtainable[INITIAL as usize] = true;
-        // By the value that they wait for, what compare-and-sets would put there.
+        // The compare-and-sets whose expected value is not obtainable yet, as a map from that value to their new
+        // values.
         let mut waiting: FxHashMap<ValueId, Vec<ValueId>> = FxHashMap::default();
         for event in &self.events {
             let call = match *event {
@@ -196,11 +200,11 @@ impl Calls {
     }
 }
 
-/// Takes the value of an operation apart: its key, and what is done there.
+/// A function that splits an operation's value into its key and its argument.
 pub(super) type Parts = fn(&Op) -> Result<(&Value, &Value), Unjudgeable>;
 
-/// How the values of a history come apart. The operations may be of one register, without keys, as Knossos' own examples are:
-/// then a read is asked with `null` and not with `[key, null]`.
+/// Chooses how to split the values of this history. A history may describe a single register without keys, as Knossos's
+/// examples do. Its reads are then invoked with `null` instead of `[key, null]`.
 pub(super) fn parts_of(history: &History) -> Parts {
     let plain = || history.invocations().filter(|op| matches!(&*op.f, "read" | "write"));
     let is_pair = |op: &Op| op.value.as_list().is_some_and(|parts| parts.len() == 2);
@@ -208,7 +212,7 @@ pub(super) fn parts_of(history: &History) -> Parts {
     if has_one_register { whole } else { key_and_rest }
 }
 
-/// What a write or a compare-and-set with this argument leaves, if it takes effect.
+/// The value that a write or compare-and-set with this argument stores if it takes effect.
 pub(super) fn left_by<'v>(f: &str, argument: &'v Value) -> Option<&'v Value> {
     match f {
         "write" => Some(argument),
@@ -217,7 +221,7 @@ pub(super) fn left_by<'v>(f: &str, argument: &'v Value) -> Option<&'v Value> {
     }
 }
 
-/// The value of an operation on the only register, which has no key.
+/// The [`Parts`] function for a history without keys: the key is `null`, and the argument is the whole value.
 pub(super) fn whole(op: &Op) -> Result<(&Value, &Value), Unjudgeable> {
     static NO_KEY: Value = Value::Null;
     Ok((&NO_KEY, &op.value))
@@ -256,7 +260,7 @@ impl Builder {
         Builder { object, ids, values: vec![initial], ..Builder::default() }
     }
 
-    /// Adds a call, or remembers why it is none if it is the first such.
+    /// Adds a call. If the operation is malformed, records the error instead, keeping only the first such error.
     fn add_or_note<'h>(
         &mut self,
         invocation: &Op,
@@ -269,8 +273,8 @@ impl Builder {
         }
     }
 
-    /// Adds a call if it observes the register or may change it. If an `ok` completion has a value, that
-    /// replaces the argument of the invocation.
+    /// Adds a call if the operation observes the register or may change it. A value in an `ok` completion overrides the
+    /// invocation's argument.
     fn add<'h>(
         &mut self,
         invocation: &Op,
@@ -355,10 +359,10 @@ impl Builder {
         Calls { object, values, unread, oks, failed, malformed, ..Calls::of(calls) }
     }
 
-    /// Drops the calls without a known outcome whose result no call could ever need: taking such a call to have
-    /// never happened is always as good. Returns the writes among them.
+    /// Drops the calls with unknown outcomes whose written value no other call needs. It is always safe to assume that
+    /// such a call never took effect. Returns the dropped writes.
     fn drop_useless(&mut self) -> Vec<(usize, ValueId)> {
-        // Any write can explain a mismatch.
+        // Keep every call if a mismatch was observed, because any write could explain that mismatch.
         if self.calls.iter().any(|call| matches!(call.effect, Effect::Differs(_))) {
             return Vec::new();
         }
@@ -386,7 +390,8 @@ impl Builder {
     }
 }
 
-/// Gives each call the lowest slot that is free while it is pending; returns the number of slots.
+/// Assigns each call a slot that no other pending call uses, reusing the slots of returned calls. Returns the number of
+/// slots.
 fn assign_slots(calls: &mut [Call], events: &[Event]) -> usize {
     let mut free = Vec::new();
     let mut slots = 0;

@@ -1,8 +1,9 @@
-//! Finds the few calls that explain why a register is not linearizable. The verdict is already known; this only selects evidence.
+//! Selects a few calls that explain why a register is not linearizable. The verdict is already known, so this module
+//! only chooses the evidence.
 //!
-//! Dropping arbitrary calls would prove nothing, because a read fails as soon as its write is dropped. So a selection always
-//! contains, for each of its calls, every write that this call can have observed. Any order of the whole history is then also an
-//! order of the selection, and a selection without an order proves the failure.
+//! An arbitrary subset of the calls would prove nothing, because a read fails as soon as its write is omitted. A
+//! selection therefore includes every write that any selected call could have observed. Any valid order of the whole
+//! history then gives a valid order of the selection, so a selection without a valid order proves the failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,22 +11,23 @@ use super::Budget;
 use super::calls::{Call, CallId, Calls, Effect, INITIAL, ValueId};
 use super::search::{self, Outcome};
 
-/// The largest selection that still explains something to a reader.
+/// The maximum number of calls in an explanation. A larger selection would not help a reader.
 const MAX_SHOWN: usize = 12;
-/// The largest selection that is searched.
+/// The maximum number of calls in a selection that is searched for a valid order.
 const MAX_SEARCHED: usize = 48;
-/// How many of the most recent calls are tried.
+/// The number of most recent calls that are tried as candidates for the selection.
 const MAX_CANDIDATES: usize = 24;
-/// The cost of one search.
+/// The budget for searching one selection.
 const BUDGET: Budget = Budget { configurations: 10_000, alive: 10_000, deadline: None };
 
-/// The role of the call that no order allows.
+/// The role label of the call that cannot be linearized.
 pub(super) const FAILING: &str = "cannot be linearized";
 
-/// Operations by their index in the history, each with its role.
+/// A list of operations, as pairs of history index and role label.
 pub(super) type Roles = Vec<(usize, &'static str)>;
 
-/// The calls that conflict with the one that returned at `returned`, and that call. `None` if no small selection proves the failure.
+/// Finds the calls that conflict with the failing call, whose completion index is `returned`. The result includes the
+/// failing call. `None` if no small selection proves the failure.
 pub(super) fn find(calls: &Calls, returned: usize) -> Option<Roles> {
     let failing = calls.calls.iter().position(|call| call.returned == Some(returned))?;
     let mut prefix = Prefix { calls: &calls.calls, failing, end: returned, sources: BTreeMap::new() };
@@ -44,13 +46,13 @@ pub(super) fn find(calls: &Calls, returned: usize) -> Option<Roles> {
 struct Prefix<'c> {
     calls: &'c [Call],
     failing: CallId,
-    /// The index at which the failing call returns.
+    /// The history index of the failing call's completion.
     end: usize,
     sources: BTreeMap<CallId, Vec<CallId>>,
 }
 
 impl Prefix<'_> {
-    /// The calls that had been invoked by the end. Those that return later count as pending.
+    /// The calls that were invoked before `end`. A call that returns after `end` is treated as pending.
     fn all(&self) -> impl DoubleEndedIterator<Item = (CallId, Call)> {
         let invoked = self.calls.partition_point(|call| call.invoked < self.end);
         (0..invoked).map(|id| (id, self.call(id)))
@@ -68,12 +70,13 @@ impl Prefix<'_> {
             && other.effect.leaves().or(other.effect.needs()) != reader.effect.needs()
     }
 
-    /// The last call that contradicts `reader`. No write that finished before it began can be the one that `reader` observed.
+    /// The last call that contradicts `reader`. `reader` cannot have observed any write that finished before that call
+    /// began.
     fn replaced_by(&self, reader: CallId) -> Option<CallId> {
         self.all().rev().find(|(_, call)| self.contradicts(call, reader)).map(|(id, _)| id)
     }
 
-    /// The writes that a call can have observed.
+    /// The writes that `reader` could have observed.
     fn sources(&mut self, reader: CallId) -> Vec<CallId> {
         if let Some(known) = self.sources.get(&reader) {
             return known.clone();
@@ -92,7 +95,8 @@ impl Prefix<'_> {
         sources
     }
 
-    /// For a stale value: its last write, and a call that came entirely between that write and the failing call.
+    /// Explains a stale read with the last write of the stale value, and a call that ran entirely between that write
+    /// and the failing call.
     fn overwrite(&mut self, needed: ValueId, last: CallId) -> Option<Vec<(CallId, &'static str)>> {
         let writes =
             self.all().filter(|(id, call)| *id != self.failing && call.effect.leaves() == Some(needed));
@@ -119,7 +123,8 @@ impl Prefix<'_> {
         Some(roles)
     }
 
-    /// Adds recent calls until there is no order, then drops each one that is not needed for that.
+    /// Adds recent calls until the selection has no valid order, and then removes each call that the proof does not
+    /// need.
     fn selection(&mut self) -> Option<Vec<(CallId, &'static str)>> {
         let mut recent: Vec<(CallId, Call)> =
             self.all().filter(|(id, call)| *id != self.failing && call.returned.is_some()).collect();
@@ -144,7 +149,8 @@ impl Prefix<'_> {
         Some(selection.into_iter().filter(|id| *id != self.failing).map(role).collect())
     }
 
-    /// These calls and the failing one, with every write that any of them can have observed. `None` if there are too many.
+    /// Extends `chosen` with the failing call and with every write that any included call could have observed. `None`
+    /// if the result exceeds `MAX_SEARCHED` calls.
     fn with_sources(&mut self, chosen: &[CallId]) -> Option<BTreeSet<CallId>> {
         let (mut selection, mut unvisited) = (BTreeSet::new(), [chosen, &[self.failing]].concat());
         while let Some(id) = unvisited.pop() {
@@ -171,7 +177,8 @@ mod tests {
     use crate::checker::verdict::Explain;
     use crate::history::written;
 
-    /// The indices of the operations that explain the failure. `0 write 1` stands for an invocation and its completion.
+    /// The indices of the operations that explain the failure. A line without a type, such as `0 write 1`, expands to
+    /// an invocation and an `ok` completion.
     fn conflict(lines: &[&str]) -> Vec<usize> {
         let records = lines.iter().flat_map(|line| match line.split_once(' ').unwrap() {
             (_, rest) if ["invoke", "ok", "info"].iter().any(|kind| rest.starts_with(kind)) => {

@@ -1,4 +1,6 @@
-//! What a search does that has left out configurations and lost its way: it goes back, and is wider until it has passed.
+//! Backtracking for the linearizability search. The search normally keeps only a few configurations. If it gets stuck
+//! after discarding some, it takes a "detour": it rewinds, and keeps more configurations until it has passed the event
+//! where it was stuck.
 
 use std::collections::BTreeMap;
 
@@ -6,25 +8,26 @@ use super::calls::{CallId, Effect};
 use super::frontier::Config;
 use super::set::SlotSet;
 
-/// Configurations that the narrowest search keeps for each value of the register.
+/// The number of configurations kept per register value, outside a detour.
 pub(super) const NARROW: usize = 8;
 
-/// Half of the events that the first detour goes back; and events between moments that are remembered.
+/// The first detour rewinds by twice `LENGTH` events. `STRIDE` is the number of events between checkpoints.
 const LENGTH: usize = 8;
 const STRIDE: usize = 16;
 
-/// A stretch in which the search is wider.
+/// A range of events that the search repeats with more configurations.
 pub(super) struct Detour {
-    /// How many events it goes back.
+    /// The number of events to rewind.
     pub length: usize,
-    /// Configurations kept for each value of the register.
+    /// The number of configurations kept per register value.
     pub width: usize,
-    /// The event with which it ends.
+    /// The index of the detour's last event.
     pub until: usize,
 }
 
 impl Detour {
-    /// From before an obstacle until behind it, wider than the one that has not helped.
+    /// Plans a detour for a search that is stuck at event `at`. It is twice as long and four times as wide as `before`,
+    /// the previous detour, which failed.
     pub fn around(at: usize, before: Option<&Detour>) -> Detour {
         let first = Detour { length: LENGTH, width: NARROW, until: at };
         let before = before.unwrap_or(&first);
@@ -36,7 +39,7 @@ impl Detour {
     }
 }
 
-/// Moments of a walk to go back to: many from just now, fewer from long ago, and the beginning.
+/// The checkpoints that the search can rewind to: many recent ones, fewer old ones, and always the initial state.
 pub(super) struct Trail(Vec<Moment>);
 
 impl Trail {
@@ -44,13 +47,14 @@ impl Trail {
         Trail(vec![beginning])
     }
 
-    /// Remembers where the walk is, if that is some way from the last moment.
+    /// Saves a checkpoint if the search has advanced at least `STRIDE` events since the previous checkpoint.
     pub fn pass(&mut self, now: &Moment) {
         let last = self.0.last().map_or(0, |last| last.at);
         if now.at < last + STRIDE {
             return;
         }
-        // The rounder its number, the longer a moment is kept.
+        // Thin out old checkpoints exponentially: a checkpoint lives twice as long for each trailing zero bit in its
+        // number.
         let nth = now.at / STRIDE;
         self.0.retain(|moment| {
             let number = moment.at / STRIDE;
@@ -59,7 +63,7 @@ impl Trail {
         self.0.push(now.clone());
     }
 
-    /// The last moment before this event, which is the last one from now on.
+    /// Returns the latest checkpoint at or before event `at`, and discards all later checkpoints.
     pub fn back_to(&mut self, at: usize) -> Moment {
         let count = self.0.partition_point(|moment| moment.at <= at).max(1);
         self.0.truncate(count);
@@ -67,17 +71,18 @@ impl Trail {
     }
 }
 
-/// Where a walk has got to.
+/// The state of the search between two events.
 #[derive(Clone)]
 pub(super) struct Moment {
-    /// The next event.
+    /// The index of the next event.
     pub at: usize,
-    /// What the register may look like now.
+    /// The configurations that are possible at this point.
     pub configs: Vec<Config>,
-    /// Whether a configuration was left out on the way here for want of width.
+    /// Whether the width limit forced the search to discard a configuration before this point.
     pub is_truncated: bool,
-    /// Pending calls by effect; within one effect in order of return, those without one last.
+    /// The pending calls, grouped by effect. Each group is sorted by return time, and calls that never return come
+    /// last.
     pub pending: BTreeMap<Effect, Vec<CallId>>,
-    /// The writes among them, by their slots.
+    /// The slots of the pending writes and appends.
     pub pending_writes: SlotSet,
 }

@@ -1,34 +1,35 @@
-//! Registers that never hold the same value twice, as those of tests that write a counter. There each read names its write,
-//! so whether an order exists can be decided in time that grows little faster than the history (Gibbons & Korach, "Testing
-//! Shared Memories", 1997), however many calls are open.
+//! A fast check for registers in which no value is written twice, as in tests that write a counter. Each read then
+//! identifies its write, so linearizability can be decided in nearly linear time, regardless of concurrency (Gibbons &
+//! Korach, "Testing Shared Memories", 1997).
 //!
-//! All calls on a value, its write and its reads, stand side by side in any order that a register allows; a compare-and-set
-//! binds two values to each other. Such a *block* has to come before another if one of its calls returns before one of the
-//! other's begins. An order exists if each block has one inside, and no two have to come before each other: a longer circle
-//! among intervals always has two neighbours that do.
+//! In any valid order, a value's write and its reads are adjacent, and a compare-and-set joins the calls of two values.
+//! Each such group of calls is a *block*. Block A must precede block B if a call in A returns before a call in B
+//! begins. A valid order exists if each block has a valid internal order, and no two blocks must each precede the
+//! other. Checking pairs suffices, because any longer cycle of intervals contains such a pair.
 
 use super::calls::{CallId, Calls, Effect, Event, INITIAL, ValueId};
 
-/// When a call returns that need not.
+/// The return time of a call that has not returned.
 const NEVER: i64 = i64::MAX;
 
-/// When everything is over that was before the first call.
+/// A time before the first event, at which the initial value counts as written.
 const BEFORE: i64 = -1;
 
-/// What is known of a register that never holds the same value twice.
+/// The verdict on a register in which no value is written twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// All calls have a place in one order.
+    /// The calls have a valid sequential order.
     Linearizable,
-    /// No order of the calls before it lets this call return, and it is the first of which that is true.
+    /// The first call whose return leaves the history without a valid order.
     Impossible(CallId),
 }
 
-/// Decides whether the calls have an order; `None` if a value may have been written twice.
+/// Decides whether the calls are linearizable. `None` if a value may have been written twice.
 pub(super) fn judge(calls: &Calls) -> Option<Verdict> {
     let register = Register::new(calls)?;
     let returns: Vec<(usize, CallId)> = calls.events.iter().enumerate().filter_map(returning).collect();
-    // Once there is no order, there is none of more calls.
+    // If a prefix of the history has no valid order, no longer prefix has one, so binary search finds the first failing
+    // return.
     let mut all = 0..returns.len();
     if register.has_order(calls.events.len()) {
         return Some(Verdict::Linearizable);
@@ -52,13 +53,13 @@ fn returning((place, event): (usize, &Event)) -> Option<(usize, CallId)> {
 
 struct Register<'c> {
     calls: &'c Calls,
-    /// When each call begins and returns, as places among the events.
+    /// The invocation time and return time of each call, as indices into the events.
     spans: Vec<(i64, i64)>,
-    /// The call that writes each value.
+    /// For each value, the call that writes it.
     writers: Vec<Option<CallId>>,
 }
 
-/// Calls side by side: when the first of them returns, and the last of them begins.
+/// The time bounds of a group of calls: the earliest return and the latest invocation.
 #[derive(Clone, Copy)]
 struct Span {
     returns: i64,
@@ -92,15 +93,16 @@ impl<'c> Register<'c> {
         Some(Register { calls, spans, writers })
     }
 
-    /// Whether the calls have an order, as far as they are known after so many events.
+    /// Whether the prefix of the history with this many events has a valid order.
     fn has_order(&self, events: usize) -> bool {
         self.blocks(events as i64).is_some_and(|blocks| !has_circle(blocks))
     }
 
-    /// The blocks of all calls that must have happened, or none if one of them has no order inside.
+    /// Builds the blocks of all calls that must have taken effect before event `now`. `None` if some block has no valid
+    /// internal order.
     fn blocks(&self, now: i64) -> Option<Vec<Span>> {
         let mut values = vec![Span::EMPTY; self.writers.len()];
-        // By its value, the one that a compare-and-set puts in its place.
+        // For each value, the value that a compare-and-set replaces it with.
         let mut next: Vec<Option<ValueId>> = vec![None; self.writers.len()];
         let mut heads = vec![INITIAL];
         values[INITIAL as usize] = values[INITIAL as usize].and(BEFORE, BEFORE);
@@ -127,7 +129,7 @@ impl<'c> Register<'c> {
             }
             if let Some(value) = effect.needs().filter(|value| *value != INITIAL) {
                 let writer = self.writers[value as usize].filter(|writer| self.spans[*writer].0 < now)?;
-                // No read of a value returns before its write begins.
+                // A read cannot return a value before the write of that value begins.
                 if returns < self.spans[writer].0 {
                     return None;
                 }
@@ -135,12 +137,13 @@ impl<'c> Register<'c> {
             }
         }
         let blocks: Option<Vec<Span>> = heads.iter().map(|head| block(*head, &values, &mut next)).collect();
-        // What is left are compare-and-sets that wait for each other.
+        // Any remaining links are compare-and-sets that depend on each other in a cycle.
         blocks.filter(|_| next.iter().all(Option::is_none))
     }
 }
 
-/// The values from this one on that are bound to each other; none if one of them has to come before an earlier one.
+/// Builds the block that starts at `head`, by following the chain of compare-and-sets. `None` if real time forces a
+/// later value in the chain to precede an earlier one.
 fn block(head: ValueId, values: &[Span], next: &mut [Option<ValueId>]) -> Option<Span> {
     let mut all = values[head as usize];
     let mut last = head;
@@ -155,13 +158,13 @@ fn block(head: ValueId, values: &[Span], next: &mut [Option<ValueId>]) -> Option
     Some(all)
 }
 
-/// Whether two of the blocks have to come before each other.
+/// Whether there are two blocks that must each precede the other.
 fn has_circle(mut blocks: Vec<Span>) -> bool {
     blocks.sort_unstable_by_key(|block| block.returns);
-    // How late a call begins in the blocks up to each.
+    // `latest[i]` is the latest invocation time in blocks 0 to `i`.
     let mut latest = Vec::with_capacity(blocks.len());
     for (place, block) in blocks.iter().enumerate() {
-        // Those that have to come before this one, and return no later.
+        // Count the earlier blocks in the sorted list that must precede this block.
         let before = blocks[..place].partition_point(|other| other.returns < block.begins);
         if before > 0 && latest[before - 1] > block.returns {
             return true;

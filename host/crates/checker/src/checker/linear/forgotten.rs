@@ -1,5 +1,7 @@
-//! Writes that were acknowledged and that a later read knows nothing of: it returns `null`, or says that there is no such key.
-//! Maelstrom's checker lets both pass: `null` fits any state of its register, and what failed is left out (spec §9.7).
+//! Detects forgotten writes: after a write was acknowledged, a later read returns `null` or reports that the key does
+//! not exist. Maelstrom's checker accepts both, because it allows a read of `null` in any state and ignores failed
+//! operations (spec
+//! 9.7).
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -9,10 +11,11 @@ use super::calls::{Parts, left_by};
 use super::negative::{NO_KEY, error_name};
 use crate::history::{History, Kind, Op, Value};
 
-/// The first such read, and how many others there are.
+/// Returns a strict warning about the first read that missed an acknowledged write, with a count of the other such
+/// reads.
 pub(super) fn of(history: &History, parts: Parts) -> Option<Finding> {
     let mut written: FxHashMap<&Value, &Op> = FxHashMap::default();
-    // Who writes `null` may read it.
+    // The keys to which a client tried to write `null`. A read of such a key may correctly find no value.
     let mut emptied = FxHashSet::default();
     let (mut first, mut others) = (None, 0);
     for op in history.client_ops() {

@@ -1,41 +1,42 @@
-//! The configurations that are worth keeping: none that is worse than another, and no more than there is room for.
+//! A bounded set of search configurations, from which dominated configurations are removed.
 
 use std::collections::BTreeMap;
 
 use super::calls::{CallId, ValueId};
 use super::set::SlotSet;
 
-/// What the register and the pending calls may look like at some moment.
+/// One possible state of the search: the register's value, and the pending calls that are not linearized yet.
 #[derive(Clone, Debug)]
 pub(super) struct Config {
-    /// What the register holds.
+    /// The register's value.
     pub state: ValueId,
-    /// Pending writes and compare-and-sets that have no place in the order yet and may be given one.
+    /// The pending writes, appends and compare-and-sets that are not linearized yet, and that may still be.
     pub open: SlotSet,
-    /// Pending calls that must be given a place before they return.
+    /// The pending calls that must be linearized before they return.
     pub owed: SlotSet,
-    /// The call placed last. Says how this came about; does not distinguish configurations.
+    /// The most recently linearized call. It is used only in reports, and is ignored when configurations are compared.
     pub last: Option<CallId>,
 }
 
 impl Config {
-    /// Whether whatever can follow `other` can follow this as well.
+    /// Whether this configuration dominates `other`: every continuation that is valid after `other` is also valid after
+    /// this configuration.
     fn is_as_good_as(&self, other: &Config) -> bool {
         self.state == other.state && other.open.is_subset(&self.open) && self.owed.is_subset(&other.owed)
     }
 
-    /// How many calls may still be chosen, less those that must.
+    /// A heuristic score: the number of calls that may still be linearized, minus the number that must be.
     fn freedom(&self) -> i64 {
         self.open.len() as i64 - self.owed.len() as i64
     }
 }
 
-/// Configurations of which none is as good as another, at most `width` for each value of the register.
+/// A set of configurations in which none dominates another. It holds at most `width` configurations per register value.
 pub(super) struct Frontier {
     pub by_state: BTreeMap<ValueId, Vec<Config>>,
     pub size: usize,
     width: usize,
-    /// Whether a configuration was left out for want of room.
+    /// Whether the width limit forced a configuration to be discarded.
     pub is_truncated: bool,
 }
 
@@ -44,8 +45,8 @@ impl Frontier {
         Frontier { by_state: BTreeMap::new(), size: 0, width, is_truncated: false }
     }
 
-    /// Adds a configuration unless it is worse than one that is there. When there is no room, those with the most
-    /// freedom stay. Tells whether it was added, and the comparisons made.
+    /// Adds a configuration, unless an existing configuration dominates it. At the width limit, the configurations with
+    /// the highest `freedom` are kept. Returns whether the configuration was added, and the number of comparisons made.
     pub fn insert(&mut self, config: Config) -> (bool, usize) {
         let rivals = self.by_state.entry(config.state).or_default();
         let compared = rivals.len();

@@ -1,8 +1,9 @@
-//! Linearizability of a key-value store with `get`, `put` and `append` on strings: the model of Porcupine's tests and
-//! of MIT's course 6.5840. Every key starts as the empty string, and a `get` of `null` means the same.
+//! Checks the linearizability of a key-value store with `get`, `put` and `append` on strings. This is the model used in
+//! Porcupine's tests and in MIT's course 6.5840. Every key starts as the empty string, and a `get` that returns `null`
+//! counts as returning the empty string.
 //!
-//! A key without appends is a register. A key with appends goes through the same search, over prefixes of
-//! what was read.
+//! A key without appends is checked as a register. A key with appends uses the same search, but its states are the
+//! prefixes of the strings that were read.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,8 +18,9 @@ use crate::checker::Anomaly;
 use crate::checker::verdict::Unjudgeable;
 use crate::history::{History, Kind, Op, Value};
 
-/// Checks a history of `get [k, v]`, `put [k, v]` and `append [k, v]`, or of one key with plain values. Failed
-/// operations never happened; those without a known outcome may take effect at any time after their invocation.
+/// Checks a history of `get [k, v]`, `put [k, v]` and `append [k, v]`. A history of a single key may use plain values
+/// instead. A failed operation has no effect. An operation with an unknown outcome may take effect at any time after
+/// its invocation.
 pub fn check(history: &History, budget: &Budget) -> LinearResult {
     let keys = match by_key(history) {
         Ok(keys) => keys,
@@ -33,12 +35,12 @@ pub fn check(history: &History, budget: &Budget) -> LinearResult {
     LinearResult::of(results.collect(), None, history).with_conflicts(conflicts)
 }
 
-/// An operation on one key that took effect, or may have.
+/// An operation on one key that took effect, or may have taken effect.
 struct Access<'h> {
     invocation: &'h Op,
-    /// Its `ok` completion.
+    /// The operation's `ok` completion. `None` if the outcome is unknown.
     completion: Option<&'h Op>,
-    /// What it wrote, appended or read.
+    /// The value that the operation wrote, appended or read.
     value: &'h Value,
 }
 
@@ -63,7 +65,7 @@ impl Access<'_> {
     }
 }
 
-/// The operations of each key, keys in order of appearance.
+/// Groups the operations by key, in order of the keys' first appearance.
 fn by_key(history: &History) -> Result<Vec<(&Value, Vec<Access<'_>>)>, Unjudgeable> {
     let has_keys = history.invocations().any(|op| op.f == "get" && op.value.as_list().is_some())
         || history.invocations().all(|op| op.value.as_list().is_some());
@@ -89,7 +91,8 @@ fn by_key(history: &History) -> Result<Vec<(&Value, Vec<Access<'_>>)>, Unjudgeab
     Ok(keys)
 }
 
-/// The verdict on a key and, if it is known, the failing operation with those that conflict with it.
+/// Checks one key. On a violation, also returns the index of the failing operation and the conflicting operations, if
+/// they are known.
 fn check_key(
     history: &History,
     key: &Value,
@@ -149,13 +152,14 @@ fn string_calls(accesses: &[Access<'_>]) -> Result<Calls, Unjudgeable> {
             _ => Effect::Append(prefixes.suffix(text)),
         })
     });
-    // A put that nobody saw, and that need not have happened, cannot help.
+    // Drop a put with an unknown outcome if no read saw its value, because it cannot explain any read.
     let calls = calls.filter(|call| call.returned.is_some() || call.effect != Effect::Write(UNOBSERVED));
     let calls = Calls::of(calls.collect());
     Ok(Calls { prefixes: Some(prefixes), ..calls })
 }
 
-/// Only a `get` can be stuck: puts and appends are legal in every state.
+/// Describes the call at which the search got stuck. That call is always a `get`, because puts and appends are legal in
+/// every state.
 fn failure(history: &History, accesses: &[Access<'_>], calls: &Calls, stuck: CallId) -> (Failure, Roles) {
     let invoked = calls.calls[stuck].invoked;
     let get = &accesses[accesses.partition_point(|access| access.invocation.index < invoked)];
@@ -177,7 +181,8 @@ fn failure(history: &History, accesses: &[Access<'_>], calls: &Calls, stuck: Cal
     (failure, missed.into_iter().chain([(op.index, FAILING)]).collect())
 }
 
-/// An append that a `get` must show and does not: its value, and the index of its completion.
+/// Finds an append that a `get` must include but omits. Returns the appended value and the index of the append's
+/// completion.
 fn missed_append<'h>(accesses: &[Access<'h>], get: &Access<'h>) -> Option<(&'h Value, usize)> {
     let (result, ended) = (get.text().ok()?, get.completion?.index);
     let puts = accesses.iter().filter(|put| put.is("put") && put.invocation.index < ended);

@@ -1,10 +1,14 @@
-//! Is a key-value store of registers linearizable? Judges the histories of the workload lin-kv (spec §9.7): one
-//! register a key, with read, write and compare-and-set. A register can be judged by itself, because linearizability
-//! is a local property (Herlihy & Wing 1990). So can a single register or mutex, as Knossos' models are.
+//! Checks the linearizability of a key-value store with one register per key, supporting read, write and
+//! compare-and-set (the `lin-kv` workload, spec
+//! 9.7). Each register is checked separately, because linearizability is a local property (Herlihy & Wing 1990). The
+//! module also checks a single register or mutex, like Knossos's models.
 //!
-//! `calls` prepares one key's operations, `distinct` decides where every value is written once, `search` elsewhere; `report`
-//! says what was found in Maelstrom's terms. `kv` adds appends. `object` judges whatever has a model, such as
-//! `multi_register`.
+//! - `calls` prepares the operations of one key.
+//! - `distinct` decides the histories in which every value is written at most once.
+//! - `search` decides all other histories.
+//! - `report` formats the results as Maelstrom does.
+//! - `kv` adds support for appends.
+//! - `object` checks any object that has a sequential model, such as `multi_register`.
 
 mod calls;
 mod conflict;
@@ -38,34 +42,36 @@ pub use negative::check_negative_replies;
 pub use report::{Configuration, Failure, Model, Transition};
 use search::Outcome;
 
-/// How much a verdict may cost. Deciding linearizability is NP-complete (Gibbons & Korach 1997), so a checker that
-/// must end must be able to give up. Without a deadline the verdict depends on nothing but history and budget.
+/// The resource limits of a linearizability check. Deciding linearizability is NP-complete (Gibbons & Korach 1997), so
+/// the checker must be able to give up. Without a deadline, the verdict depends only on the history and the budget.
 #[derive(Clone, Copy, Debug)]
 pub struct Budget {
-    /// Configurations looked at, for each key; comparing 32 of them counts as looking at one.
+    /// The maximum number of search configurations explored per key. Every 32 comparisons between configurations also
+    /// count as one explored configuration.
     pub configurations: u64,
-    /// Configurations in memory at one time; each takes about 100 bytes and 2 bits for each pending operation.
+    /// The maximum number of configurations in memory at once. Each takes about 100 bytes, plus 2 bits per pending
+    /// operation.
     pub alive: usize,
-    /// When to stop whatever has been found.
+    /// The time at which an unfinished search gives up.
     pub deadline: Option<Instant>,
 }
 
-/// Some twenty seconds and a hundred megabytes a key at worst; a valid history of 10,000 operations at concurrency 10
-/// needs about a hundredth of a second.
+/// The default limits allow at most about twenty seconds and a hundred megabytes per key. A valid history of 10,000
+/// operations at concurrency 10 needs about a hundredth of a second.
 impl Default for Budget {
     fn default() -> Budget {
         Budget { configurations: 50_000_000, alive: 500_000, deadline: None }
     }
 }
 
-/// The verdict on a history.
+/// The result of a linearizability check.
 #[derive(Clone, Debug)]
 pub struct LinearResult {
-    /// The worst of all keys' verdicts; unknown if the history is not one of this workload.
+    /// The worst verdict of any key. Unknown if the history does not belong to this workload.
     pub valid: Valid,
     /// Each key's verdict, in order of the keys' appearance.
     pub results: Vec<(Value, Verdict)>,
-    /// Why the history, or a key of it, is not one of registers.
+    /// The reason why the history, or one of its keys, could not be interpreted as register operations.
     pub error: Option<String>,
     violations: Vec<Finding>,
     unjudged: Vec<Finding>,
@@ -75,23 +81,23 @@ pub struct LinearResult {
 /// The verdict on one key.
 #[derive(Clone, Debug)]
 pub enum Verdict {
-    /// Its operations can be put in an order that a register allows.
+    /// The key's operations have a valid sequential order.
     Linearizable,
-    /// They cannot.
+    /// The key's operations have no valid sequential order.
     Violated(Box<Failure>),
-    /// Not known: the budget was not enough, or these are not operations on a register.
+    /// The verdict is unknown, for example because the budget ran out or an operation is malformed.
     Undecided {
-        /// Which of the two.
+        /// The reason, as an anomaly.
         kind: Anomaly,
-        /// The operation at which the search gave up, or that is malformed.
+        /// The index of the malformed operation, or of the operation at which the search gave up.
         op: usize,
-        /// The same in words.
+        /// The reason, as text.
         reason: String,
     },
 }
 
 impl Verdict {
-    /// The verdict in three values.
+    /// Converts this verdict to a [`Valid`].
     pub fn valid(&self) -> Valid {
         match self {
             Verdict::Linearizable => Valid::True,
@@ -147,7 +153,8 @@ impl LinearResult {
         LinearResult { valid: Valid::Unknown, results, error, violations, unjudged, warnings: Vec::new() }
     }
 
-    /// Replaces the operations of each violation by those that conflict, given by the index of the failing operation.
+    /// Replaces each violation's involved operations with its entry in `conflicts`, which is keyed by the index of the
+    /// failing operation.
     fn with_conflicts(mut self, mut conflicts: HashMap<usize, Roles>) -> LinearResult {
         let explain = |finding: Finding| match finding.op_index.and_then(|op| conflicts.remove(&op)) {
             Some(roles) => finding.involving(roles),
@@ -165,9 +172,10 @@ impl LinearResult {
 
 explained_by_fields!(LinearResult: violations, unjudged, warnings);
 
-/// Judges a history of reads, writes and compare-and-sets (`read [k, null]`, `write [k, v]`, `cas [k, [from, to]]`).
-/// Reads of null are always legal, failed operations never happened, and those without a known outcome may take
-/// effect at any time after their invocation or never (spec §9.7).
+/// Checks a history of reads, writes and compare-and-sets (`read [k, null]`, `write [k, v]`, `cas [k, [from, to]]`). A
+/// read that returns `null` is always legal, and a failed operation has no effect. An operation with an unknown outcome
+/// may take effect at any time after its invocation, or never (spec
+/// 9.7).
 pub fn check(history: &History, budget: &Budget) -> LinearResult {
     match Calls::by_key(history, NegativeReplies::Ignored) {
         Ok(keys) => {
@@ -178,8 +186,8 @@ pub fn check(history: &History, budget: &Budget) -> LinearResult {
     }
 }
 
-/// Judges a history whose operations are all on one object and name no key: `read null`, `write v`, `cas [from, to]`, or
-/// `acquire` and `release`. For the rest see [`check`]. In the result the object is the key `null`.
+/// Checks a history of operations on a single object, without keys: `read null`, `write v` and `cas [from, to]`, or
+/// `acquire` and `release`. The rules are those of [`check`]. The result lists the object under the key `null`.
 pub fn check_one(history: &History, object: &Object, budget: &Budget) -> LinearResult {
     let judged = check_keys(history, vec![(Value::Null, Calls::on(object, history))], budget);
     let has_values = matches!(object, Object::Register(_));
@@ -198,7 +206,8 @@ fn check_keys(history: &History, keys: Vec<(Value, Calls)>, budget: &Budget) -> 
     LinearResult::of(keys.into_iter().map(judged).collect(), error, history).with_conflicts(conflicts)
 }
 
-/// The failing operation of a register that is not linearizable, and the operations that explain it.
+/// If a register is not linearizable, returns the index of the failing operation, and the operations that explain the
+/// failure.
 fn explain(history: &History, key: &Value, calls: &Calls, verdict: &Verdict) -> Option<(usize, Roles)> {
     let Verdict::Violated(failure) = verdict else { return None };
     let failing = failure.op.index;
@@ -213,7 +222,8 @@ fn explain(history: &History, key: &Value, calls: &Calls, verdict: &Verdict) -> 
     Some((failing, roles))
 }
 
-/// How many configurations are spent on explaining why a key is not linearizable, once that is certain.
+/// The maximum number of configurations explored to explain a failure, when the key is already known not to be
+/// linearizable.
 const CONFIGURATIONS_TO_EXPLAIN: u64 = 100_000;
 
 fn judge(history: &History, key: &Value, calls: &Calls, budget: &Budget) -> Verdict {

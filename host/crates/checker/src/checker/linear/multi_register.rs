@@ -13,10 +13,12 @@ use crate::checker::verdict::{Finding, Unjudgeable};
 use crate::history::{History, Kind, Op, Value, is_transaction};
 use crate::input::memory;
 
-/// The search keeps every state, so the memory is checked after this many steps.
+/// The number of model steps between checks of the memory limit. The check is needed because the search keeps every
+/// state.
 const STEPS_PER_MEMORY_CHECK: u64 = 1 << 14;
 
-/// Checks a history. `initial` is a map from keys to their first values, or the first value of every register.
+/// Checks a history. `initial` is either a map from keys to their initial values, or one initial value for all
+/// registers.
 pub(in crate::checker) fn check(history: &History, initial: &Value, budget: &Budget) -> LinearResult {
     let transactions = match transactions(history) {
         Ok(transactions) => transactions,
@@ -41,7 +43,7 @@ struct Step<'h> {
     value: &'h Value,
 }
 
-/// The steps of the transactions that may have taken effect, by the indices of their invocations.
+/// The steps of each transaction that may have taken effect, keyed by the transaction's invocation index.
 type Transactions<'h> = BTreeMap<usize, Vec<Step<'h>>>;
 
 fn steps(transaction: &Value) -> Option<Vec<Step<'_>>> {
@@ -81,7 +83,8 @@ fn malformed(op: &Op, value: &Value) -> Unjudgeable {
     Unjudgeable::malformed(op, format!("a transaction must be {form}, not {}{advice}", value.told()))
 }
 
-/// For each key, the first key of the group that transactions connect it to. Empty if there is only one group.
+/// Groups the keys that transactions connect, directly or indirectly, and maps each key to the first key of its group.
+/// Empty if there is only one group.
 fn groups<'h>(transactions: &Transactions<'h>) -> HashMap<&'h Value, &'h Value> {
     let mut neighbours: HashMap<&Value, HashSet<&Value>> = HashMap::new();
     for pair in transactions.values().flat_map(|steps| steps.windows(2)) {
@@ -99,7 +102,7 @@ fn groups<'h>(transactions: &Transactions<'h>) -> HashMap<&'h Value, &'h Value> 
     if groups.values().collect::<HashSet<_>>().len() > 1 { groups } else { HashMap::new() }
 }
 
-/// The model. Its state is a JSON object from keys to values.
+/// The sequential model of a group of registers. Its state is a JSON object that maps keys to values.
 struct Registers<'a> {
     initial: &'a Value,
     transactions: &'a Transactions<'a>,
@@ -107,12 +110,12 @@ struct Registers<'a> {
     steps: u64,
 }
 
-/// A key as a JSON object has it, so that `:x` and `"x"` are the same register.
+/// Converts a key to a JSON object key, so that `:x` and `"x"` name the same register.
 fn name(key: &Value) -> String {
     key.as_str().map_or_else(|| key.to_string(), str::to_owned)
 }
 
-/// A value as the state holds it.
+/// Normalizes a value to its JSON form, which is the form that the state stores.
 fn as_json(value: &Value) -> Result<Value, String> {
     match value {
         Value::Null | Value::Int(_) | Value::Str(_) => Ok(value.clone()),
@@ -149,7 +152,8 @@ impl Model for Registers<'_> {
         serde_json::to_vec(&state).map_err(|error| error.to_string())
     }
 
-    /// If a read does not fit, the outcome is the transaction with the value that it would have returned.
+    /// Applies a transaction. If a read's recorded value differs from the state, the returned outcome has the correct
+    /// value, so that it does not match the recorded result.
     fn step(&mut self, state: &[u8], asked: &Asked) -> Result<Vec<Transition>, String> {
         self.steps += 1;
         if self.steps.is_multiple_of(STEPS_PER_MEMORY_CHECK) {
@@ -186,7 +190,7 @@ impl Model for Registers<'_> {
     }
 }
 
-/// Whether a transaction read a value that neither it nor one that began before it wrote.
+/// Whether a transaction read a value that was written neither by that transaction nor by one that began earlier.
 fn reads_unwritten_value(transactions: &Transactions<'_>) -> bool {
     let mut written = HashSet::new();
     transactions.values().flatten().any(|Step { is_write, key, value }| {
@@ -197,7 +201,8 @@ fn reads_unwritten_value(transactions: &Transactions<'_>) -> bool {
     })
 }
 
-/// A strict warning about the first read of `null` after an acknowledged write, which the model accepts.
+/// Returns a strict warning about the first read of `null` after an acknowledged write. The model itself accepts such
+/// reads.
 fn forgotten_write(history: &History, transactions: &Transactions<'_>) -> Option<Finding> {
     let deletions = transactions.values().flatten().filter(|step| step.is_write && step.value.is_null());
     let deleted: HashSet<&Value> = deletions.map(|step| step.key).collect();

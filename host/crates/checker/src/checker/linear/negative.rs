@@ -1,6 +1,6 @@
-//! Checks linearizability with the negative replies, which Knossos leaves out. A read of `null` and the error
-//! `key-does-not-exist` observe a key without a value. The error `precondition-failed` observes a value other
-//! than the one that the compare-and-set expected.
+//! Checks linearizability including negative replies, which Knossos ignores. A read of `null` and the error
+//! `key-does-not-exist` both observe that the key has no value. The error `precondition-failed` observes that the value
+//! differs from the one that the compare-and-set expected.
 
 #[cfg(test)]
 mod tests;
@@ -24,14 +24,14 @@ pub(super) enum NegativeReplies {
     Checked,
 }
 
-/// The name of an operation's error, which a history has as `name` or as `[name, text]`.
+/// The name of an operation's error. A history stores an error as `name` or as `[name, text]`.
 pub(super) fn error_name(op: &Op) -> Option<&str> {
     let error = op.error.as_deref()?;
     let name = error.as_list().and_then(<[_]>::first).unwrap_or(error);
     Some(name.as_str()?.trim_start_matches(':'))
 }
 
-/// What a failed operation has observed, if its error says that. `id` numbers a value.
+/// The observation of the register that a failed operation's error implies, if any. `id` maps a value to its ID.
 pub(super) fn observation(
     failure: &Op,
     argument: &Value,
@@ -39,14 +39,15 @@ pub(super) fn observation(
 ) -> Option<Effect> {
     match (&*failure.f, error_name(failure)?, argument.as_list()) {
         ("read" | "cas", NO_KEY, _) => Some(Effect::Read(INITIAL)),
-        // A store may distinguish a missing key from `null`, which this model does not.
+        // Ignore a mismatch with an expected `null`: a store may distinguish a missing key from `null`, but this model
+        // does not.
         ("cas", MISMATCH, Some([from, _])) if !from.is_null() => Some(Effect::Differs(id(from))),
         _ => None,
     }
 }
 
-/// For a history that [`check`](super::check) accepts, returns a strict warning for each key that is not
-/// linearizable with its negative replies, and a warning for each key that exceeds the budget.
+/// Rechecks a history that [`check`](super::check) accepts, this time including its negative replies. Returns a strict
+/// warning for each key that is then not linearizable, and an ordinary warning for each key that exceeds the budget.
 pub fn check_negative_replies(history: &History, budget: &Budget) -> Vec<Finding> {
     let keys = Calls::by_key(history, NegativeReplies::Checked).unwrap_or_default();
     let check = |(key, calls): &(Value, Calls)| match search::search(calls, None, budget).0 {

@@ -1,8 +1,9 @@
-//! Is any object linearizable that has a *sequential model*: a queue, a lock, an account? Where [`super::check`] knows
-//! registers and is fast, this knows nothing but what the model says, and asks it for every step.
+//! Checks the linearizability of any object that has a *sequential model*, such as a queue, a lock or an account.
+//! [`super::check`] is faster, but supports only registers. This checker is generic, and calls the model for every
+//! step.
 //!
-//! `calls` prepares the operations on one object, `memory` remembers what the model has said, `search` decides, `report` says
-//! what was found.
+//! `calls` prepares the operations on one object, `memory` caches the model's answers, `search` decides the verdict,
+//! and `report` describes a failure.
 
 mod calls;
 mod memory;
@@ -19,63 +20,66 @@ use calls::Calls;
 use memory::Memory;
 use search::{Outcome, Search};
 
-/// An object that does one thing after the other. It must be deterministic: the same arguments give the same answer. Every
-/// function fails, in a line, if the model itself is broken.
+/// The sequential specification of an object. It must be deterministic: the same arguments must give the same result. A
+/// method returns a one-line error message only if the model itself fails.
 pub trait Model {
-    /// The part of the system that an operation is about. Each part is an object of its own, and is judged by itself.
+    /// The part of the system that an operation accesses, such as its key. Each part is an independent object, and is
+    /// checked separately.
     fn part(&mut self, invocation: &Op) -> Result<Value, String>;
 
-    /// The state of a part before anything has happened.
+    /// The initial state of a part.
     fn initial(&mut self, part: &Value) -> Result<Vec<u8>, String>;
 
-    /// All that may become of an operation in a state; nothing if it cannot happen.
+    /// All possible transitions for an operation in a state. Empty if the operation is not legal in that state.
     fn step(&mut self, state: &[u8], asked: &Asked) -> Result<Vec<Transition>, String>;
 
-    /// Whether operations of this name change nothing.
+    /// Whether operations with this name are read-only.
     fn is_read(&self, f: &str) -> bool;
 
-    /// Whether this operation changes nothing, for models in which that depends on more than its name.
+    /// Whether this operation is read-only. Override this if the answer depends on more than the operation's name.
     #[doc(hidden)]
     fn only_reads(&self, invocation: &Op) -> bool {
         self.is_read(&invocation.f)
     }
 }
 
-/// An operation as a model sees it.
+/// An operation in the form that is passed to a model.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Asked {
-    /// Its name.
+    /// The operation's name.
     pub f: String,
-    /// Its argument.
+    /// The operation's argument.
     pub argument: Value,
-    /// What the client got, if it got anything.
+    /// The result that the client received. `None` if the outcome is unknown.
     pub seen: Option<Value>,
 }
 
-/// Something that an object may do.
+/// One possible effect of an operation on an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Transition {
-    /// Its state after that. States are equal if their bytes are.
+    /// The object's serialized state after the operation. Two states are equal if their bytes are equal.
     pub state: Vec<u8>,
-    /// What the operation returns.
+    /// The result that the operation returns.
     pub outcome: Value,
 }
 
-/// How what a read returns may lag behind. All else must be linearizable in any case: to let writes take effect at any time
-/// after they were acknowledged, as sequential consistency does, would leave the search without an end to look for.
+/// How stale the result of a read may be. All other operations must always be linearizable. If writes could take effect
+/// at any time after their acknowledgement, as sequential consistency allows, the search would have no point at which
+/// to stop waiting for them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Freshness {
-    /// Not at all.
+    /// Reads must not be stale.
     #[default]
     Fresh,
-    /// By so many nanoseconds before the read began.
+    /// A read may return the state from up to this many nanoseconds before it began.
     Stale(u64),
-    /// As far as one likes, but no process may go back behind what it has seen or done itself.
+    /// A read may be arbitrarily stale, but must not return an older state than its own process has already read or
+    /// written.
     BySession,
 }
 
-/// Judges a history. Failed operations never happened; those without a known outcome may take effect at any time after their
-/// invocation or never.
+/// Checks a history against a model. A failed operation has no effect. An operation with an unknown outcome may take
+/// effect at any time after its invocation, or never.
 pub fn check(
     history: &History,
     model: &mut dyn Model,

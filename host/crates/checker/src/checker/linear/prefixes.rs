@@ -1,5 +1,6 @@
-//! The states of a string that is appended to, as far as reads can tell them apart. Only a prefix of some read's
-//! result can ever be observed, so all other strings are one state, and the orders of unread appends never multiply.
+//! The search states for a string that supports appends. Only a prefix of some read's result can ever be observed, so
+//! all other strings are merged into one state. This prevents the possible orders of unread appends from multiplying
+//! the number of states.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -9,16 +10,16 @@ use rustc_hash::FxHashMap;
 
 use super::calls::{INITIAL, ValueId};
 
-/// The state of every string that no read's result begins with. Only a write leads out of it.
+/// The single state for all strings that are not a prefix of any read's result. Only a write can leave this state.
 pub(super) const UNOBSERVED: ValueId = ValueId::MAX;
 
-/// An appended string, numbered in order of appearance.
+/// The ID of an appended string. IDs are assigned in order of first appearance.
 pub(super) type SuffixId = u32;
 
-/// The prefixes of one key's read results, numbered when the search first reaches them.
+/// The prefixes of one key's read results. Each prefix gets an ID when the search first reaches it.
 #[derive(Debug)]
 pub(super) struct Prefixes {
-    /// Each read's result and the index of its completion, sorted.
+    /// The result and completion index of each read, sorted by result.
     reads: Vec<(Arc<str>, usize)>,
     suffixes: Vec<Arc<str>>,
     suffix_ids: FxHashMap<Arc<str>, SuffixId>,
@@ -28,22 +29,23 @@ pub(super) struct Prefixes {
 #[derive(Debug, Default)]
 struct Table {
     states: Vec<Prefix>,
-    /// By the first read that begins with a prefix, and its length.
+    /// The ID of each prefix, keyed by the position in `reads` of the first result with that prefix, and by the
+    /// prefix's length.
     ids: FxHashMap<(usize, usize), ValueId>,
     steps: FxHashMap<(ValueId, SuffixId), ValueId>,
 }
 
 #[derive(Clone, Debug)]
 struct Prefix {
-    /// The reads that begin with it.
+    /// The range of `Prefixes::reads` whose results start with this prefix.
     reads: Range<usize>,
     bytes: usize,
-    /// The index of the last completion among them.
+    /// The highest completion index among the reads that start with this prefix.
     last_read: usize,
 }
 
 impl Prefixes {
-    /// The empty string is the state [`INITIAL`].
+    /// Builds the table from each read's result and completion index. The empty string gets the state [`INITIAL`].
     pub fn of(mut reads: Vec<(Arc<str>, usize)>) -> Prefixes {
         reads.sort_unstable();
         let prefixes = Prefixes {
@@ -56,7 +58,7 @@ impl Prefixes {
         prefixes
     }
 
-    /// The number of an appended string.
+    /// Returns the ID of an appended string, assigning a new ID if necessary.
     pub fn suffix(&mut self, text: Arc<str>) -> SuffixId {
         *self.suffix_ids.entry(text).or_insert_with_key(|text| {
             self.suffixes.push(text.clone());
@@ -64,7 +66,7 @@ impl Prefixes {
         })
     }
 
-    /// The state that is this string.
+    /// The state in which the key holds exactly `text`.
     pub fn state(&self, text: &str) -> ValueId {
         self.extended(INITIAL, text)
     }
@@ -82,7 +84,7 @@ impl Prefixes {
         next
     }
 
-    /// Whether a read that completes at this index or later begins with the state.
+    /// Whether the string of `state` is a prefix of the result of a read that completes at or after `index`.
     pub fn is_read_from(&self, state: ValueId, index: usize) -> bool {
         state != UNOBSERVED && self.table.borrow().states[state as usize].last_read >= index
     }

@@ -1,4 +1,5 @@
-//! What the search found, under the names Maelstrom gives it (spec §9.7) and in words. Nothing is decided here.
+//! Formats the search's results, both in Maelstrom's format (spec
+//! 9.7) and as text. This module does not affect the verdict.
 
 use std::collections::BTreeSet;
 
@@ -14,50 +15,52 @@ use super::search::{Path, SHOWN, Stuck};
 use super::{LinearResult, Verdict};
 use crate::history::{History, Op, Value, notation};
 
-/// Why a key is not linearizable.
+/// The evidence that a key is not linearizable.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Failure {
     /// The completion that cannot be linearized.
     pub op: Op,
-    /// The last `ok` completion on this key before it. Everything up to there can be linearized, if `configs` has any.
+    /// The last `ok` completion on this key before the failing operation. If `configs` is not empty, the history is
+    /// linearizable up to this completion.
     pub previous_ok: Option<Op>,
-    /// The operation that comes last in an order of everything before.
+    /// The last operation in a valid order of the history before the failure.
     pub last_op: Option<Op>,
-    /// What the register and the open operations may look like just before [`Failure::op`]; at most 10.
+    /// Up to 10 possible states of the register and the pending operations, just before [`Failure::op`].
     pub configs: Vec<Configuration>,
-    /// Ways from there to a value that [`Failure::op`] contradicts; at most 10. The last step of each is that
-    /// contradiction.
+    /// Up to 10 sequences of operations that start at one of `configs` and lead to a value that [`Failure::op`]
+    /// contradicts. The last step of each sequence is that contradiction.
     pub final_paths: Vec<Vec<Transition>>,
-    /// The same in words.
+    /// A description of the failure.
     pub explanation: String,
-    /// Whether it fits into no order, or returned what nobody can have written.
+    /// The anomaly: either the operation fits no valid order, or it returned a value that no operation can have
+    /// written.
     #[serde(skip)]
     pub kind: Anomaly,
 }
 
-/// A state of register and clients that is possible after all operations before the failure.
+/// One possible state of the register and the pending operations, just before the failure.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Configuration {
-    /// What the register holds.
+    /// The register's value.
     pub model: Model,
-    /// The operation that comes last in the order that leads here.
+    /// The last operation in the order that produces this state.
     pub last_op: Option<Op>,
-    /// Invocations that are not part of that order.
+    /// The invocations of the pending operations that are not linearized in this state.
     pub pending: Vec<Op>,
 }
 
-/// One step of a path.
+/// One step of a path in [`Failure::final_paths`].
 #[derive(Clone, Debug, Serialize)]
 pub struct Transition {
-    /// The operation that takes effect; none at the very beginning.
+    /// The operation that takes effect. `None` for the initial state.
     pub op: Option<Op>,
-    /// What it leaves.
+    /// The state after the operation.
     pub model: Model,
 }
 
-/// A register, or the contradiction it came to.
+/// The state of a register, or the reason why an operation is illegal.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Model {
@@ -68,7 +71,7 @@ pub enum Model {
 }
 
 impl Failure {
-    /// A failure of `op`, without the states that the object may have had before it.
+    /// Creates a failure at `op`, without information about the object's possible earlier states.
     pub(super) fn at(op: &Op, previous_ok: Option<&Op>, kind: Anomaly, explanation: String) -> Failure {
         Failure {
             op: op.clone(),
@@ -81,7 +84,7 @@ impl Failure {
         }
     }
 
-    /// A call at which the search of a register got stuck.
+    /// Creates a failure for the call at which the search of a register got stuck.
     pub(super) fn new(history: &History, key: &Value, calls: &Calls, stuck: &Stuck) -> Failure {
         let story = Story { history, key, calls };
         let values = story.alternatives(&story.left(stuck));
@@ -97,12 +100,14 @@ impl Failure {
         }
     }
 
-    /// A call that no order lets return, where the values that the register may have held before it are not known.
+    /// Creates a failure for a call that is illegal in every order, when the register's possible earlier values are
+    /// unknown.
     pub(super) fn impossible(history: &History, key: &Value, calls: &Calls, call: CallId) -> Failure {
         Story { history, key, calls }.failure(call, NO_ORDER)
     }
 
-    /// The failure as a finding. It names the end of the longest valid order, some concurrent operations and the failing one.
+    /// Converts the failure to a finding. The finding lists the last operation of the longest valid order, some
+    /// concurrent operations, and the failing operation.
     pub(super) fn finding(&self) -> Finding {
         let last = self.last_op.iter().map(|op| (op.index, "last in a valid order"));
         let pending = self.configs.iter().take(1).flat_map(|config| &config.pending);
@@ -114,19 +119,19 @@ impl Failure {
     }
 }
 
-/// How many concurrent operations a finding names if the conflicting ones are not known.
+/// The maximum number of concurrent operations that a finding lists when the conflicting operations are unknown.
 const MAX_CONCURRENT: usize = 4;
 
-/// The end of an explanation that knows no more specific cause.
+/// The ending of an explanation when no more specific cause is known.
 pub(super) const NO_ORDER: &str = " is inconsistent with every order of the earlier operations";
 
-/// The start of an explanation: `read x → 1 (operation 7 at 0.412 s)`.
+/// Formats the failing operation for the start of an explanation: `read x → 1 (operation 7 at 0.412 s)`.
 pub(super) fn failing_operation(history: &History, op: &Op) -> String {
     let operation = notation::operation(history.invocation_of(op.index).unwrap_or(op), Some(op));
     format!("{operation} (operation {}{})", op.index, at_time(history, op.time_ns))
 }
 
-/// A failed operation that tried to write the value that `call` observed.
+/// Finds a failed operation that tried to write the value that `call` observed.
 pub(super) fn failed_write<'h>(
     history: &'h History,
     key: &Value,
@@ -143,7 +148,7 @@ pub(super) fn failed_write<'h>(
     })
 }
 
-/// What is needed to describe calls.
+/// The context for describing one key's calls.
 struct Story<'a> {
     history: &'a History,
     key: &'a Value,
@@ -151,13 +156,14 @@ struct Story<'a> {
 }
 
 impl<'a> Story<'a> {
-    /// The record that says most about a call: its completion if there is one.
+    /// The call's completion if it has one, and otherwise its invocation.
     fn op(&self, id: CallId) -> &'a Op {
         let call = &self.calls.calls[id];
         &self.history.ops()[call.returned.unwrap_or(call.invoked)]
     }
 
-    /// The failure of a call. `cause` ends its explanation, unless it observed a value that no operation can have written.
+    /// Builds the failure for a call. The explanation ends with `cause`, unless the call observed a value that no
+    /// operation can have written.
     fn failure(&self, call: CallId, cause: &str) -> Failure {
         let Story { history, key, calls } = *self;
         let is_unwritten = calls.object != Object::Mutex && calls.impossible() == Some(call);
@@ -224,7 +230,8 @@ impl<'a> Story<'a> {
         path.iter().map(step).chain([end]).collect()
     }
 
-    /// What the register may hold just before the call: also what those writes leave that have not ended, for each may come last.
+    /// The values that the register may hold just before the stuck call. This includes the values of all pending
+    /// writes, because any of them may have taken effect last.
     fn left(&self, stuck: &Stuck) -> Vec<ValueId> {
         if let Effect::Differs(value) = self.calls.calls[stuck.call].effect {
             return vec![value];
@@ -249,7 +256,7 @@ impl<'a> Story<'a> {
         }
     }
 
-    /// `1`, `1 or 4`, `1, 2 or 4`.
+    /// Formats values as alternatives: `1`, `1 or 4`, `1, 2 or 4`.
     fn alternatives(&self, states: &[ValueId]) -> String {
         let mut values: Vec<&Value> = states.iter().map(|state| self.value(*state)).collect();
         values.sort();
@@ -265,8 +272,8 @@ impl<'a> Story<'a> {
     }
 }
 
-/// As Maelstrom's results: `{valid?, results: {key: {linearizable, timeline, valid?}}, failures: [keys]}`. Keys that
-/// are not strings become the JSON text of the key.
+/// Serializes in Maelstrom's format: `{valid?, results: {key: {linearizable, timeline, valid?}}, failures: [keys]}`. In
+/// `results`, a key that is not a string is written as its JSON text.
 impl Serialize for LinearResult {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(None)?;
@@ -288,7 +295,7 @@ impl Serialize for Results<'_> {
     }
 }
 
-/// Under which name a key's result stands.
+/// The JSON object key under which a key's result is stored.
 pub(super) fn name(key: &Value) -> String {
     key.as_str().map_or_else(|| key.to_string(), str::to_owned)
 }
@@ -311,7 +318,7 @@ struct Timeline {
 struct Linearizable<'a> {
     #[serde(rename = "valid?")]
     valid: Valid,
-    /// The kind of algorithm, in Knossos' words.
+    /// The name that Knossos uses for this kind of algorithm.
     analyzer: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     cause: Option<&'a str>,

@@ -1,15 +1,16 @@
-//! The search for an order of the calls that a register allows (Wing & Gong 1993; just-in-time linearization after
-//! Lowe 2017). It walks through the history once and keeps the set of all configurations the register may be in, so
-//! its memory grows with the concurrency and not with the length. What keeps that set small:
+//! Searches for a valid sequential order of a register's calls (Wing & Gong 1993, with the just-in-time linearization
+//! of Lowe 2017). The search passes through the history once, and tracks all possible configurations, so its memory
+//! grows with the concurrency and not with the history's length. To *place* a call means to append it to the order.
+//! These rules keep the set of configurations small:
 //!
-//! * A call is given its place only when one must be: at its return, or when it helps a pending call whose return
-//!   needs it. Reads are placed as soon as the register holds their value.
-//! * A write that another write overwrites at once was never seen. So a write *covers* all writes pending at that
-//!   moment: they need no place of their own any more, but may still take one.
-//! * A call that may take effect, but need not, is never worse than one that must or one that did. Configurations
-//!   that are worse than another in this sense are dropped.
-//! * Of pending calls with the same effect, the one that returns first goes first.
-//! * An append is covered like a write, and is placed early only if some later read begins with the result.
+//! * A call is placed only when necessary: at its return, or when a pending call needs its effect. A read is placed as
+//!   soon as the register holds its value.
+//! * A write that is immediately overwritten is never observed. Placing a write therefore *covers* all other pending
+//!   writes: they are not required to be placed, but still may be.
+//! * A configuration in which a call is optional dominates one in which the call is required or already placed.
+//!   Dominated configurations are dropped.
+//! * Among pending calls with the same effect, the call that returns first is placed first.
+//! * An append is covered like a write. It is placed early only if the resulting string is a prefix of a later read.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
@@ -21,41 +22,41 @@ use super::frontier::{Config, Frontier};
 use super::prefixes::{SuffixId, UNOBSERVED};
 use super::set::SlotSet;
 
-/// How a search ended.
+/// The outcome of a search.
 pub(super) enum Outcome {
-    /// All calls have a place in one order.
+    /// The calls have a valid sequential order.
     Linearizable,
-    /// No order of the calls before it lets this call return.
+    /// A call cannot be linearized in any order of the earlier calls.
     Stuck(Stuck),
-    /// The budget ran out when this call returned.
+    /// The budget ran out while the search was processing this call's return.
     GaveUp { call: CallId, reason: &'static str },
 }
 
-/// Where the search ended without success.
+/// The state of the search at a call that cannot be linearized.
 pub(super) struct Stuck {
-    /// The call that cannot return.
+    /// The call that cannot be linearized.
     pub call: CallId,
-    /// The possible configurations just before its return; never empty.
+    /// The possible configurations just before the call's return. Never empty.
     pub configs: Vec<Config>,
-    /// All values the register can hold at that moment.
+    /// All values that the register can hold just before the call's return.
     pub states: Vec<ValueId>,
-    /// Some of the ways the register can go from there.
+    /// Some sequences of pending calls that can follow these configurations.
     pub paths: Vec<Path>,
 }
 
-/// A way from one of the last configurations to a value with which the stuck call cannot return: the call placed
-/// last before it, if any, then one call after the other; each with the value it leaves.
+/// A sequence of calls that leads from a final configuration to a value that the stuck call contradicts. The first
+/// entry is the configuration's last placed call, if any. Each entry includes the register's value after the call.
 pub(super) type Path = Vec<(Option<CallId>, ValueId)>;
 
-/// As many configurations and paths as Maelstrom shows.
+/// The maximum number of configurations and of paths in a report, as in Maelstrom.
 pub(super) const SHOWN: usize = 10;
 
-/// Searches an order of `calls`. Returns how it ended and the budget spent.
+/// Searches for a valid order of `calls`. Returns the outcome and the amount of budget spent.
 ///
-/// A search that keeps few configurations finds an order of most histories that have one, and can find no wrong one. Where
-/// it loses its way it goes back a little and is wider for a while; if that does not help, farther back and still wider. A
-/// search that has left out nothing since the beginning is always right. So is one that ends at `impossible`, a call of
-/// which it is known that no order lets it return.
+/// The search starts narrow, keeping only a few configurations. That suffices for most valid histories, and any order
+/// that it finds is valid. If it gets stuck after discarding configurations, it rewinds and retries with a greater
+/// width, going further back and wider on each attempt. A failure is final if no configuration was discarded, or if it
+/// occurs at `impossible`, a call that is already known to be illegal in every order.
 pub(super) fn search(calls: &Calls, impossible: Option<CallId>, budget: &Budget) -> (Outcome, u64) {
     let mut search = Search::new(calls, budget);
     let mut trail = Trail::new(search.now.clone());
@@ -80,12 +81,12 @@ pub(super) fn search(calls: &Calls, impossible: Option<CallId>, budget: &Budget)
     }
 }
 
-/// The walk through the calls, and what the budget still allows.
+/// The state of one search, including the budget spent so far.
 struct Search<'c> {
     calls: &'c Calls,
     budget: &'c Budget,
     spent: u64,
-    /// Configurations kept for each value of the register.
+    /// The number of configurations kept per register value.
     width: usize,
     now: Moment,
 }
@@ -104,7 +105,7 @@ impl<'c> Search<'c> {
         Search { calls, budget, spent: 0, width: NARROW, now }
     }
 
-    /// Passes the next event; or says how the search ended.
+    /// Processes the next event. Returns the outcome if the search has ended.
     fn go_on(&mut self) -> Option<Outcome> {
         let call = match self.calls.events.get(self.now.at) {
             None => return Some(Outcome::Linearizable),
@@ -129,13 +130,13 @@ impl<'c> Search<'c> {
         None
     }
 
-    /// Whether a call is already placed in all configurations, so that its return changes none.
+    /// Whether a call is already placed in every configuration, so that its return needs no search.
     fn has_place_everywhere(&self, id: CallId) -> bool {
         let slot = self.calls.calls[id].slot;
         self.now.configs.iter().all(|config| !config.owed.contains(slot) && !config.open.contains(slot))
     }
 
-    /// Gives a returning call its place in every possible way; or says how the search ended.
+    /// Places a returning call in every possible way. Returns the outcome if the search has ended.
     fn place_returning(&mut self, call: CallId) -> Option<Outcome> {
         let configs = std::mem::take(&mut self.now.configs);
         match self.step(call, &configs) {
@@ -182,8 +183,8 @@ impl<'c> Search<'c> {
         }
     }
 
-    /// The configurations that `configs` can turn into when `returning` returns, and all values the register can
-    /// hold on the way there.
+    /// Computes the configurations that can follow `configs` once `returning` has returned. Also returns all values
+    /// that the register can hold along the way.
     fn step(
         &mut self,
         returning: CallId,
@@ -202,7 +203,8 @@ impl<'c> Search<'c> {
             self.spend(1, visited.size + after.size + unexplored.len())?;
             let is_owed = config.owed.contains(slot);
             let is_open = config.open.contains(slot);
-            // Its obligation was met just now, or before. Further on the way it need not be met again.
+            // Record the first configuration on this path in which the returning call is not owed. Later configurations
+            // on the path can be derived from that one.
             if was_owed && !is_owed {
                 let (_, compared) = after.insert(self.returned(config.clone(), returning));
                 self.spend(compared / 32, 0)?;
@@ -210,7 +212,8 @@ impl<'c> Search<'c> {
             if !is_owed && !is_open {
                 continue;
             }
-            // This is also the last moment at which a write, covered or not, can be seen by later calls.
+            // Also try placing a returning write last, even if it is covered. This is its last chance to become visible
+            // to later calls.
             if is_write {
                 let (_, compared) = after.insert(self.returned(self.place(&config, returning), returning));
                 self.spend(compared / 32, 0)?;
@@ -228,7 +231,8 @@ impl<'c> Search<'c> {
         Ok((after.into_configs(), visited.by_state.into_keys().collect()))
     }
 
-    /// Charges the budget for `work`, with `alive` configurations in memory.
+    /// Charges `work` to the budget, and fails if any limit is exceeded. `alive` is the number of configurations in
+    /// memory.
     fn spend(&mut self, work: usize, alive: usize) -> Result<(), &'static str> {
         let before = self.spent;
         self.spent += work as u64;
@@ -245,8 +249,8 @@ impl<'c> Search<'c> {
         Ok(())
     }
 
-    /// `config` after the return of a call that has its place or needs none. A read still legal now is taken to
-    /// have been placed now.
+    /// Updates `config` for the return of a call that is already placed or need not be. A read that is still legal is
+    /// recorded as the last placed call.
     fn returned(&self, mut config: Config, id: CallId) -> Config {
         let call = &self.calls.calls[id];
         config.open.remove(call.slot);
@@ -257,7 +261,8 @@ impl<'c> Search<'c> {
         config
     }
 
-    /// `config` after a write or compare-and-set that is legal in it, and the reads that become legal by it.
+    /// Returns the configuration after placing a write, append or compare-and-set that is legal in `config`. Pending
+    /// reads that become legal are placed too.
     fn place(&self, config: &Config, id: CallId) -> Config {
         let call = &self.calls.calls[id];
         let mut next = config.clone();
@@ -273,7 +278,7 @@ impl<'c> Search<'c> {
                 next.owed.subtract(&self.now.pending_writes);
             }
         }
-        // Only a mismatch with the previous value can still be owed.
+        // A pending mismatch can be owed only if it expected the previous value, so changing the value satisfies it.
         let mismatches =
             self.now.pending.get(&Effect::Differs(config.state)).filter(|_| next.state != config.state);
         for read in self.now.pending.get(&Effect::Read(next.state)).into_iter().chain(mismatches).flatten() {
@@ -298,8 +303,8 @@ impl<'c> Search<'c> {
         paths
     }
 
-    /// The pending calls worth placing next: legal ones that must be placed, or that lead to a value which a call
-    /// that must be placed needs.
+    /// The pending calls that are worth placing next. Such a call is legal, and is either owed itself or produces a
+    /// value that an owed call needs.
     fn candidates(&self, config: &Config) -> Vec<CallId> {
         let needed = self.needed(config);
         let mismatches = self.now.pending.get(&Effect::Differs(config.state));
@@ -333,8 +338,8 @@ impl<'c> Search<'c> {
         prefixes.is_read_from(state, self.calls.calls[id].returned.unwrap_or_default())
     }
 
-    /// Of calls with the same effect only those that no other is as good as: the first to return, and if that one
-    /// need not be placed, the first that must.
+    /// Selects the calls worth trying among `peers`, which have the same effect: the open call that returns first and,
+    /// if that call is not owed, also the first owed call.
     fn first_of(&self, config: &Config, peers: &[CallId]) -> impl Iterator<Item = CallId> {
         let slot = |id: &CallId| self.calls.calls[*id].slot;
         let first = peers.iter().copied().find(|id| config.open.contains(slot(id)));
@@ -342,7 +347,7 @@ impl<'c> Search<'c> {
         first.into_iter().chain(first_owed.filter(|owed| first != Some(*owed)))
     }
 
-    /// The values that calls which must be placed need, directly or through compare-and-sets that may be.
+    /// The values that owed calls need, either directly or through a chain of open compare-and-sets.
     fn needed(&self, config: &Config) -> Vec<ValueId> {
         let mut needed: Vec<ValueId> = Vec::new();
         let mut links: Vec<(ValueId, ValueId)> = Vec::new();

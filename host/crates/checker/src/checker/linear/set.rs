@@ -1,13 +1,13 @@
-//! Sets of slots: a few machine words, because few calls are pending at a time.
+//! Bit sets of call slots. A set usually fits in a few machine words, because few calls are pending at once.
 
 use smallvec::{SmallVec, smallvec};
 
-/// A set of small numbers below a bound fixed at its making.
+/// A bit set of small integers. Its upper bound is fixed when it is created.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct SlotSet(SmallVec<[u64; 4]>);
 
 impl SlotSet {
-    /// The empty set of numbers below `bound`.
+    /// Creates an empty set for integers below `bound`.
     pub fn new(bound: usize) -> SlotSet {
         SlotSet(smallvec![0; bound.div_ceil(64)])
     }
@@ -34,7 +34,8 @@ impl SlotSet {
         }
     }
 
-    /// Whether this has all of `more` that the other has, nothing of `less` that the other has not, and else the same.
+    /// Whether this set equals `other`, except that it may have extra members from `more`, and may lack members from
+    /// `less`.
     pub fn is_as_good_as(&self, other: &SlotSet, more: &SlotSet, less: &SlotSet) -> bool {
         let words = self.0.iter().zip(&other.0).zip(more.0.iter().zip(&less.0));
         words.into_iter().all(|((mine, theirs), (more, less))| {

@@ -1,4 +1,4 @@
-//! The checker on small histories with known verdicts, and at the edge of its budget.
+//! Tests the checker on small histories with known verdicts, and at the limits of its budget.
 
 mod brute_force;
 mod objects;
@@ -196,7 +196,8 @@ fn what_the_completion_says_was_done_was_done() {
     assert_eq!(judged(&crashed).valid, Valid::True);
 }
 
-/// Hundreds of crashed writes and compare-and-sets, which no search could try in every order, then these lines.
+/// Checks a history of hundreds of crashed writes and compare-and-sets, followed by `lines`. No search could try all
+/// their orders.
 fn after_many_crashes(lines: &[&str]) -> LinearResult {
     let mut all = Vec::new();
     for process in 10..310 {
@@ -233,8 +234,8 @@ fn what_nobody_can_have_written_is_no_matter_for_a_search() {
     }
 }
 
-/// A valid history: in each of `rounds`, `width` processes write different values at the same time; then one reads
-/// the first of them.
+/// Builds a valid history. In each round, `width` processes write different values concurrently, and then process 0
+/// reads the first value.
 fn concurrent_writes(rounds: usize, width: u64) -> History {
     let mut lines = Vec::new();
     for _ in 0..rounds {

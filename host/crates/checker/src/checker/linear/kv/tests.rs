@@ -1,4 +1,4 @@
-//! The key-value checker against examples, and against trying every order.
+//! Tests the key-value checker on examples, and against a brute-force search of all orders.
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -42,7 +42,8 @@ fn a_missing_key_is_the_empty_string() {
     }
 }
 
-/// A history of one key. Each operation takes effect while it is open; a get is corrupted with the given probability.
+/// Generates a history of one key. Each operation takes effect between its invocation and completion. The result of a
+/// `get` is corrupted with probability `corruption`.
 fn random_history(seed: u64, processes: usize, count: usize, is_unique: bool, corruption: f64) -> History {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let (mut lines, mut state, mut earlier, mut begun) = (Vec::new(), String::new(), vec![String::new()], 0);

@@ -4,7 +4,7 @@ use super::*;
 use crate::checker::Valid;
 use crate::history::written;
 
-/// The result for records such as `0 ok w x 1, r y null`.
+/// Checks a history of records that are written like `0 ok w x 1, r y null`.
 fn checked(records: &[&str], initial: &str) -> LinearResult {
     let line = |record: &&str| {
         let [process, kind, steps] = *record.splitn(3, ' ').collect::<Vec<_>>() else { panic!("{record}") };
@@ -58,7 +58,7 @@ fn a_step_of_another_model_gives_no_verdict() {
     assert_eq!(checked(&["0 invoke append x 1", "0 ok append x 1"], "nil").valid, Valid::Unknown);
 }
 
-/// A transaction for the reference search: its steps as `(is_write, key, value)`, where 0 is `null`.
+/// A transaction for the reference search. Each step is `(is_write, key, value)`, and the value 0 stands for `null`.
 #[derive(Clone, Debug)]
 struct Sample {
     steps: Vec<(bool, usize, u8)>,
@@ -67,7 +67,7 @@ struct Sample {
     end: u8,
 }
 
-/// Tries every order of the transactions that real time allows.
+/// Whether any order of the transactions that respects real time is legal. Tries every such order.
 fn has_order(left: &[Sample], state: [u8; 3]) -> bool {
     let can_be_next = |next: usize| {
         let mut state = state;

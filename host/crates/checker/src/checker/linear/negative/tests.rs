@@ -46,7 +46,7 @@ fn has_order(remaining: &[Operation], state: Option<u8>) -> bool {
     remaining.iter().all(|operation| !operation.is_known) || remaining.iter().enumerate().any(can_be_next)
 }
 
-/// Overlapping operations of which most are legal in the order of their creation.
+/// Generates overlapping operations. Most of them are legal if applied in the order in which they were generated.
 fn operations(rng: &mut ChaCha8Rng) -> Vec<Operation> {
     let count = rng.random_range(3..10);
     let mut times: Vec<usize> = (0..2 * count).collect();

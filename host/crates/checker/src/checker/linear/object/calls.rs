@@ -1,27 +1,28 @@
-//! One object's operations as the search sees them: what each call asks, and the order in which calls begin and return. How
-//! far reads may lag behind is settled here: one that may is taken to have begun earlier.
+//! Converts one object's operations to the input of the search: the request of each call, and the order of invocations
+//! and returns. Stale reads are also handled here, by treating a read that may be stale as if it had begun earlier.
 
 use std::collections::HashMap;
 
 use super::{Asked, Freshness, Model};
 use crate::history::{History, Kind, Op, Process, Value};
 
-/// A call's place in [`Calls::calls`].
+/// An index into [`Calls::calls`].
 pub(super) type CallId = usize;
 
-/// A call that took effect, or may have.
+/// A call that took effect, or may have taken effect.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Call {
-    /// What it asks, by its place in [`Calls::asked`].
+    /// The call's request and result, as an index into [`Calls::asked`].
     pub asked: usize,
     pub is_read: bool,
     /// Index of the invocation in the history.
     pub invoked: usize,
-    /// Index of its `ok` completion. Without one the call may take effect at any time after its invocation, or never.
+    /// The index of the call's `ok` completion. If `None`, the call may take effect at any time after its invocation,
+    /// or never.
     pub returned: Option<usize>,
-    /// A call of the same process that must have its place before.
+    /// An earlier call of the same process that must be linearized before this call.
     pub after: Option<CallId>,
-    /// A small number that no other call has while both are pending.
+    /// The call's bit position in a `SlotSet`. Calls that are pending at the same time have different slots.
     pub slot: usize,
 }
 
@@ -36,17 +37,17 @@ pub(super) enum Event {
 pub(super) struct Calls {
     pub calls: Vec<Call>,
     pub events: Vec<Event>,
-    /// Slots are below this number.
+    /// The number of slots. Every call's `slot` is less than this.
     pub slots: usize,
-    /// What calls ask, each different thing once.
+    /// The distinct combinations of name, argument and result among the calls.
     pub asked: Vec<Asked>,
-    /// Whether reads wait for the calls before them.
+    /// Whether each read must be linearized after the previous call of its process.
     pub has_sessions: bool,
 }
 
 impl Calls {
-    /// Sorts the operations of `history` by the part that they are about, parts in order of appearance. Fails with an operation
-    /// and the reason if the model is broken.
+    /// Groups the operations of `history` by the part that they access, in order of the parts' first appearance. If the
+    /// model fails, returns the operation's index and the model's error.
     pub fn by_part(
         history: &History,
         model: &mut dyn Model,
@@ -57,7 +58,7 @@ impl Calls {
         for invocation in history.invocations() {
             let completion = history.completion_of(invocation.index).filter(|op| op.kind != Kind::Info);
             let is_read = model.only_reads(invocation);
-            // A read that nobody saw succeed has no bearing on anything.
+            // Skip failed operations and reads with unknown outcomes, because they cannot affect the verdict.
             if completion.map_or(is_read, |op| op.kind == Kind::Fail) {
                 continue;
             }
@@ -71,7 +72,7 @@ impl Calls {
         Ok(parts.into_iter().map(|(part, builder)| (part, builder.finish(history, freshness))).collect())
     }
 
-    /// The last call to return before `index`.
+    /// The completion index of the last call that returned before `index`.
     pub fn ok_before(&self, index: usize) -> Option<usize> {
         self.calls.iter().filter_map(|call| call.returned).filter(|returned| *returned < index).max()
     }
@@ -101,7 +102,8 @@ impl Builder {
     }
 
     fn finish(mut self, history: &History, freshness: Freshness) -> Calls {
-        // What begins earlier than it did comes before whatever happened at that place.
+        // Each call starts at a (history index, flag) pair. Backdated reads get `false`, so that they sort before the
+        // real event at that index.
         let begins: Vec<(usize, bool)> = match freshness {
             Freshness::Fresh => self.calls.iter().map(|call| (call.invoked, true)).collect(),
             Freshness::Stale(lag_ns) => {
@@ -121,7 +123,8 @@ impl Builder {
         Calls { calls: self.calls, events, slots, asked: self.asked, has_sessions }
     }
 
-    /// A read begins with the last write of its process, or with the history, but comes after the call before it.
+    /// Computes the calls' start positions for `Freshness::BySession`. A read is backdated to its process's last write,
+    /// or to the start of the history, but must still be linearized after its process's previous call.
     fn sessions(&mut self, history: &History) -> Vec<(usize, bool)> {
         let mut sessions: HashMap<Process, (usize, Option<CallId>)> = HashMap::new();
         let mut begins = Vec::with_capacity(self.calls.len());
@@ -129,7 +132,8 @@ impl Builder {
             let (since, before) = sessions.entry(history.ops()[call.invoked].process).or_default();
             begins.push(if call.is_read { (*since, false) } else { (call.invoked, true) });
             call.after = before.filter(|_| call.is_read);
-            // What ended without an outcome may never have happened, so its process has not seen it.
+            // A call with an unknown outcome may never have taken effect, so it does not constrain its process's later
+            // reads.
             if call.returned.is_some() {
                 *since = if call.is_read { *since } else { call.invoked + 1 };
                 *before = Some(id);
@@ -138,7 +142,8 @@ impl Builder {
         begins
     }
 
-    /// Gives each call the lowest slot that is free while it is pending; returns the number of slots.
+    /// Assigns each call a slot that no other pending call uses, reusing the slots of returned calls. Returns the
+    /// number of slots.
     fn assign_slots(&mut self, events: &[Event]) -> usize {
         let (mut free, mut slots) = (Vec::new(), 0);
         for event in events {
@@ -154,7 +159,8 @@ impl Builder {
     }
 }
 
-/// Where in the history a read would have begun that long before; other calls begin when they do.
+/// The history index at which a call counts as starting. A read is backdated by `lag_ns`, and any other call starts at
+/// its invocation.
 fn earlier(history: &History, call: &Call, lag_ns: u64) -> usize {
     if !call.is_read {
         return call.invoked;

@@ -1,4 +1,4 @@
-//! What a model has said so far. A search comes by the same state again and again, and a model may be slow to ask.
+//! A cache of the model's transitions. The search visits the same state many times, and calling the model may be slow.
 
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -8,19 +8,19 @@ use rustc_hash::FxHashMap;
 use super::{Asked, Model};
 use crate::history::Value;
 
-/// Steps remembered at a time. What is long ago seldom comes again.
+/// The maximum number of cached transitions. A full cache is cleared, because old transitions are rarely needed again.
 const MAX_STEPS: usize = 1 << 20;
 
-/// A state of the object, numbered in order of appearance.
+/// The ID of an object state. IDs are assigned in order of first appearance.
 pub(super) type StateId = u32;
 
-/// A model, and all that it has answered.
+/// A model, with a cache of its states and transitions.
 pub(super) struct Memory<'m> {
     model: &'m mut dyn Model,
     asked: &'m [Asked],
     states: Vec<Rc<[u8]>>,
     ids: HashMap<Rc<[u8]>, StateId>,
-    /// By state and what was asked there: the states that may follow.
+    /// The possible next states, keyed by the current state and the operation's index in `asked`.
     steps: FxHashMap<(StateId, usize), Rc<[StateId]>>,
 }
 
@@ -29,13 +29,13 @@ impl<'m> Memory<'m> {
         Memory { model, asked, states: Vec::new(), ids: HashMap::new(), steps: FxHashMap::default() }
     }
 
-    /// The state of an object before anything has happened.
+    /// The ID of a part's initial state.
     pub fn initial(&mut self, part: &Value) -> Result<StateId, String> {
         let state = self.model.initial(part)?;
         Ok(self.id(state))
     }
 
-    /// The states that may follow if this is done, with the outcome that was seen.
+    /// The states that can follow `state` if the operation `asked` runs and returns its recorded result.
     pub fn step(&mut self, state: StateId, asked: usize) -> Result<Rc<[StateId]>, String> {
         if let Some(next) = self.steps.get(&(state, asked)) {
             return Ok(next.clone());
@@ -52,13 +52,13 @@ impl<'m> Memory<'m> {
         Ok(next)
     }
 
-    /// What would be returned if this were done, in place of what was seen.
+    /// The results that the model allows for the operation `asked` in `state`, regardless of the recorded result.
     pub fn outcomes(&mut self, state: StateId, asked: usize) -> Vec<Value> {
         let transitions = self.model.step(&self.states[state as usize], &self.asked[asked]);
         transitions.unwrap_or_default().into_iter().map(|transition| transition.outcome).collect()
     }
 
-    /// A state for people: what it says if it is JSON, or how long it is.
+    /// Converts a state to a value for display: its content if it is JSON, and otherwise its length.
     pub fn shown(&self, state: StateId) -> Value {
         let bytes = &self.states[state as usize];
         let text = std::str::from_utf8(bytes).ok();

@@ -1,4 +1,4 @@
-//! What the search found, in the form of [`super::super::report`], and in words.
+//! Converts the search's results to the types in [`super::super::report`], with a written explanation.
 
 use super::super::report::{Configuration, Failure, Model, NO_ORDER, Transition, failing_operation};
 use super::super::search::SHOWN;
@@ -8,7 +8,7 @@ use super::search::{Config, Stuck};
 use crate::checker::Anomaly;
 use crate::history::{History, Value};
 
-/// Why an object is not linearizable.
+/// Builds the description of why an object is not linearizable.
 pub(super) fn failure(
     history: &History,
     part: &Value,
@@ -65,7 +65,7 @@ pub(super) fn failure(
     }
 }
 
-/// What the operation does in place of what was seen.
+/// Describes the results that the model allows instead of the recorded result `seen`.
 fn expected(outcomes: &[Value], seen: &Value) -> String {
     let others: Vec<String> = outcomes
         .iter()

@@ -1,11 +1,12 @@
-//! The search for an order of the calls that the model allows, by the same walk as for registers (Wing & Gong 1993; Lowe
-//! 2017): through the history once, with all configurations that the object may be in. A call gets its place only when one must
-//! be given: at its return. What keeps the configurations few without knowing the object:
+//! Searches for a sequential order of the calls that the model accepts. Like the register search (Wing & Gong 1993;
+//! Lowe 2017), it passes through the history once and tracks all possible configurations. A call is *placed* (appended
+//! to the order) only when some call's return requires it. These rules keep the set of configurations small for any
+//! model:
 //!
-//! * A read gets its place as soon as it fits: it is in nobody's way.
-//! * Of pending calls that ask the same and saw the same, the one that returns first goes first.
-//! * A configuration that differs from another one only in that calls of unknown outcome have taken effect, or that fewer reads
-//!   have their place, is dropped.
+//! * A read is placed as soon as it is legal, because it cannot affect other calls.
+//! * Among pending calls with the same request and result, the call that returns first is placed first.
+//! * A configuration is dropped if it differs from another only by having placed fewer reads, or more calls with
+//!   unknown outcomes.
 
 use std::collections::VecDeque;
 use std::time::Instant;
@@ -17,39 +18,39 @@ use super::Budget;
 use super::calls::{CallId, Calls, Event};
 use super::memory::{Memory, StateId};
 
-/// What the object and the pending calls may look like at some moment.
+/// One possible state of the search: the object's state, and the pending calls that are already placed.
 #[derive(Clone, Debug)]
 pub(super) struct Config {
     pub state: StateId,
-    /// Pending calls that have their place in the order.
+    /// The pending calls that are already placed in the order.
     pub done: SlotSet,
-    /// The call placed last. Says how this came about; does not distinguish configurations.
+    /// The most recently placed call. It is used only in reports, and is ignored when configurations are compared.
     pub last: Option<CallId>,
 }
 
-/// How a search ended.
+/// The outcome of a search.
 pub(super) enum Outcome {
-    /// All calls have a place in one order.
+    /// The calls have a valid sequential order.
     Linearizable,
-    /// No order of the calls before it lets this call return.
+    /// A call cannot be linearized in any order of the earlier calls.
     Stuck(Stuck),
-    /// The budget ran out when this call returned.
+    /// The budget ran out while the search was processing this call.
     GaveUp { call: CallId, reason: &'static str },
-    /// The model failed.
+    /// The model returned an error, or changed the state in a read.
     Broken { call: CallId, reason: String },
 }
 
-/// Where the search ended without success.
+/// The state of the search at a call that cannot be linearized.
 pub(super) struct Stuck {
-    /// The call that cannot return.
+    /// The call that cannot be linearized.
     pub call: CallId,
-    /// The possible configurations just before its return; never empty.
+    /// The possible configurations just before the call's return. Never empty.
     pub configs: Vec<Config>,
-    /// All states that the object can be in at that moment.
+    /// All states that the object can be in just before the call's return.
     pub states: Vec<StateId>,
 }
 
-/// Why a step of the search was not done.
+/// The reason why the search had to stop without a verdict.
 enum Stop {
     Budget(&'static str),
     Model(String),
@@ -61,24 +62,24 @@ impl From<String> for Stop {
     }
 }
 
-/// The walk through the calls: which are pending, and what the budget still allows.
+/// The state of one search: the pending calls and the budget spent so far.
 pub(super) struct Search<'c, 'm> {
     calls: &'c Calls,
     memory: &'c mut Memory<'m>,
     budget: &'c Budget,
     spent: u64,
-    /// Pending calls in order of return, those without one last.
+    /// The pending calls, sorted by return time. Calls that never return come last.
     pending: Vec<CallId>,
-    /// Slots of pending reads, and of pending calls that may never take effect.
+    /// `reads` holds the slots of pending reads, and `optional` the slots of pending calls with unknown outcomes.
     reads: SlotSet,
     optional: SlotSet,
 }
 
-/// Configurations of which none is as good as another.
+/// A set of configurations in which none dominates another.
 #[derive(Default)]
 struct Frontier {
     by_state: FxHashMap<StateId, Vec<Config>>,
-    /// In order of appearance, so that the same history gives the same explanation.
+    /// The keys of `by_state` in insertion order, so that explanations are deterministic.
     states: Vec<StateId>,
     size: usize,
 }
@@ -136,7 +137,8 @@ impl<'c, 'm> Search<'c, 'm> {
         self.reads.remove(self.calls.calls[id].slot);
     }
 
-    /// The configurations that `configs` can turn into when `returning` returns, and all states on the way there.
+    /// Computes the configurations that can follow `configs` once `returning` has returned. Also returns all states
+    /// visited along the way.
     fn step(&mut self, returning: CallId, configs: &[Config]) -> Result<(Vec<Config>, Vec<StateId>), Stop> {
         let slot = self.calls.calls[returning].slot;
         let (mut after, mut visited) = (Frontier::default(), Frontier::default());
@@ -167,9 +169,10 @@ impl<'c, 'm> Search<'c, 'm> {
         Ok((after.into_configs(), visited.states))
     }
 
-    /// Gives every pending read its place that fits now.
+    /// Places every pending read that is legal in the configuration's current state.
     fn place_reads(&mut self, config: &mut Config) -> Result<(), Stop> {
-        // Calls are in order of return, and so are those of one process.
+        // One pass suffices: `pending` is sorted by return time, so each process's reads are visited in their own
+        // order.
         for place in 0..self.pending.len() {
             let call = &self.calls.calls[self.pending[place]];
             if !call.is_read || config.done.contains(call.slot) || !self.may_follow(config, call.after) {
@@ -189,17 +192,19 @@ impl<'c, 'm> Search<'c, 'm> {
         Ok(())
     }
 
-    /// Whether the call that must come before has its place.
+    /// Whether the required predecessor `before`, if there is one, is already placed.
     fn may_follow(&self, config: &Config, before: Option<CallId>) -> bool {
         before.is_none_or(|id| !self.pending.contains(&id) || config.done.contains(self.calls.calls[id].slot))
     }
 
-    /// The pending calls that can be placed next: all but reads, and of those that are the same only the first.
+    /// The unplaced pending calls to try next. Reads are excluded, and only the first of several identical calls is
+    /// included.
     fn candidates(&self, config: &Config) -> Vec<CallId> {
         let mut candidates: Vec<CallId> = Vec::new();
         for id in &self.pending {
             let call = &self.calls.calls[*id];
-            // Where reads of a process wait for its own call, it matters whose it is.
+            // With sessions, identical completed calls are not interchangeable, because each process's reads wait for
+            // its own call.
             let is_alike = !self.calls.has_sessions || call.returned.is_none();
             let is_same = |other: &CallId| is_alike && self.calls.calls[*other].asked == call.asked;
             if !call.is_read && !config.done.contains(call.slot) && !candidates.iter().any(is_same) {
@@ -209,7 +214,7 @@ impl<'c, 'm> Search<'c, 'm> {
         candidates
     }
 
-    /// Adds a configuration unless it is worse than one that is there. Tells whether it was added.
+    /// Adds a configuration, unless an existing configuration dominates it. Returns whether it was added.
     fn insert(&mut self, frontier: &mut Frontier, config: &Config) -> Result<bool, Stop> {
         let rivals = frontier.by_state.entry(config.state).or_insert_with(|| {
             frontier.states.push(config.state);
@@ -228,7 +233,8 @@ impl<'c, 'm> Search<'c, 'm> {
         Ok(is_new)
     }
 
-    /// Charges the budget for `work`, with `alive` configurations in memory.
+    /// Charges `work` to the budget, and fails if any limit is exceeded. `alive` is the number of configurations in
+    /// memory.
     fn spend(&mut self, work: usize, alive: usize) -> Result<(), Stop> {
         let before = self.spent;
         self.spent += work as u64;

@@ -1,11 +1,12 @@
-//! Objects with known answers. Registers are judged by brute force too: see `linear/tests/brute_force`.
+//! Tests the generic checker on histories with known verdicts. `linear/tests/brute_force` also compares it with brute
+//! force on registers.
 
 use super::super::super::{Anomaly, Valid};
 use super::super::tests::failing_op;
 use super::*;
 use crate::history::written;
 
-/// Registers by key, as lin-kv has them.
+/// A model with one register per key, as in the `lin-kv` workload.
 pub struct Registers;
 
 impl Model for Registers {
@@ -38,7 +39,7 @@ impl Model for Registers {
     }
 }
 
-/// One queue, in which `take` returns the first value or `null`.
+/// A model of one FIFO queue. `take` returns the oldest value, or `null` if the queue is empty.
 struct Queue;
 
 impl Model for Queue {
@@ -138,7 +139,7 @@ fn a_broken_model_is_no_verdict_on_the_system() {
     assert_eq!((*kind, reason.as_str()), (Anomaly::WorkloadFailed, "a queue has no steal"));
 }
 
-/// Process 1 reads what process 0 has overwritten: 1 ms after the second write ended.
+/// Process 1 reads an overwritten value. The read begins 1 ms after the second write ended.
 const STALE: [&str; 6] = [
     "0 invoke write [0,1]",
     "0 ok write [0,1]",

@@ -1,4 +1,4 @@
-//! The checker against brute force, on histories of simulated clients.
+//! Compares the checker with a brute-force search, on histories of simulated clients.
 
 use proptest::prelude::*;
 use rand::{RngExt, SeedableRng};
@@ -10,12 +10,13 @@ use super::*;
 use crate::checker::twins::cases;
 use crate::history::{Kind, Op, Process};
 
-/// One decision of the simulated clients: which process, what it does, with which values, and its luck.
+/// One random step of the simulated clients: the worker, the operation, two values, and a number that decides the
+/// outcome.
 type Decision = (u64, u8, u8, u8, u8);
 
-/// A history of a few workers on a register that is mostly right. Each operation takes effect at once when a
-/// later decision of its process says so; results are now and then wrong, and outcomes unknown. Values are `distinct` if
-/// none is written twice.
+/// Simulates a few workers on a register that is usually correct. An operation takes effect atomically at a later step
+/// of its worker. Some results are wrong, and some outcomes are unknown. If `distinct` is set, no value is written
+/// twice.
 fn simulated(decisions: &[Decision], distinct: bool) -> History {
     let mut lines = Vec::new();
     let mut state = "null".to_owned();
@@ -68,32 +69,32 @@ fn simulated(decisions: &[Decision], distinct: bool) -> History {
     history(&lines)
 }
 
-/// An operation as brute force sees it.
+/// An operation in the form that the brute-force search uses.
 #[derive(Clone, Copy)]
 struct Plain<'h> {
     f: &'h str,
     value: &'h Value,
     process: Process,
     invoked: usize,
-    /// None if nobody knows whether it happened.
+    /// The index of the `ok` completion. `None` if the outcome is unknown.
     returned: Option<usize>,
 }
 
 impl Plain<'_> {
-    /// Whether this must come before the other.
+    /// Whether this operation must be linearized before `other`.
     fn is_before(&self, other: &Plain, freshness: Freshness) -> bool {
         let is_earlier = |than: usize| self.returned.is_some_and(|returned| returned < than);
         match freshness {
             _ if other.f != "read" => is_earlier(other.invoked),
             Freshness::Fresh => is_earlier(other.invoked),
-            // There is a millisecond between any two records.
+            // Consecutive records are 1 ms apart, so the lag converts directly to a number of records.
             Freshness::Stale(lag_ns) => is_earlier(other.invoked.saturating_sub(lag_ns as usize / 1_000_000)),
             Freshness::BySession => self.process == other.process && is_earlier(other.invoked),
         }
     }
 }
 
-/// Whether `remaining` can be put in order, by trying every order.
+/// Whether the operations in `remaining` have a valid order that starts in `state`. Tries every order.
 fn can_be_ordered(remaining: &[Plain], state: &Value, freshness: Freshness) -> bool {
     if remaining.iter().all(|operation| operation.returned.is_none()) {
         return true;
@@ -113,7 +114,7 @@ fn can_be_ordered(remaining: &[Plain], state: &Value, freshness: Freshness) -> b
     })
 }
 
-/// The first completion such that the history up to it cannot be put in order.
+/// The index of the first completion at which the history stops being linearizable.
 fn failing_op_by_brute_force(history: &History, freshness: Freshness) -> Option<usize> {
     let returns = history.completions().filter(|op| op.kind == Kind::Ok);
     returns.map(|op| op.index).find(|end| {
@@ -132,7 +133,8 @@ fn failing_op_by_brute_force(history: &History, freshness: Freshness) -> Option<
     })
 }
 
-/// A history of three processes on a mutex, as one of compare-and-sets between `null` and 1. Results are luck.
+/// Generates a history of three processes on a mutex, written as compare-and-sets between `null` and 1. The outcomes
+/// are random.
 fn on_a_mutex(decisions: &[(u64, bool, u8)]) -> Vec<String> {
     let mut lines = Vec::new();
     let mut open: [Option<&str>; 3] = [None; 3];
@@ -194,7 +196,7 @@ proptest! {
             Freshness::BySession,
         ]),
     ) {
-        // Clients go on under their names, whatever became of their last operation.
+        // Let each client keep its process number, even after an operation with an unknown outcome.
         let renamed = |op: &Op| match op.process {
             Process::Client(process) => Op { process: Process::Client(process % 3), ..op.clone() },
             Process::Nemesis => op.clone(),

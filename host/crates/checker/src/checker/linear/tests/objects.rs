@@ -1,4 +1,4 @@
-//! Single objects, whose operations name no key.
+//! Tests histories of a single object, whose operations have no keys.
 
 use super::*;
 
