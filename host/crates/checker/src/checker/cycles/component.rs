@@ -5,31 +5,31 @@ use super::isolation::{CycleClass, Strength};
 use super::paths::ShortestPaths;
 use crate::checker::Anomaly;
 
-/// In what order the data dependencies are tried when an edge that has several is given one name.
+/// The priority order for choosing a label for an edge that has several data dependencies.
 pub type Naming = [Dependency; 3];
 
-/// The most severe name first: as Elle does for list-append.
+/// Prefers the label that gives the most severe anomaly, as Elle does for list-append.
 pub const WRITES_FIRST: Naming = [Dependency::Ww, Dependency::Wr, Dependency::Rw];
 
-/// As Elle does for rw-register, where every ww edge is inferred from a transaction that also read what it overwrote.
-/// So a cycle of writes is named as the flow of information that it also is: G1c.
+/// Prefers `wr`, as Elle does for rw-register. There, every `ww` edge is inferred from a transaction that also read the
+/// value it overwrote, so a write cycle is also a cycle of information flow, and is reported as G1c.
 pub const READS_FIRST: Naming = [Dependency::Wr, Dependency::Ww, Dependency::Rw];
 
-/// What operations did to data, as opposed to their order in time.
+/// The data dependencies, as opposed to process order and real-time order.
 pub(super) const DATA: Relations = Relations::of(&[Dependency::Ww, Dependency::Wr, Dependency::Rw]);
 
-/// Operations that would each have to come before the next, and the last before the first.
+/// A dependency cycle: each operation must precede the next, and the last must precede the first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FoundCycle {
-    /// Its class.
+    /// The anomaly class of the cycle.
     pub anomaly: Anomaly,
-    /// The completions, by index. At least two, all different.
+    /// The completion indices of the operations in the cycle. There are at least two, and they are distinct.
     pub ops: Vec<usize>,
-    /// `by[i]` is why `ops[i]` comes before `ops[i + 1]`; the last leads back to the first.
+    /// `by[i]` is the dependency from `ops[i]` to `ops[i + 1]`. The last entry leads back to `ops[0]`.
     pub by: Vec<Dependency>,
 }
 
-/// The class of a cycle of these edges.
+/// Classifies a cycle by the dependency types of its edges.
 pub fn classify(by: &[Dependency]) -> Anomaly {
     let has = |dependency| by.contains(&dependency);
     let mut neighbours = by.iter().zip(by.iter().cycle().skip(1));
@@ -50,7 +50,7 @@ pub fn classify(by: &[Dependency]) -> Anomaly {
     Anomaly::of_cycle(class, strength)
 }
 
-/// One strongly connected component, each edge with one name among the data dependencies.
+/// One strongly connected component, in which each edge is reduced to at most one data dependency.
 pub(super) struct Component<'c> {
     pub(super) named: Graph,
     members: &'c [u32],
@@ -64,12 +64,13 @@ impl<'c> Component<'c> {
             let name = naming.into_iter().find(|dependency| relations.contains(*dependency));
             relations.without(DATA).union(name.map_or(Relations::default(), |name| Relations::of(&[name])))
         });
-        // The search for nonadjacent anti-dependencies has two states a node.
+        // The search for nonadjacent anti-dependencies needs two states per node.
         let paths = ShortestPaths::new(2 * named.node_count());
         Component { named, members, naming, paths }
     }
 
-    /// The name an edge has among those that may be followed: data before process before real time.
+    /// Chooses an edge's label from the dependencies in `followed`. Data dependencies take priority, then process
+    /// order, then real time.
     pub(super) fn name_of(&self, from: u32, to: u32, followed: Relations) -> Dependency {
         let relations = self.named.between(from, to).intersection(followed);
         let [first, second, third] = self.naming;
@@ -77,7 +78,8 @@ impl<'c> Component<'c> {
         order.into_iter().find(|dependency| relations.contains(*dependency)).unwrap_or(Dependency::Realtime)
     }
 
-    /// The cycle through these nodes. An edge that leads through auxiliary nodes has the name of its first part.
+    /// Builds the cycle through these nodes, omitting auxiliary nodes. A path through auxiliary nodes becomes one edge,
+    /// with the label of the path's first edge.
     pub(super) fn cycle_of(&self, nodes: &[u32], name: impl Fn(u32, u32) -> Dependency) -> FoundCycle {
         let edges = nodes.iter().zip(nodes.iter().cycle().skip(1));
         let of_ops = edges.filter(|(node, _)| !self.named.is_auxiliary(**node));
@@ -87,7 +89,7 @@ impl<'c> Component<'c> {
     }
 }
 
-/// The edges of one kind.
+/// Iterates over the edges that have the dependency `kind`, as `(from, to)` pairs.
 pub(super) fn edges_of(graph: &Graph, kind: Dependency) -> impl Iterator<Item = (u32, u32)> {
     (0..graph.node_count() as u32).flat_map(move |from| {
         let of_kind = graph.after(from).iter().filter(move |(_, relations)| relations.contains(kind));

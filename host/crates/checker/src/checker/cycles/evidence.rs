@@ -1,5 +1,5 @@
-//! What shows an anomaly: the operations, Elle's fields, and the reason in words. Cycles are laid out so that they can
-//! be drawn as well as read: `ops` are the nodes, `steps` the labelled edges.
+//! The evidence for an anomaly: the operations involved, the fields that Elle reports, and a written explanation. A
+//! cycle can also be drawn as a graph, with `ops` as its nodes and `steps` as its labelled edges.
 
 use std::fmt::Write;
 
@@ -13,72 +13,72 @@ use super::search::{CutShort, FoundCycle, Naming};
 use crate::checker::Anomaly;
 use crate::history::{History, Op, Value};
 
-/// How many transactions of a cycle a finding names.
+/// The maximum number of a cycle's transactions that a finding names.
 const MAX_NAMED: usize = 12;
 
 /// One instance of an anomaly.
 #[derive(Clone, Debug)]
 pub enum Evidence {
-    /// Transactions that would each have to precede the next.
+    /// A dependency cycle between transactions.
     Cycle(Cycle),
-    /// A cyclic sub-graph in which no cycle was named.
+    /// A subgraph that contains a cycle, although the search found no specific cycle.
     CycleExists(CycleExists),
-    /// Anything but a cycle.
+    /// An anomaly that is not a cycle.
     Case(Case),
-    /// A search that ran out of steps.
+    /// A search that reached its step limit.
     CutShort(CutShort),
-    /// There was nothing to infer a dependency from.
+    /// No dependency could be inferred from the history.
     EmptyGraph,
 }
 
 /// A cycle with its proof.
 #[derive(Clone, Debug, Serialize)]
 pub struct Cycle {
-    /// Its class.
+    /// The anomaly class of the cycle.
     #[serde(rename = "type")]
     pub anomaly: Anomaly,
-    /// The completions, by index.
+    /// The completion indices of the transactions in the cycle.
     #[serde(rename = "cycle")]
     pub ops: Vec<usize>,
-    /// `steps[i]` leads from `ops[i]` to `ops[i + 1]`, the last one back to the first.
+    /// `steps[i]` is the edge from `ops[i]` to `ops[i + 1]`. The last step leads back to `ops[0]`.
     pub steps: Vec<Step>,
-    /// The proof in words, in several lines.
+    /// A multi-line explanation of why the cycle is a contradiction.
     pub explanation: String,
-    /// Why each transaction precedes the next, one sentence each.
+    /// One sentence per edge, which explains why each transaction precedes the next.
     #[serde(skip)]
     reasons: Vec<String>,
 }
 
-/// Why one transaction of a cycle precedes the next.
+/// One edge of a cycle: the reason why one transaction precedes the next.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Step {
     /// The kind of dependency.
     #[serde(rename = "type", serialize_with = "dependency_name")]
     pub dependency: Dependency,
-    /// What data dependencies come from; none for time.
+    /// The details of a data dependency. `None` for a process or real-time edge.
     #[serde(flatten)]
     pub data: Option<DataStep>,
 }
 
-/// Where in two transactions a data dependency shows.
+/// The key, values and micro-operations that cause a data dependency between two transactions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct DataStep {
-    /// The key that both touched.
+    /// The key that both transactions accessed.
     pub key: Value,
-    /// What the first wrote or read; `null` is the initial state.
+    /// The value that the first transaction wrote or read. `null` stands for the initial state.
     pub value: Value,
-    /// What the second wrote; none if it read what the first wrote.
+    /// The value that the second transaction wrote. `None` if it read the first transaction's write instead.
     #[serde(rename = "value'", skip_serializing_if = "Option::is_none")]
     pub next_value: Option<Value>,
-    /// The place of the micro-operation in the first transaction.
+    /// The index of the micro-operation within the first transaction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub a_mop_index: Option<usize>,
-    /// The place of the micro-operation in the second transaction.
+    /// The index of the micro-operation within the second transaction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub b_mop_index: Option<usize>,
-    /// The micro-operation that read by a predicate, if one did.
+    /// The predicate read that causes the dependency, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub predicate_read: Option<Value>,
 }
@@ -87,22 +87,22 @@ fn dependency_name<S: Serializer>(dependency: &Dependency, serializer: S) -> Res
     serializer.serialize_str(dependency.name())
 }
 
-/// A checker that can say why it put a data dependency into the graph.
+/// A checker that can explain the data dependencies that it added to the graph.
 pub(in crate::checker) trait Explainer {
-    /// The history it looks at.
+    /// The history being checked.
     fn history(&self) -> &History;
 
-    /// By which of several dependencies an edge is named.
+    /// The priority order for labelling an edge that has several dependencies.
     fn naming(&self) -> Naming;
 
-    /// Where the dependency between two completions shows.
+    /// Finds the key, values and micro-operations that cause a dependency between two completions.
     fn data_step(&self, from: usize, to: usize, dependency: Dependency) -> Option<DataStep>;
 
-    /// The reason in words, with `a` and `b` as the names of the two transactions.
+    /// Describes the dependency in words, with `a` and `b` as the names of the two transactions.
     fn because(&self, dependency: Dependency, step: &DataStep, a: &str, b: &str) -> String;
 }
 
-/// Adds to a cycle what its edges come from, and writes the proof in Elle's manner.
+/// Looks up the cause of each edge in a cycle, and writes an explanation in Elle's style.
 pub(in crate::checker) fn explain_cycle(found: FoundCycle, explainer: &impl Explainer) -> Cycle {
     let history = explainer.history();
     let successors = found.ops.iter().cycle().skip(1);
@@ -162,7 +162,7 @@ fn reasons(length: usize, reason: &impl Fn(usize, &str, &str) -> String) -> Vec<
 }
 
 impl Cycle {
-    /// Names the transactions of the cycle.
+    /// A one-line summary that lists the transactions of the cycle.
     fn summary(&self) -> String {
         let named = (1..).zip(&self.ops).take(MAX_NAMED).map(|(nth, op)| format!("T{nth} (operation {op})"));
         let more = self.ops.len().checked_sub(MAX_NAMED).filter(|more| *more > 0);
@@ -182,7 +182,7 @@ fn in_full(op: &Op) -> String {
     )
 }
 
-/// An operation as findings name it: by index, process and time.
+/// Formats the label that findings use for an operation, with its index, process and time.
 pub(in crate::checker) fn named(history: &History, op: usize) -> String {
     operation_label(&history.ops()[op], history.has_timestamps())
 }
@@ -190,11 +190,11 @@ pub(in crate::checker) fn named(history: &History, op: usize) -> String {
 /// An anomaly that is not a cycle.
 #[derive(Clone, Debug)]
 pub struct Case {
-    /// The operation where it shows, if it shows in one.
+    /// The index of the operation in which the anomaly was observed, if there is a single such operation.
     pub op: Option<usize>,
-    /// Elle's fields.
+    /// The named fields that Elle reports for this anomaly.
     pub fields: Vec<(&'static str, Field)>,
-    /// What happened, in one sentence.
+    /// A one-sentence description of the anomaly.
     pub text: String,
 }
 
@@ -206,11 +206,11 @@ pub enum Field {
     Op(usize),
     /// Operations, by index.
     Ops(Vec<usize>),
-    /// Anything else.
+    /// Any value other than an operation reference.
     Value(Value),
 }
 
-/// Elle's fields, in which operations stand as indices, and an `explanation` in words.
+/// Serializes the fields that Elle reports, plus a written `explanation`. Operations are represented by their indices.
 impl Serialize for Evidence {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = match self {
@@ -242,7 +242,7 @@ impl Serialize for Evidence {
 }
 
 impl Evidence {
-    /// What was found, in one sentence without a full stop.
+    /// Describes the anomaly in one sentence, without a full stop.
     pub fn sentence(&self) -> String {
         match self {
             Evidence::Cycle(cycle) => format!("{}: {}", cycle.summary(), cycle.reasons.join("; ")),
@@ -259,7 +259,7 @@ impl Evidence {
         }
     }
 
-    /// The same for a list of findings, placed where the anomaly shows.
+    /// Converts this evidence to a finding, located at the operation where the anomaly was observed.
     pub(in crate::checker) fn finding(&self, anomaly: Anomaly, history: &History) -> Finding {
         let op = match self {
             Evidence::Cycle(cycle) => cycle.ops.iter().min().copied(),
@@ -282,7 +282,7 @@ impl Evidence {
         Finding { details, ..finding.involving(self.parts()) }
     }
 
-    /// The operations that have a part in it, with the names the explanation gives them.
+    /// The indices of the involved operations, each with the name that the explanation uses for it.
     pub fn parts(&self) -> Vec<(usize, String)> {
         let numbered = |ops: &[usize]| {
             ops.iter().enumerate().map(|(place, op)| (*op, format!("T{}", place + 1))).collect()
@@ -297,7 +297,7 @@ impl Evidence {
 }
 
 impl Case {
-    /// The field with this name, unless it holds operations.
+    /// The value of the field with this name. `None` if the field is missing or refers to operations.
     pub(in crate::checker) fn value(&self, wanted: &str) -> Option<&Value> {
         self.fields.iter().find_map(|(name, field)| match field {
             Field::Value(value) if *name == wanted => Some(value),

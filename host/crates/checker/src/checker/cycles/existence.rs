@@ -1,34 +1,35 @@
-//! Which sub-graphs of a component are cyclic. That rules out consistency models even where no particular cycle gets
-//! named: the `X-cycle-exists` anomalies of spec §13.3, found in linear time.
+//! Tests in linear time which subgraphs of a component contain a cycle. This can rule out a consistency model even if
+//! the search finds no specific cycle. The results are the `X-cycle-exists` anomalies of spec
+//! 13.3.
 
 use super::graph::{Dependency, Graph, Relations};
 use super::model::{Model, ModelSet};
 use crate::checker::Anomaly;
 
-/// Some cycle lies among these operations, in a sub-graph that a model requires to be acyclic.
+/// A set of operations that contains a cycle, in a subgraph that a consistency model requires to be acyclic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CycleExists {
-    /// What is violated.
+    /// The violated requirement.
     pub requirement: &'static Requirement,
-    /// The operations of the smallest cyclic part, by index.
+    /// The indices of the operations in the subgraph's smallest strongly connected component.
     pub scc: Vec<usize>,
 }
 
-/// A model and the edges that must not form cycles under it.
+/// A consistency model, with the edge types that must not form a cycle under that model.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Requirement {
-    /// What a violation is called.
+    /// The anomaly to report if the requirement is violated.
     pub anomaly: Anomaly,
-    /// The model that falls.
+    /// The model that a violation rules out.
     pub model: Model,
-    /// The edges that may follow each other freely.
+    /// The edge types that a forbidden cycle may contain in any order.
     pub edges: &'static [Dependency],
-    /// Whether anti-dependencies count as well, as long as none follows another.
+    /// Whether a forbidden cycle may also contain anti-dependencies, as long as no two are adjacent.
     pub nonadjacent_rw: bool,
 }
 
 impl Requirement {
-    /// The names of the edges that count.
+    /// The names of the edge types that a forbidden cycle may contain.
     pub fn edge_names(&self) -> Vec<&'static str> {
         let named = self.edges.iter().map(|edge| edge.name());
         named.chain(self.nonadjacent_rw.then_some("nonadjacent rw")).collect()
@@ -44,7 +45,7 @@ const fn require(
     Requirement { anomaly, model, edges, nonadjacent_rw }
 }
 
-/// The weakest models first.
+/// The requirements of all models, with weaker models before the models that imply them.
 pub const REQUIREMENTS: &[Requirement] = {
     use Anomaly::*;
     use Dependency::*;
@@ -70,8 +71,8 @@ pub const REQUIREMENTS: &[Requirement] = {
     ]
 };
 
-/// Adds the requirements that a component violates, but those of a model only if no weaker model's is violated.
-/// Node `i` of the component is operation `members[i]`.
+/// Appends the requirements that a component violates to `existing`. A model is skipped if a weaker model is already
+/// violated. Node `i` of the component is operation `members[i]`.
 pub(super) fn find(component: &Graph, members: &[u32], existing: &mut Vec<CycleExists>) {
     let present = component.relations();
     let mut fallen = ModelSet::default();

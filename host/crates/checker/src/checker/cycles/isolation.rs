@@ -1,12 +1,15 @@
-//! Which cycle of dependencies is which anomaly, and which anomalies imply which (spec §13.3, §13.5). The search knows
-//! only the `-item` classes; where there are reads by predicates, Adya's others are told from them afterwards.
+//! Maps each class of dependency cycle to its anomaly, and defines which anomalies imply which (spec
+//! 13.3,
+//! 13.5). The cycle search reports only the `-item` classes. If a history has predicate reads, the cycles that depend
+//! on them are reclassified afterwards.
 
 use std::fmt;
 use std::str::FromStr;
 
 use crate::checker::Anomaly;
 
-/// What a cycle is made of, from the most to the least severe (spec §13.3; Adya's thesis, chapter 4).
+/// The class of a cycle, determined by its data dependencies (spec
+/// 13.3; Adya's thesis, chapter 4). The variants are ordered from most to least severe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CycleClass {
     /// Write dependencies only.
@@ -22,7 +25,7 @@ pub enum CycleClass {
 }
 
 impl CycleClass {
-    /// From the most to the least severe.
+    /// All classes, from most to least severe.
     pub const ALL: [CycleClass; 5] = [
         CycleClass::G0,
         CycleClass::G1c,
@@ -32,24 +35,24 @@ impl CycleClass {
     ];
 }
 
-/// Which edges a cycle needs apart from data dependencies.
+/// The kind of ordering edge that a cycle needs in addition to data dependencies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Strength {
-    /// None: data dependencies alone are cyclic.
+    /// No ordering edge is needed: the data dependencies alone form a cycle.
     Data,
-    /// The order of operations within a process (a session).
+    /// The cycle needs the order of operations within a process (a session).
     Process,
-    /// Real time: one operation ended before another began.
+    /// The cycle needs real-time order: one operation ended before another began.
     Realtime,
 }
 
 impl Strength {
-    /// From the most to the least severe.
+    /// All strengths, from most to least severe.
     pub const ALL: [Strength; 3] = [Strength::Data, Strength::Process, Strength::Realtime];
 }
 
 impl Anomaly {
-    /// The anomaly that a cycle of this class is.
+    /// The anomaly for a cycle of this class and strength.
     pub fn of_cycle(class: CycleClass, strength: Strength) -> Anomaly {
         use Anomaly::*;
         let variants = match class {
@@ -69,12 +72,13 @@ impl Anomaly {
         CycleClass::ALL.into_iter().map(|class| Anomaly::of_cycle(class, strength)).collect()
     }
 
-    /// What transactions can show, apart from what only says that some cycle exists.
+    /// The anomalies that a transactional history can show, excluding the `X-cycle-exists` anomalies.
     pub fn of_transactions() -> impl Iterator<Item = Anomaly> {
         Anomaly::ALL.iter().copied().filter(|anomaly| *anomaly <= Anomaly::CyclicVersions)
     }
 
-    /// The class of a cycle that needs the anti-dependency of a predicate.
+    /// Maps an `-item` cycle anomaly to its predicate counterpart, for a cycle that needs a predicate anti-dependency.
+    /// Other anomalies are returned unchanged.
     pub fn by_predicate(self) -> Anomaly {
         use Anomaly::*;
         match self {
@@ -91,17 +95,18 @@ impl Anomaly {
         }
     }
 
-    /// Whether this only says that some cycle exists.
+    /// Whether this is an `X-cycle-exists` anomaly, which reports that a cycle exists without identifying it.
     pub fn is_cycle_exists(self) -> bool {
         (Anomaly::Pl1CycleExists..=Anomaly::PlSsCycleExists).contains(&self)
     }
 
-    /// Whether this makes a result unknown rather than invalid: it is not the system's fault.
+    /// Whether this anomaly makes a verdict unknown instead of invalid, because it is not a fault of the system under
+    /// test.
     pub fn is_inconclusive(self) -> bool {
         matches!(self, Anomaly::EmptyTransactionGraph | Anomaly::CycleSearchTimeout)
     }
 
-    /// The anomalies that this one is also an instance of, one step away.
+    /// The anomalies that this anomaly implies directly, without the transitive closure.
     fn directly_implied(self) -> &'static [Anomaly] {
         use Anomaly::*;
         match self {
@@ -135,7 +140,7 @@ impl Anomaly {
         }
     }
 
-    /// This anomaly and everything it implies.
+    /// This anomaly and all anomalies that it implies, directly or indirectly.
     pub fn implied(self) -> AnomalySet {
         let mut reached = AnomalySet::default();
         let mut open = vec![self];
@@ -155,24 +160,24 @@ pub struct AnomalySet(u128);
 const _: () = assert!(Anomaly::ALL.len() <= 128);
 
 impl AnomalySet {
-    /// Adds one; says whether it was missing.
+    /// Adds an anomaly, and returns whether it is new to the set.
     pub fn insert(&mut self, anomaly: Anomaly) -> bool {
         let before = self.0;
         self.0 |= 1 << anomaly as u8;
         self.0 != before
     }
 
-    /// Whether it is in.
+    /// Whether the set contains `anomaly`.
     pub fn contains(self, anomaly: Anomaly) -> bool {
         self.0 & (1 << anomaly as u8) != 0
     }
 
-    /// Whether the two have any in common.
+    /// Whether the two sets have an anomaly in common.
     pub fn intersects(self, other: AnomalySet) -> bool {
         self.0 & other.0 != 0
     }
 
-    /// Those in either.
+    /// The union of the two sets.
     pub fn union(self, other: AnomalySet) -> AnomalySet {
         AnomalySet(self.0 | other.0)
     }
@@ -182,13 +187,13 @@ impl AnomalySet {
         Anomaly::ALL.iter().copied().filter(move |anomaly| self.contains(*anomaly))
     }
 
-    /// Everything that is, or implies, a member.
+    /// The members of this set, plus every anomaly that implies a member.
     pub fn implying(self) -> AnomalySet {
         Anomaly::ALL.iter().copied().filter(|anomaly| anomaly.implied().intersects(self)).collect()
     }
 }
 
-/// Names of anomalies of transactions with commas between them, such as `G0,G1a`. `G1` stands for its three parts.
+/// Parses a comma-separated list of transaction anomalies, such as `G0,G1a`. `G1` stands for `G1a`, `G1b` and `G1c`.
 impl FromStr for AnomalySet {
     type Err = UnknownAnomaly;
 
@@ -209,7 +214,7 @@ impl FromStr for AnomalySet {
     }
 }
 
-/// A name that is not that of an anomaly of transactions.
+/// The error for a name that is not a transaction anomaly.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownAnomaly(String);
 

@@ -1,7 +1,9 @@
-//! Contradictions between operations: a [`graph`] of what must have come before what, the [cycles](search) in it, each
-//! an [anomaly](isolation) that the [consistency models](model) permit or forbid, and the [`evidence`] for people. This
-//! is the half of Elle (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations",
-//! VLDB 2020) that does not care what the operations are: transactions and kafka's logs share it.
+//! Finds dependency cycles between operations. The [`graph`] records which operations must precede which. The
+//! [`search`] finds cycles in the graph, and each cycle is an [anomaly](isolation) that a [consistency model](model)
+//! permits or forbids. The [`evidence`] explains each anomaly to people.
+//!
+//! This is the workload-independent part of Elle (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from
+//! Experimental Observations", VLDB 2020). The transaction checkers and the Kafka checker share it.
 
 mod component;
 pub mod evidence;

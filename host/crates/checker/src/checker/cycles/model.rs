@@ -1,6 +1,8 @@
-//! The consistency models Elle knows, which of them is stronger than which, and what each forbids (spec §13.5;
-//! Adya's thesis; Bailis et al., "Highly Available Transactions"; Cerone, Bernardi and Gotsman, "A Framework for
-//! Transactional Consistency Models with Atomic Visibility"; Daudjee and Salem, "Lazy Database Replication").
+//! Elle's consistency models, their relative strength, and the anomalies that each model forbids.
+//!
+//! Sources: spec
+//! 13.5; Adya's thesis; Bailis et al., "Highly Available Transactions"; Cerone, Bernardi and Gotsman, "A Framework for
+//! Transactional Consistency Models with Atomic Visibility"; Daudjee and Salem, "Lazy Database Replication".
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,7 +14,7 @@ use crate::checker::Anomaly;
 
 macro_rules! models {
     ($($variant:ident [$name:literal $($synonym:literal)*] => [$($weaker:ident)*], [$($anomaly:ident)*];)*) => {
-        /// A consistency model, under the name that results use for it.
+        /// A consistency model, such as serializability or snapshot isolation.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(u8)]
         #[allow(missing_docs, reason = "each is a term of art; the module names the sources")]
@@ -24,22 +26,22 @@ macro_rules! models {
             /// Every model.
             pub const ALL: &[Model] = &[$(Model::$variant),*];
 
-            /// The name results use.
+            /// The model's canonical name, which appears in results.
             pub fn name(self) -> &'static str {
                 match self { $(Model::$variant => $name,)* }
             }
 
-            /// The other accepted names: synonyms and Adya's levels.
+            /// The model's other accepted names: synonyms and Adya's isolation levels.
             fn synonyms(self) -> &'static [&'static str] {
                 match self { $(Model::$variant => &[$($synonym),*],)* }
             }
 
-            /// Models that every history of this model satisfies as well, one step away.
+            /// The weaker models that this model implies directly, without the transitive closure.
             fn directly_weaker(self) -> &'static [Model] {
                 match self { $(Model::$variant => &[$(Model::$weaker),*],)* }
             }
 
-            /// What this model forbids beyond the weaker ones.
+            /// The anomalies that this model forbids in addition to those that weaker models forbid.
             fn directly_forbidden(self) -> &'static [Anomaly] {
                 match self { $(Model::$variant => &[$(Anomaly::$anomaly),*],)* }
             }
@@ -106,7 +108,7 @@ models! {
 }
 
 impl Model {
-    /// All its names, the one that results use first.
+    /// All accepted names of this model, starting with the canonical name.
     pub fn names(self) -> impl Iterator<Item = &'static str> {
         std::iter::once(self.name()).chain(self.synonyms().iter().copied())
     }
@@ -123,7 +125,7 @@ impl Model {
         reached
     }
 
-    /// This model and all stronger ones: what falls with it.
+    /// This model and all stronger models. A violation of this model rules out all of them.
     pub fn stronger(self) -> ModelSet {
         Model::ALL.iter().copied().filter(|model| model.weaker().contains(self)).collect()
     }
@@ -141,7 +143,7 @@ impl Serialize for Model {
     }
 }
 
-/// A name that is not that of a consistency model.
+/// The error for a name that is not a consistency model.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownModel(String);
 
@@ -171,19 +173,19 @@ pub struct ModelSet(u64);
 const _: () = assert!(Model::ALL.len() <= 64);
 
 impl ModelSet {
-    /// Adds one; says whether it was missing.
+    /// Adds a model, and returns whether it is new to the set.
     pub fn insert(&mut self, model: Model) -> bool {
         let before = self.0;
         self.0 |= 1 << model as u8;
         self.0 != before
     }
 
-    /// Whether it is in.
+    /// Whether the set contains `model`.
     pub fn contains(self, model: Model) -> bool {
         self.0 & (1 << model as u8) != 0
     }
 
-    /// Those in either.
+    /// The union of the two sets.
     pub fn union(self, other: ModelSet) -> ModelSet {
         ModelSet(self.0 | other.0)
     }
@@ -212,7 +214,7 @@ impl FromIterator<Model> for ModelSet {
     }
 }
 
-/// Everything that must not occur if all these models are to hold.
+/// The anomalies that at least one of these models forbids.
 pub fn forbidden_by(models: &[Model]) -> AnomalySet {
     let all = models.iter().map(|model| model.weaker()).fold(ModelSet::default(), ModelSet::union);
     all.iter().flat_map(Model::directly_forbidden).copied().collect::<AnomalySet>().implying()
@@ -227,7 +229,8 @@ pub fn ruled_out_by(anomalies: AnomalySet) -> ModelSet {
     fallen.map(Model::stronger).fold(ModelSet::default(), ModelSet::union)
 }
 
-/// Splits models that cannot hold into the weakest among them (`not`) and the rest (`also-not`), each sorted by name.
+/// Splits the ruled-out models into the weakest ones (Elle's `not`) and the rest (`also-not`). Each list is sorted by
+/// name.
 pub fn boundary(ruled_out: ModelSet) -> (Vec<Model>, Vec<Model>) {
     let is_weakest = |model: Model| {
         let strictly_weaker = model.weaker().without(ModelSet::from_iter([model]));
@@ -243,7 +246,8 @@ pub fn boundary(ruled_out: ModelSet) -> (Vec<Model>, Vec<Model>) {
 mod tests {
     use super::*;
 
-    /// The table of spec §13.5, a row an anomaly: the base models that forbid it.
+    /// The table in spec
+    /// 13.5. Each row lists some anomalies, and the base models that forbid them.
     const TABLE: &[(&[Anomaly], &[&str])] = {
         use Anomaly::*;
         &[

@@ -1,10 +1,10 @@
-//! Cycles in which no two anti-dependencies are adjacent: what snapshot isolation forbids (Cerone and Gotsman,
-//! "Analysing Snapshot Isolation").
+//! Finds cycles in which no two anti-dependencies are adjacent. Snapshot isolation forbids these cycles (Cerone and
+//! Gotsman, "Analysing Snapshot Isolation").
 //!
-//! Such *walks* are easy to find, in a graph with two states a node. A closed walk that passes through an operation
-//! twice splits there in two, of which at least one still has no adjacent anti-dependencies; so it always yields a
-//! simple cycle of this class or of a more severe one. Only where it yields nothing but more severe ones is there
-//! need to try all simple cycles, and that is where the budget matters.
+//! A closed *walk* with this property is easy to find, in a graph with two states per node. If the walk visits an
+//! operation twice, it can be split there into two closed walks, and at least one of them keeps the property. Splitting
+//! therefore always yields a simple cycle of this class or of a more severe class. Only if it yields nothing but more
+//! severe cycles does the search enumerate all simple cycles. That enumeration can exhaust the budget.
 
 use super::component::{Component, FoundCycle, edges_of};
 use super::graph::{ACYCLIC, Dependency, Graph, Relations};
@@ -12,7 +12,7 @@ use super::isolation::{CycleClass, Strength};
 use super::paths::Budget;
 use crate::checker::Anomaly;
 
-/// The anti-dependencies that lie on a closed walk without adjacent ones.
+/// The anti-dependency edges that lie on a closed walk in which no two anti-dependencies are adjacent.
 pub(super) fn candidates(graph: &Graph, others: Relations) -> Vec<(u32, u32)> {
     let component_of = graph.without_adjacent_rw(others).component_of();
     let on_walk = |from: u32, to: u32| {
@@ -22,7 +22,8 @@ pub(super) fn candidates(graph: &Graph, others: Relations) -> Vec<(u32, u32)> {
     edges_of(graph, Dependency::Rw).filter(|(from, to)| on_walk(*from, *to)).collect()
 }
 
-/// A cycle with two or more anti-dependencies, none adjacent to another, and edges from `others`.
+/// Finds a cycle with two or more anti-dependencies, no two of them adjacent. Its remaining edges have types in
+/// `others`.
 pub(super) fn find(component: &mut Component, others: Relations, budget: &mut Budget) -> Option<FoundCycle> {
     let candidates = candidates(&component.named, others);
     let states = component.named.without_adjacent_rw(others);
@@ -55,7 +56,8 @@ fn cycle_of(component: &Component, states: &[u32], others: Relations) -> FoundCy
     })
 }
 
-/// Splits a closed walk of states wherever it returns to an operation, dropping parts with adjacent anti-dependencies.
+/// Splits a closed walk of states into simple cycles, at each operation that it visits twice. Drops the parts that have
+/// adjacent anti-dependencies.
 fn simple_cycles(walk: Vec<u32>, states: &Graph) -> Vec<Vec<u32>> {
     let mut simple = Vec::new();
     let mut open = vec![walk];
@@ -64,7 +66,8 @@ fn simple_cycles(walk: Vec<u32>, states: &Graph) -> Vec<Vec<u32>> {
             simple.push(walk);
             continue;
         };
-        // The state says how the operation was reached, so each part takes over that of its new last step.
+        // A state records how its operation was reached. Each part keeps the state that matches its own edge into the
+        // repeated operation.
         let inner = [&walk[second..=second], &walk[first + 1..second]].concat();
         let outer = [&walk[..=first], &walk[second + 1..]].concat();
         open.extend([inner, outer].into_iter().filter(|part| !has_adjacent_rw(part)));
@@ -87,7 +90,8 @@ fn has_adjacent_rw(walk: &[u32]) -> bool {
     walk.iter().zip(next).any(|(state, next)| state % 2 == 1 && next % 2 == 1)
 }
 
-/// Tries all simple cycles that begin with one anti-dependency.
+/// Enumerates the simple cycles that start with the anti-dependency from `from` to `to`, and returns the first
+/// nonadjacent cycle.
 fn exhaustive(
     component: &Component,
     states: &Graph,

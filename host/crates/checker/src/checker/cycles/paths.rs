@@ -1,32 +1,32 @@
-//! Walks in a dependency graph: the shortest from one operation to another, counted in operations (an edge that leads
-//! through auxiliary nodes is one step). Every search spends steps from a budget that it is handed, so that a verdict
-//! depends on the history alone and never on the clock.
+//! Shortest paths in a dependency graph. Length is counted in operations, so a path through auxiliary nodes is one
+//! step. Every search is limited by a step budget instead of a timeout, so that the verdict depends only on the
+//! history.
 
 use std::collections::VecDeque;
 
 use super::graph::Graph;
 
-/// How many more edges a search may look at.
+/// The number of edges that a search may still examine.
 #[derive(Debug)]
 pub(super) struct Budget(u64);
 
 impl Budget {
-    /// A budget of `edges`.
+    /// Creates a budget for examining this many edges.
     pub(super) fn of(edges: u64) -> Budget {
         Budget(edges)
     }
 
-    /// Lowers what is left to at most `edges`.
+    /// Reduces the remaining budget to at most `edges`.
     pub(super) fn limit(&mut self, edges: u64) {
         self.0 = self.0.min(edges);
     }
 
-    /// Whether nothing is left.
+    /// Whether the budget is exhausted.
     pub(super) fn is_spent(&self) -> bool {
         self.0 == 0
     }
 
-    /// Takes one; says whether it was there to take.
+    /// Spends one step. Returns false if the budget was already exhausted.
     pub(super) fn spend(&mut self) -> bool {
         let had_one = self.0 > 0;
         self.0 = self.0.saturating_sub(1);
@@ -45,7 +45,7 @@ pub(super) struct ShortestPaths {
 }
 
 impl ShortestPaths {
-    /// Tables for graphs of at most `node_count` nodes.
+    /// Allocates tables for graphs of at most `node_count` nodes.
     pub(super) fn new(node_count: usize) -> ShortestPaths {
         ShortestPaths {
             distance_to: vec![UNREACHED; node_count],
@@ -55,8 +55,9 @@ impl ShortestPaths {
         }
     }
 
-    /// The nodes of a shortest path between two nodes, both included, and the number of its steps. It passes only where
-    /// `may_pass` allows, has at most `longest` steps, and must be found within the budget.
+    /// Finds a shortest path from `from` to `to`, and returns its nodes (including both ends) and its number of steps.
+    /// The path visits only nodes that `may_pass` accepts, and has at most `longest` steps. Returns `None` if there is
+    /// no such path, or if the budget runs out.
     pub(super) fn find(
         &mut self,
         graph: &Graph,
@@ -79,7 +80,8 @@ impl ShortestPaths {
         None
     }
 
-    /// Opens what follows a node. Leaving an auxiliary one costs nothing, so that goes to the front of the queue.
+    /// Enqueues the successors of a node. Edges out of an auxiliary node cost nothing, so their targets go to the front
+    /// of the queue. Returns false if the budget runs out.
     fn expand(
         &mut self,
         graph: &Graph,

@@ -1,12 +1,13 @@
-//! Small histories for tests, a line a transaction.
+//! Builds small histories for tests, from one line per transaction.
 
 use crate::history::{History, Op, Value};
 
-/// `(begin, end, process, outcome, micro-operations)`: when it was invoked and completed, on a common clock on which
-/// no two events coincide; `r 1 [2]; append 1 3`.
+/// One transaction: `(begin, end, process, outcome, micro-operations)`. `begin` and `end` are the times of its
+/// invocation and completion, and all times in a history must be distinct. Micro-operations are written as
+/// `r 1 [2]; append 1 3`.
 pub(in crate::checker) type Line<'l> = (u64, u64, u64, &'l str, &'l str);
 
-/// The history of these transactions. Invocations show nothing that was read.
+/// Builds the history of these transactions. In invocations, the values of reads are `null`.
 pub(in crate::checker) fn history(lines: &[Line]) -> History {
     let mut records = Vec::new();
     for &(begin, end, process, outcome, micro_ops) in lines {

@@ -4,24 +4,24 @@ use super::Errors;
 use crate::checker::Anomaly;
 use crate::checker::cycles::evidence::{Case, Evidence};
 
-/// The cases of one kind. All are counted, the first ones kept.
+/// The cases of one kind of error. All cases are counted, but only the first `KEPT_CASES` are stored.
 #[derive(Default)]
 pub(super) struct Cases {
     count: usize,
-    /// Each with its rank.
+    /// The stored cases, each with the rank by which it is sorted.
     kept: Vec<(i64, Case)>,
 }
 
-/// Cases kept of one kind. Jepsen shows 8 or 32 of them.
+/// The maximum number of stored cases of one kind. Jepsen shows 8 or 32 cases, depending on the kind.
 const KEPT_CASES: usize = 256;
 
 impl Cases {
-    /// Adds a case; `describe` is called if it is kept.
+    /// Counts a case. `describe` is called only if the case is stored.
     pub fn add(&mut self, describe: impl FnOnce() -> Case) {
         self.add_ranked(0, describe);
     }
 
-    /// The same for cases that differ in size, such as skips: they are sorted by rank.
+    /// Like `add`, for cases that differ in size, such as skips. The stored cases are later sorted by `rank`.
     pub fn add_ranked(&mut self, rank: i64, describe: impl FnOnce() -> Case) {
         self.count += 1;
         if self.kept.len() < KEPT_CASES {
@@ -29,7 +29,7 @@ impl Cases {
         }
     }
 
-    /// The cases as errors of one kind; `None` if there are none.
+    /// Converts the cases to the `Errors` of one kind. `None` if there are no cases.
     pub fn into_errors(mut self, kind: Anomaly) -> Option<Errors> {
         self.kept.sort_by_key(|(rank, _)| *rank);
         let cases = self.kept.into_iter().map(|(_, case)| Evidence::Case(case)).collect();

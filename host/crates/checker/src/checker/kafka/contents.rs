@@ -1,5 +1,6 @@
-//! Sends against polls: messages that were polled though they should not have been, and messages that were not
-//! although they should (spec §9.8).
+//! Compares sends with polls, to find messages that should not have been polled and messages that were never polled
+//! (spec
+//! 9.8).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +12,7 @@ use crate::checker::cycles::evidence::{Case, Field};
 use crate::checker::verdict::Finding;
 use crate::history::{Kind, Value};
 
-/// Polls of messages whose send failed (`G1a`).
+/// Finds polls that returned a message whose send failed (`G1a`).
 pub(super) fn aborted_reads(records: &Records) -> Cases {
     let mut has_failed = vec![false; records.messages.len()];
     for record in records.ops.iter().filter(|record| record.op.kind == Kind::Fail) {
@@ -45,8 +46,8 @@ fn aborted_read(records: &Records, message: MessageId, reader: &Record, writer: 
     Case { op: Some(reader.op.index), fields, text }
 }
 
-/// Transactions that polled what they sent themselves, at most one case each: sends are invisible until their
-/// transaction ends.
+/// Finds transactions that polled a message that they sent themselves, with at most one case per transaction. A send
+/// must stay invisible until its transaction ends.
 pub(super) fn precommitted_reads(records: &Records) -> Cases {
     let mut cases = Cases::default();
     for record in records.ops.iter().filter(|record| !record.sends.is_empty() && !record.polls.is_empty()) {
@@ -71,10 +72,11 @@ pub(super) fn precommitted_reads(records: &Records) -> Cases {
     cases
 }
 
-/// Messages that were certainly in the log and that no `ok` poll returned, though one returned a later message.
+/// Finds messages that were definitely in the log but that no `ok` poll returned, although some poll returned a later
+/// message.
 pub(super) fn lost_writes(records: &Records, logs: &Logs) -> Cases {
     let bounds = read_bounds(records, logs);
-    // For each key the first message that is where its bound is.
+    // For each key, find the first message at the highest index that polls reached.
     let mut seen_last = vec![None; records.keys.len()];
     for (message, (key, _)) in records.messages.iter().enumerate() {
         if bounds[*key].is_some() && logs.last_index_of.get(message) == bounds[*key] {
@@ -102,14 +104,14 @@ pub(super) fn lost_writes(records: &Records, logs: &Logs) -> Cases {
     cases
 }
 
-/// A message that no poll returned, though it lies before one that was returned.
+/// A message that no poll returned, although a poll returned a later message of the same log.
 struct LostWrite<'r> {
     message: MessageId,
     index: Option<usize>,
-    /// The index of the last message that polls came to.
+    /// The highest log index that polls reached.
     bound: usize,
     writer: &'r Record<'r>,
-    /// A poll of that last message.
+    /// A poll that returned the message at index `bound`.
     proof: Option<&'r Record<'r>>,
 }
 
@@ -137,7 +139,7 @@ impl LostWrite<'_> {
     }
 }
 
-/// For each key the greatest index up to which, at least, `ok` polls went.
+/// For each key, the highest log index that `ok` polls definitely reached.
 fn read_bounds(records: &Records, logs: &Logs) -> Vec<Option<usize>> {
     let mut bounds = vec![None; records.keys.len()];
     for (message, (key, _)) in records.messages.iter().enumerate() {
@@ -148,7 +150,7 @@ fn read_bounds(records: &Records, logs: &Logs) -> Vec<Option<usize>> {
     bounds
 }
 
-/// Polled messages that nobody tried to send (`unwritten-read`), at most one case each.
+/// Finds polled messages that no client tried to send (`unwritten-read`), with at most one case per message.
 pub(super) fn unwritten_reads(records: &Records) -> Cases {
     let mut cases = Cases::default();
     for (message, reader) in unsent(records).filter(|(message, _)| !records.is_attempted[*message]) {
@@ -171,7 +173,7 @@ pub(super) fn unwritten_reads(records: &Records) -> Cases {
     cases
 }
 
-/// Polled messages whose send never ended.
+/// Finds polled messages whose send never completed.
 pub(super) fn unfinished_sends(records: &Records) -> impl Iterator<Item = Finding> {
     unsent(records).filter(|(message, _)| records.is_attempted[*message]).map(|(message, reader)| {
         let (key, value) = described(records, message);
@@ -185,13 +187,13 @@ pub(super) fn unfinished_sends(records: &Records) -> impl Iterator<Item = Findin
     })
 }
 
-/// Polled messages that no completed operation sent, each with the first poll of it.
+/// The polled messages that no completed operation sent, each with the first poll that returned it.
 fn unsent<'r, 'h>(records: &'r Records<'h>) -> impl Iterator<Item = (MessageId, &'r Record<'h>)> {
     let unsent = (0..records.messages.len()).filter(|message| records.writer_of.get(*message).is_none());
     unsent.filter_map(|message| Some((message, &records.ops[records.first_reader_of.get(message)?])))
 }
 
-/// Keys that `ok` polls mention without ever returning a message with an offset.
+/// Finds keys that appear in `ok` polls, but for which no such poll returned a message with an offset.
 pub(super) fn keys_polled_in_vain(records: &Records, logs: &Logs) -> impl Iterator<Item = Finding> {
     let bounds = read_bounds(records, logs);
     let ok = records.ops.iter().filter(|record| record.op.kind == Kind::Ok);
@@ -210,26 +212,28 @@ pub(super) fn keys_polled_in_vain(records: &Records, logs: &Logs) -> impl Iterat
 /// Acknowledged messages that no poll had returned by the end of the history.
 #[derive(Clone, Debug)]
 pub struct Unseen {
-    /// When the last operation that counts completed: nanoseconds since the load began.
+    /// The completion time of the last successful send or poll, in nanoseconds since the load began.
     pub time_ns: u64,
-    /// The messages by key, both in order; at least one.
+    /// The unseen messages, by key. Never empty.
     pub messages: BTreeMap<Value, BTreeSet<Value>>,
-    /// The first operations that sent any of them, by index.
+    /// The indices of the first few operations that sent an unseen message.
     pub senders: Vec<usize>,
-    /// Whether nobody is known to have sent them: the last poll returned them, of a key of which nothing else is known.
+    /// Whether these messages have no known sender: the last poll returned them, for a key that no earlier operation
+    /// mentions. Jepsen's checker reports such messages as unseen.
     pub is_polled: bool,
 }
 
-/// How many operations are named whose messages were never seen.
+/// The maximum number of senders listed for unseen messages.
 const SENDERS: usize = 8;
 
-/// What is unseen at the end. Only `ok` operations count.
+/// Finds the messages that are unseen at the end of the history. Only `ok` operations count.
 ///
-/// A key that the very last operation polls, and that no operation mentioned before, counts as unseen too: Jepsen's
-/// checker subtracts what was polled from what was sent key by key, and so keeps a key that was only polled. It
-/// drops such a key at the next operation. That is not the system's fault: `certain` leaves it out.
+/// This reproduces a quirk of Jepsen's checker: if the very last operation polls a key that no earlier operation
+/// mentioned, the polled messages count as unseen. Jepsen subtracts polled messages from sent messages key by key,
+/// which leaves a key that was only polled in the result until the next operation. The system under test is not at
+/// fault, so `certain` excludes these messages.
 pub(super) fn unseen(records: &Records, certain: bool) -> Option<Unseen> {
-    // Under each key that was mentioned what was sent to it and not read.
+    // For each key mentioned so far, the messages that were sent to it and never read.
     let mut sent: BTreeMap<KeyId, Vec<MessageId>> = BTreeMap::new();
     let mut last = None;
     for record in records.ops.iter().filter(|record| record.op.kind == Kind::Ok) {

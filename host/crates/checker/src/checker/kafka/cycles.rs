@@ -1,5 +1,7 @@
-//! Contradictions between what was polled and the order of time: a poll cannot return what is sent only after it
-//! (spec §9.8, §13.3).
+//! Finds cycles between message dependencies and real-time order. For example, a poll must not return a message whose
+//! send began after the poll ended (spec
+//! 9.8,
+//! 13.3).
 
 use super::logs::Logs;
 use super::records::{MessageId, Placed, Record, Records};
@@ -10,14 +12,14 @@ use crate::checker::cycles::graph::{Dependency, GraphBuilder};
 use crate::checker::cycles::search::{FoundCycle, WRITES_FIRST, find_cycles};
 use crate::history::{History, Value};
 
-/// What the search found.
+/// The result of the cycle search.
 pub(super) struct Cycles {
     pub errors: Vec<Errors>,
-    /// Whether it looked everywhere.
+    /// Whether every search finished within its step limit.
     pub is_complete: bool,
 }
 
-/// Searches the dependencies between all completed sends and polls.
+/// Builds the dependency graph of all completed sends and polls, and searches it for cycles.
 pub(super) fn find(history: &History, records: &Records, logs: &Logs, options: &Options) -> Cycles {
     let mut graph = GraphBuilder::new(history);
     let dependencies = Dependencies { records, logs };
@@ -48,22 +50,23 @@ pub(super) fn find(history: &History, records: &Records, logs: &Logs, options: &
     Cycles { errors, is_complete: found.cut_short.is_empty() }
 }
 
-/// Which operation must come before which because of the messages in them.
+/// Infers dependencies between operations from the messages that they sent and polled.
 struct Dependencies<'a> {
     records: &'a Records<'a>,
     logs: &'a Logs,
 }
 
-/// The messages because of which one operation must come before another.
+/// The messages that cause a dependency between two operations.
 struct Step {
-    /// Sent by the first.
+    /// The message that the first operation sent.
     message: MessageId,
-    /// The next one in the log, sent by the second; none if the second polled `message`.
+    /// The next message in the log, which the second operation sent. `None` if the second operation polled `message`
+    /// instead.
     next: Option<MessageId>,
 }
 
 impl<'a> Dependencies<'a> {
-    /// A send comes before every poll of its message.
+    /// Adds `wr` edges: a send precedes every poll that returns its message.
     fn add_reads(&self, graph: &mut GraphBuilder) {
         for reader in &self.records.ops {
             for writer in reader.polled().filter_map(|polled| self.writer(polled.message())) {
@@ -72,7 +75,7 @@ impl<'a> Dependencies<'a> {
         }
     }
 
-    /// A send comes before the send of the next message in the log.
+    /// Adds `ww` edges: a send precedes the send of the next message in the log.
     fn add_writes(&self, graph: &mut GraphBuilder) {
         for (message, (key, _)) in self.records.messages.iter().enumerate() {
             let previous = self.logs.previous(*key, message).and_then(|previous| self.writer(previous));
@@ -90,7 +93,7 @@ impl<'a> Dependencies<'a> {
         self.writer(message).is_some_and(|writer| writer.op.index == record.op.index)
     }
 
-    /// Where a dependency shows; none if it is one of time.
+    /// Finds the messages that cause a dependency. `None` for a process or real-time edge.
     fn step(&self, from: &Record, to: &Record, dependency: Dependency) -> Option<Step> {
         match dependency {
             Dependency::Wr => {
@@ -129,7 +132,7 @@ impl<'a> Dependencies<'a> {
         Case { op: cycle.ops.iter().min().copied(), fields, text }
     }
 
-    /// `[dependency, key, message, next message]`; only the first for time.
+    /// Formats an edge as `[dependency, key, message, next message]`, or as `[dependency]` for a real-time edge.
     fn step_value(&self, dependency: Dependency, step: Option<&Step>) -> Value {
         let name = Value::from(dependency.name());
         let Some(step) = step else { return Value::List(vec![name]) };

@@ -1,4 +1,5 @@
-//! How stale polls were. Not a fault: a log may be read late (spec §9.8).
+//! Measures how stale polls were. Lag is not an error, because a log may be read late (spec
+//! 9.8).
 
 use std::cmp::Reverse;
 
@@ -7,23 +8,24 @@ use rustc_hash::FxHashMap;
 use super::records::{KeyId, Placed, Record, Records};
 use crate::history::{History, Kind, Op, Process, Value};
 
-/// How long, at least, before a poll the log had moved beyond what its process had seen.
+/// The staleness of one poll: a lower bound on how long the log had already contained messages that the polling process
+/// still had not seen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lag {
-    /// When the poll was invoked: nanoseconds since the load began.
+    /// The time of the poll's invocation, in nanoseconds since the load began.
     pub time_ns: u64,
-    /// Who polled.
+    /// The process that polled.
     pub process: Process,
-    /// The log.
+    /// The key of the log.
     pub key: Value,
-    /// In nanoseconds.
+    /// The lag, in nanoseconds.
     pub lag_ns: u64,
 }
 
-/// The worst lag; the earliest of several. None if nothing was polled.
+/// Finds the poll with the worst lag, preferring the earliest on a tie. `None` if nothing was polled.
 ///
-/// What a process has seen of a log stays the same over many polls, and the lag only grows meanwhile; so it is looked
-/// at when that changes, and not at every poll.
+/// A process's highest seen offset often stays the same over many polls, and the lag only grows during that time. The
+/// lag is therefore computed only when that offset changes, instead of at every poll.
 pub(super) fn worst(history: &History, records: &Records) -> Option<Lag> {
     let growth = Growth::of(records);
     let mut sessions: FxHashMap<Process, Session> = FxHashMap::default();
@@ -77,10 +79,10 @@ fn consider<'h>(worst: &mut Option<Candidate<'h>>, candidate: Option<Candidate<'
     }
 }
 
-/// A poll that came this late for a key.
+/// A candidate for the worst lag: one poll's lag for one key.
 struct Candidate<'h> {
     lag_ns: u64,
-    /// The index of its completion.
+    /// The index of the poll's completion.
     completed: usize,
     invocation: &'h Op,
     key: KeyId,
@@ -92,26 +94,28 @@ impl Candidate<'_> {
     }
 }
 
-/// What one process knows of the keys it is assigned.
+/// One process's progress through the logs that are assigned to it.
 #[derive(Default)]
 struct Session<'h> {
     seen: FxHashMap<KeyId, Seen>,
     poll_count: usize,
-    /// Polls later than which none of this process began: number, invocation, index of the completion. The number rises,
-    /// the time of the invocation falls: in a history whose clock runs forward it is the last poll alone.
+    /// The polls that can have the worst lag, because no subsequent poll of this process has a later invocation time.
+    /// Each entry is (poll number, invocation, completion index). If timestamps always increase, only the last poll
+    /// remains.
     latest: Vec<(usize, &'h Op, usize)>,
 }
 
-/// How far a process has seen a log.
+/// The highest offset of a log that a process has seen.
 #[derive(Clone, Copy)]
 struct Seen {
     offset: i64,
-    /// From which of its polls on.
+    /// The number of the process's first poll at which this offset applied.
     since: usize,
 }
 
 impl<'h> Session<'h> {
-    /// Keeps the keys it has, forgets those it has no more, and returns these.
+    /// Replaces the assigned keys. Keys that stay assigned keep their progress. Returns the progress of the removed
+    /// keys.
     fn assign(&mut self, keys: impl Iterator<Item = KeyId>) -> FxHashMap<KeyId, Seen> {
         let mut before = std::mem::take(&mut self.seen);
         for key in keys {
@@ -130,7 +134,8 @@ impl<'h> Session<'h> {
         self.poll_count += 1;
     }
 
-    /// The worst lag of a key since it was seen so far: that of the poll which began last. None if there was no poll.
+    /// The worst lag for `key` among the polls since `seen.since`, which is the lag of the poll that began last. `None`
+    /// if there was no such poll.
     fn lag(&self, growth: &Growth, key: KeyId, seen: Seen) -> Option<Candidate<'h>> {
         let place = self.latest.partition_point(|(number, ..)| *number < seen.since);
         let (_, invocation, completed) = *self.latest.get(place)?;
@@ -139,17 +144,18 @@ impl<'h> Session<'h> {
     }
 }
 
-/// The highest offset of a log of which nothing was seen.
+/// The placeholder for the highest seen offset when a process has seen no message of a log.
 const NOTHING: i64 = -1;
 
-/// The highest offset of each key that an operation sent or polled.
+/// For each key that an operation sent to or polled, the highest offset in that operation.
 fn highest_offsets<'r>(record: &'r Record) -> impl Iterator<Item = (KeyId, i64)> + 'r {
     let highest = |placed: &[Placed]| placed.iter().filter_map(Placed::offset).max();
     let polled = record.polls.iter().map(move |(key, placed)| (*key, highest(placed).unwrap_or(NOTHING)));
     polled.chain(record.sends.iter().filter_map(move |(key, placed)| Some((*key, highest(placed)?))))
 }
 
-/// For each key, when it was first known to reach which offset; both increase.
+/// For each key, the `(offset, time)` pairs at which its log was first known to reach a new highest offset, in
+/// ascending order.
 struct Growth(Vec<Vec<(i64, u64)>>);
 
 impl Growth {
@@ -166,7 +172,7 @@ impl Growth {
         Growth(growth)
     }
 
-    /// How long before `time_ns` the log had moved beyond `offset`; 0 if it had not.
+    /// How long before `time_ns` the log had grown beyond `offset`, or 0 if it had not yet.
     fn lag(&self, key: KeyId, offset: i64, time_ns: u64) -> u64 {
         let steps = &self.0[key];
         let beyond = steps.get(steps.partition_point(|(reached, _)| *reached <= offset));

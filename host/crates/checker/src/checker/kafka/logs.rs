@@ -1,6 +1,6 @@
-//! What each log held, as far as the history shows it: every offset that a poll returned, whatever became of the
-//! poll, and every one that a send which took effect was given (spec §9.8). Offsets may have gaps of any size; only
-//! those that occur take room.
+//! Reconstructs the content of each log from the history (spec
+//! 9.8). The sources are the offsets that polls returned, regardless of the poll's outcome, and the offsets assigned to
+//! sends that took effect. Offsets may have gaps of any size, and the gaps use no memory.
 
 use std::collections::BTreeMap;
 
@@ -20,22 +20,25 @@ type ByOffset = BTreeMap<i64, SmallVec<[MessageId; 1]>>;
 /// The log of every key.
 #[derive(Debug)]
 pub(super) struct Logs {
-    /// For each key its offsets, each with the messages seen there in order of appearance: one, if all is well.
+    /// For each key, a map from each offset to the messages seen at it, in order of appearance. A correct log has one
+    /// message per offset.
     by_offset: Vec<ByOffset>,
-    /// For each key its messages in order of their offsets, gaps left out. Where messages disagree the first counts.
+    /// For each key, its messages in offset order, without gaps. If an offset has several messages, the first one seen
+    /// is used.
     by_index: Vec<Vec<MessageId>>,
-    /// The inverse of `by_index`. A message that occurs twice has its later index; some have none.
+    /// The inverse of `by_index`. A message that occurs twice maps to its later index. A message that is not in
+    /// `by_index` has no entry.
     index_of: Places,
-    /// The first index at which a message was seen at all.
+    /// The lowest index at which each message was seen, including at offsets with conflicting messages.
     pub first_index_of: Places,
-    /// The last such index.
+    /// The highest index at which each message was seen.
     pub last_index_of: Places,
 }
 
 impl Logs {
     pub fn of(records: &Records) -> Logs {
         let mut by_offset = vec![ByOffset::new(); records.keys.len()];
-        // Nearly every message is at one offset, so only others are looked up among all that is known.
+        // Nearly every message has a single offset, so only additional offsets go into the slower hash set.
         let mut first_offset_of = vec![None; records.messages.len()];
         let mut others: FxHashSet<(MessageId, i64)> = FxHashSet::default();
         let mut put = |key: KeyId, placed: &[Placed]| {
@@ -78,7 +81,8 @@ impl Logs {
         Logs { by_offset, by_index, index_of, first_index_of, last_index_of }
     }
 
-    /// How far it is from one message of a log to another. Where it is not known, they are taken to be neighbours.
+    /// The signed distance from `from` to `to` in their log, in messages. If either position is unknown, the messages
+    /// are assumed to be adjacent.
     pub fn distance(&self, from: MessageId, to: MessageId) -> i64 {
         match (self.index_of.get(from), self.index_of.get(to)) {
             (Some(from), Some(to)) => to as i64 - from as i64,
@@ -86,7 +90,7 @@ impl Logs {
         }
     }
 
-    /// The messages between two of a log.
+    /// The messages that lie strictly between `from` and `to` in their log.
     pub fn between(&self, key: KeyId, from: MessageId, to: MessageId) -> &[MessageId] {
         match (self.index_of.get(from), self.index_of.get(to)) {
             (Some(from), Some(to)) => self.by_index[key].get(from + 1..to).unwrap_or_default(),
@@ -94,13 +98,13 @@ impl Logs {
         }
     }
 
-    /// The message before this one in its log.
+    /// The message that immediately precedes `message` in its log.
     pub fn previous(&self, key: KeyId, message: MessageId) -> Option<MessageId> {
         let index = self.index_of.get(message)?.checked_sub(1)?;
         Some(self.by_index[key][index])
     }
 
-    /// Messages that occur at several offsets.
+    /// Finds messages that occur at several offsets.
     pub fn duplicates(&self, records: &Records) -> Cases {
         let mut cases = Cases::default();
         for (key, log) in self.by_offset.iter().enumerate() {
@@ -121,7 +125,7 @@ impl Logs {
         self.first_index_of.get(message) != self.last_index_of.get(message)
     }
 
-    /// Offsets that hold several messages.
+    /// Finds offsets that hold several messages.
     pub fn inconsistent_offsets(&self, history: &History, records: &Records) -> Cases {
         let mut cases = Cases::default();
         for (key, log) in self.by_offset.iter().enumerate() {
@@ -137,8 +141,8 @@ impl Logs {
         cases
     }
 
-    /// The operations that show a case of [`Logs::inconsistent_offsets`], with their roles. They are not among its fields, which
-    /// are Jepsen's.
+    /// The operations that demonstrate a case of [`Logs::inconsistent_offsets`], with their roles. The case does not
+    /// store them, because it has only Jepsen's fields.
     pub fn parts_of_conflict(&self, records: &Records, case: &Case) -> Option<Vec<(usize, String)>> {
         let (key, offset) = (case.value("key")?, case.value("offset")?.as_i64()?);
         let key = records.keys.iter().position(|other| *other == key)?;
@@ -148,7 +152,7 @@ impl Logs {
         Some(rivals(records, self.by_offset[key].get(&offset)?, offset).into_iter().map(part).collect())
     }
 
-    /// Negative offsets, at most one a key.
+    /// Reports each key that has a negative offset, with one finding per key.
     pub fn negative_offsets(&self, records: &Records) -> impl Iterator<Item = Finding> {
         let lowest =
             self.by_offset.iter().enumerate().filter_map(|(key, log)| Some((key, *log.keys().next()?)));
@@ -192,8 +196,8 @@ fn inconsistent_offset(
     Case { op: witnesses.iter().map(|(_, record, _)| record.op.index).max(), fields, text }
 }
 
-/// Two of the messages at one offset, each with an operation that saw it there and whether that is its send. Sends are preferred,
-/// because they show which nodes assigned the offset.
+/// Picks two of the conflicting messages at one offset. Each comes with an operation that saw it at that offset, and
+/// with whether that operation is its send. Sends are preferred, because they show which nodes assigned the offset.
 fn rivals<'r, 'h>(
     records: &'r Records<'h>,
     messages: &[MessageId],
@@ -253,13 +257,13 @@ fn witness<'r, 'h>(
     })
 }
 
-/// Of longer lists in a case only this many elements are kept: there may be as many cases as operations.
+/// The maximum length of a list stored in a case. The limit matters because there may be as many cases as operations.
 pub(super) const KEPT: usize = 64;
 
-/// How many messages an explanation lists.
+/// The maximum number of messages that an explanation lists.
 const LISTED: usize = 8;
 
-/// `1`, `1, 2`, … and how many more.
+/// Formats the first `LISTED` values as a comma-separated list, followed by the number of omitted values.
 pub(super) fn listed<'v>(values: impl IntoIterator<Item = &'v Value>) -> String {
     let mut values = values.into_iter();
     let shown: Vec<String> = values.by_ref().take(LISTED).map(|value| value.told().to_string()).collect();

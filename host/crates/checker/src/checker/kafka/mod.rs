@@ -1,9 +1,15 @@
-//! Replicated logs: judges histories of `send`, `poll`, `assign` and `crash` on append-only logs with offsets (the
-//! workload kafka, spec §9.8; the anomalies are those of Jepsen's checker for Kafka-like systems). A system may be late
-//! as long as every acknowledged message is polled in the end; it may not lose, reorder, repeat or invent any.
+//! Checks histories of `send`, `poll`, `assign` and `crash` on replicated append-only logs with offsets (the `kafka`
+//! workload, spec
+//! 9.8). The anomalies are those of Jepsen's checker for Kafka-like systems. A system may deliver messages late, as
+//! long as every acknowledged message is eventually polled. It must not lose, reorder, duplicate or invent messages.
 //!
-//! `records` reads the history, `logs` puts together what each log held, `sessions` follows each client, `contents`
-//! compares sends with polls, `cycles` looks for contradictions in time, `lag` measures, `report` names the results.
+//! - `records` parses the history.
+//! - `logs` reconstructs the content of each log.
+//! - `sessions` checks the order of each client's sends and polls.
+//! - `contents` compares sends with polls.
+//! - `cycles` searches for dependency cycles.
+//! - `lag` measures how stale the polls were.
+//! - `report` formats the results.
 
 mod cases;
 mod contents;
@@ -27,33 +33,35 @@ use logs::Logs;
 use records::Records;
 pub use report::KafkaResult;
 
-/// What to look for.
+/// Options for the Kafka checker.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Options {
-    /// Whether sends depend on each other in the order of their offsets. Then cycles through sends can be found, and
-    /// are allowed, because sends are not isolated from each other. Maelstrom does not use this.
+    /// Whether to add write dependencies between sends, in the order of their offsets. Cycles through sends can then be
+    /// found, but they are allowed, because sends are not isolated from each other. Maelstrom does not use this option.
     pub ww_deps: bool,
 }
 
-/// One kind of error.
+/// All errors of one kind.
 #[derive(Clone, Debug)]
 pub struct Errors {
-    /// Which.
+    /// The kind of error.
     pub kind: Anomaly,
-    /// How often it occurred; at least once.
+    /// The number of occurrences, which is at least 1.
     pub count: usize,
-    /// The first 256 cases, in order of what sets them apart: how many messages a poll skipped, for instance.
+    /// Examples of the error. Except for cycles, these are the first 256 cases, sorted by a measure of size such as the
+    /// number of skipped messages.
     pub cases: Vec<Evidence>,
 }
 
-/// Errors that are reported but do not make a history invalid: the sends of one transaction may interleave with
-/// others (spec §9.8).
+/// Errors that are reported but do not make a history invalid, because one transaction's sends may interleave with
+/// those of other transactions (spec
+/// 9.8).
 const ALLOWED: [Anomaly; 6] = {
     use Anomaly::*;
     [IntSendSkip, G0, G0Process, G0Realtime, Pl1CycleExists, StrongPl1CycleExists]
 };
 
-/// Errors that are allowed once sends depend on each other.
+/// Errors that are also allowed if `Options::ww_deps` is set.
 const ALLOWED_WITH_WW_DEPS: [Anomaly; 5] = {
     use Anomaly::*;
     [G1c, G1cProcess, G1cRealtime, Pl2CycleExists, StrongPl2CycleExists]
@@ -67,10 +75,11 @@ impl Errors {
     }
 }
 
-/// Judges a history of `send [["send", k, v]]`, `poll [["poll", {k: [[offset, v], …]}]]`, `assign [k, …]` and `crash`;
-/// `txn` may mix sends and polls.
+/// Checks a history of `send [["send", k, v]]`, `poll [["poll", {k: [[offset, v], …]}]]`, `assign [k, …]` and `crash`.
+/// A `txn` may mix sends and polls.
 ///
-/// Where Jepsen's checker fails on the history, the verdict is unknown, unless errors were found that are certain.
+/// If Jepsen's checker cannot process the history, the verdict is unknown, unless the history also contains a definite
+/// error.
 pub fn check(history: &History, options: &Options) -> KafkaResult {
     let records = Records::of(history);
     let logs = Logs::of(&records);
@@ -96,7 +105,7 @@ pub fn check(history: &History, options: &Options) -> KafkaResult {
     add(Anomaly::IntNonmonotonicSend, inside_sends.nonmonotonic);
     errors.extend(cycles.errors);
     errors.sort_by_key(|errors| errors.kind.name());
-    // What was left out may have been the missing poll.
+    // A malformed operation was skipped, and it may have been the poll or send that appears to be missing.
     errors.retain(|errors| records.malformed.is_empty() || !NEED_EVERY_OPERATION.contains(&errors.kind));
     let mut unjudged = obstacles(history, &records, &logs);
     if !unjudged.is_empty() {
@@ -126,14 +135,15 @@ pub fn check(history: &History, options: &Options) -> KafkaResult {
     .explained(history, &records, &logs)
 }
 
-/// Errors that may be wrong if an operation was left out: it may have done what seems to be missing.
+/// Errors that may be false positives if an operation was skipped, because that operation may be the missing send or
+/// poll.
 const NEED_EVERY_OPERATION: [Anomaly; 4] =
     [Anomaly::LostWrite, Anomaly::PollSkip, Anomaly::UnwrittenRead, Anomaly::EmptyTransactionGraph];
 
-/// How many obstacles of one kind become findings.
+/// The maximum number of findings for each kind of obstacle.
 const OBSTACLES: usize = 8;
 
-/// What Jepsen's checker fails on. It then gives no verdict.
+/// Finds the "obstacles": conditions that prevent Jepsen's checker from reaching a verdict.
 fn obstacles(history: &History, records: &Records, logs: &Logs) -> Vec<Finding> {
     let malformed = records.malformed.iter().take(OBSTACLES);
     let mut obstacles: Vec<Finding> = malformed.map(|malformed| malformed.finding(history)).collect();
@@ -146,7 +156,7 @@ fn obstacles(history: &History, records: &Records, logs: &Logs) -> Vec<Finding> 
     obstacles
 }
 
-/// The errors of operations without a known outcome, each once, in order of appearance.
+/// The distinct errors of the operations with unknown outcomes, in order of appearance.
 fn info_txn_causes(records: &Records) -> Vec<Value> {
     let mut causes: Vec<Value> = Vec::new();
     for record in records.ops.iter().filter(|record| record.op.kind == Kind::Info) {

@@ -7,13 +7,14 @@ use super::super::verdict::{Unjudgeable, operation_label};
 use crate::checker::places::Places;
 use crate::history::{History, Kind, Op, Value};
 
-/// A key, numbered in order of appearance.
+/// The ID of a key. IDs are assigned in order of first appearance.
 pub(super) type KeyId = usize;
 
-/// A value under its key, numbered in order of appearance.
+/// The ID of a message, which is a pair of key and value. IDs are assigned in order of first appearance.
 pub(super) type MessageId = usize;
 
-/// A message and where in the log it was said to be. Long histories have many millions, so each takes sixteen bytes.
+/// A message and its reported offset. This struct is packed into sixteen bytes, because long histories have many
+/// millions of them.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Placed {
     offset: i64,
@@ -31,27 +32,28 @@ impl Placed {
         self.message as MessageId
     }
 
-    /// Unknown when a send was not acknowledged.
+    /// The message's offset. `None` if it is unknown, as for an unacknowledged send.
     pub fn offset(&self) -> Option<i64> {
         self.has_offset.then_some(self.offset)
     }
 }
 
-/// What an operation did to each key, in order. Mostly that is one thing to one key, and a long history has millions of these.
+/// The messages that one operation sent or polled, by key and in order. The usual case of one key and one message is
+/// stored inline, because a long history has millions of these lists.
 pub(super) type ByKey = SmallVec<[(KeyId, SmallVec<[Placed; 1]>); 1]>;
 
 /// One completed `send`, `poll` or `txn`.
 #[derive(Debug)]
 pub(super) struct Record<'h> {
     pub op: &'h Op,
-    /// What it sent to each key, in order.
+    /// The messages that the operation sent to each key, in order.
     pub sends: ByKey,
-    /// What it polled of each key, in order; perhaps nothing.
+    /// The messages that the operation polled from each key, in order. A key's list may be empty.
     pub polls: ByKey,
 }
 
 impl Record<'_> {
-    /// The operation as explanations name it.
+    /// The label that explanations use for this operation.
     pub fn name(&self, records: &Records) -> String {
         operation_label(self.op, records.has_timestamps)
     }
@@ -68,27 +70,28 @@ impl Record<'_> {
 /// A history's sends and polls.
 #[derive(Debug, Default)]
 pub(super) struct Records<'h> {
-    /// In order of completion.
+    /// The operations, in order of completion.
     pub ops: Vec<Record<'h>>,
-    /// What the key numbers stand for.
+    /// The keys, indexed by `KeyId`.
     pub keys: Vec<&'h Value>,
-    /// What the message numbers stand for.
+    /// The key and value of each message, indexed by `MessageId`.
     pub messages: Vec<(KeyId, &'h Value)>,
-    /// For each message the last operation that sent it, as a place in [`Records::ops`].
+    /// For each message, the last operation that sent it, as an index into [`Records::ops`].
     pub writer_of: Places,
-    /// For each message the first operation that polled it, whatever its outcome.
+    /// For each message, the first operation that polled it, regardless of that operation's outcome.
     pub first_reader_of: Places,
-    /// Whether an `ok` operation polled the message.
+    /// For each message, whether an `ok` operation polled it.
     pub is_read: Vec<bool>,
-    /// Whether any invocation tried to send the message.
+    /// For each message, whether any invocation tried to send it.
     pub is_attempted: Vec<bool>,
-    /// Completions that were left out because they are not of this workload.
+    /// The completions that were skipped because their values are malformed.
     pub malformed: Vec<Unjudgeable>,
     has_timestamps: bool,
 }
 
 impl<'h> Records<'h> {
-    /// Leaves out operations that are not of this workload.
+    /// Parses the sends and polls of a history. Other operations are ignored, and malformed ones are listed in
+    /// `malformed`.
     pub fn of(history: &'h History) -> Records<'h> {
         let mut reader = Reader::default();
         let is_record = |op: &&Op| matches!(&*op.f, "send" | "poll" | "txn");
@@ -105,7 +108,7 @@ impl<'h> Records<'h> {
                 Err(reason) => reader.records.malformed.push(Unjudgeable::malformed(op, reason)),
             }
         }
-        // Keys that occur only here are those that a client is assigned and nobody sends to or polls.
+        // Also number the keys that are assigned to a client, but that no client sends to or polls.
         for op in history.completions().filter(|op| &*op.f == "assign" && op.kind == Kind::Ok) {
             for key in op.value.as_list().unwrap_or_default() {
                 reader.key(key);
@@ -140,13 +143,15 @@ impl<'h> Records<'h> {
         self.messages[message].1
     }
 
-    /// The index of the first operation that polled a message, or else of the one that sent it.
+    /// The index of the first operation that polled a message. If no operation did, the index of the operation that
+    /// sent it.
     pub fn first_seen(&self, message: MessageId) -> Option<usize> {
         let place = self.first_reader_of.get(message).or_else(|| self.writer_of.get(message))?;
         Some(self.ops[place].op.index)
     }
 
-    /// Whether the sends of an operation must have taken effect: it is `ok`, or a message of it was read.
+    /// Whether an operation's sends definitely took effect: it is `ok`, or its outcome is unknown and one of its
+    /// messages was read.
     pub fn is_committed(&self, record: &Record) -> bool {
         match record.op.kind {
             Kind::Ok => true,
@@ -156,14 +161,14 @@ impl<'h> Records<'h> {
     }
 }
 
-/// Numbers keys and messages while reading.
+/// Assigns IDs to keys and messages while the history is parsed.
 #[derive(Default)]
 struct Reader<'h> {
     records: Records<'h>,
     key_ids: FxHashMap<&'h Value, KeyId>,
-    /// Keys that are numbers where they are sent to. In JSON the keys of a poll's map are strings.
+    /// The integer keys that sends use. JSON turns the keys of a poll's map into strings, so this table maps them back.
     numbers: FxHashMap<i64, &'h Value>,
-    /// By key: one key's messages are few, and what is asked for is mostly among the last of them.
+    /// One table of message IDs per key. This keeps the tables small, and most lookups are for a key's recent messages.
     message_ids: Vec<FxHashMap<&'h Value, MessageId>>,
 }
 
@@ -197,7 +202,8 @@ impl<'h> Reader<'h> {
         Ok(record)
     }
 
-    /// The messages that an invocation tries to send and some completion knows.
+    /// The IDs of the messages that an invocation tries to send. Messages that appear in no completion have no ID, and
+    /// are skipped.
     fn attempts(&self, op: &'h Op) -> impl Iterator<Item = MessageId> {
         let steps = op.value.as_list().unwrap_or_default().iter();
         steps.filter_map(|step| match step.as_list()? {
@@ -224,7 +230,7 @@ impl<'h> Reader<'h> {
         })
     }
 
-    /// `value`, or `[offset, value]` once the send is acknowledged.
+    /// Parses the payload of a send: `value`, or `[offset, value]` once the send is acknowledged.
     fn sent(&mut self, key: KeyId, sent: &'h Value) -> Result<Placed, String> {
         match sent {
             Value::List(_) => self.placed(key, sent),
@@ -242,7 +248,7 @@ impl<'h> Reader<'h> {
             let number = key.as_str().filter(|_| !self.numbers.is_empty()).and_then(|text| text.parse().ok());
             let key =
                 self.key(number.and_then(|number: i64| self.numbers.get(&number).copied()).unwrap_or(key));
-            // Clojure takes nil for an empty list, and Go writes its empty slices so.
+            // Accept `null` as an empty list: Clojure treats nil that way, and Go serializes nil slices as `null`.
             let messages = match messages {
                 Value::Null => &[],
                 messages => messages
@@ -261,7 +267,7 @@ impl<'h> Reader<'h> {
         Ok(())
     }
 
-    /// `[offset, value]`, the offset perhaps null.
+    /// Parses `[offset, value]`. The offset may be `null`.
     fn placed(&mut self, key: KeyId, pair: &'h Value) -> Result<Placed, String> {
         let Some([offset, value]) = pair.as_list() else {
             return Err(format!("expected [offset, value], not {}", pair.told()));
@@ -273,7 +279,7 @@ impl<'h> Reader<'h> {
     }
 }
 
-/// The list under `key`, which is added if it is missing.
+/// Returns the list for `key`, first inserting an empty list if there is none.
 fn under(lists: &mut ByKey, key: KeyId) -> &mut SmallVec<[Placed; 1]> {
     let place = lists.iter().position(|(other, _)| *other == key).unwrap_or_else(|| {
         lists.push((key, SmallVec::new()));

@@ -1,4 +1,5 @@
-//! The results under Maelstrom's names and in words. Nothing is decided here.
+//! Formats the Kafka checker's results, both in Maelstrom's format and as findings. This module does not affect the
+//! verdict.
 
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
@@ -10,35 +11,37 @@ use super::{Errors, Lag, Options, Unseen};
 use crate::checker::cycles::evidence::{Case, Evidence};
 use crate::history::{History, Process, Value};
 
-/// The verdict on a history of logs.
+/// The result of checking a history of replicated logs.
 #[derive(Clone, Debug)]
 pub struct KafkaResult {
-    /// Invalid if there are errors that are not allowed; else unknown if something could not be judged.
+    /// Invalid if there is an error of a kind that is not allowed. Otherwise unknown if part of the history could not
+    /// be checked.
     pub valid: Valid,
-    /// What was found, in order of the names.
+    /// The errors, grouped by kind and sorted by the kind's name.
     pub errors: Vec<Errors>,
-    /// The messages that were never seen.
+    /// The acknowledged messages that no poll returned.
     pub unseen: Option<Unseen>,
-    /// The stalest poll.
+    /// The poll with the greatest lag.
     pub worst_realtime_lag: Option<Lag>,
-    /// Why operations had no known outcome: each error once.
+    /// The distinct errors of the operations with unknown outcomes.
     pub info_txn_causes: Vec<Value>,
     pub(super) options: Options,
     pub(super) violations: Vec<Finding>,
     pub(super) unjudged: Vec<Finding>,
 }
 
-/// Findings shown for one kind of error.
+/// The maximum number of findings for one kind of error.
 const FINDINGS: usize = 8;
 
-/// Unseen messages shown for one key.
+/// The maximum number of unseen messages shown for one key.
 const UNSEEN_SHOWN: usize = 32;
 
 impl KafkaResult {
-    /// Adds the findings, the earliest first.
+    /// Fills in the violations, as findings that describe the errors.
     pub(super) fn explained(mut self, history: &History, records: &Records, logs: &Logs) -> KafkaResult {
         let bad = self.errors.iter().filter(|errors| errors.are_bad(&self.options));
-        // One of each kind before the second of any: a kind with many cases must not hide the others.
+        // List the first case of every kind before any second case, so that a kind with many cases does not hide the
+        // other kinds.
         let ranked = bad.flat_map(|errors| errors.findings(history, records, logs).enumerate());
         let mut ranked: Vec<(usize, Finding)> = ranked.collect();
         ranked.sort_by_key(|(rank, finding)| (*rank > 0, finding.op_index.unwrap_or(usize::MAX)));
@@ -51,8 +54,9 @@ impl KafkaResult {
         self
     }
 
-    /// Two messages at one offset also show up as lost, skipped and reordered messages, and short outputs print only the first finding.
-    /// This describes the conflict that is closest to the first case of `kind`: that of its message, or else one of its key.
+    /// Describes the offset conflict that most likely caused the first case of `kind`, preferring a conflict that
+    /// involves the same message, and then the same key. Two messages at one offset also cause lost, skipped and
+    /// reordered messages. Short outputs print only the first finding, so that finding must mention the root cause.
     fn conflict_behind(&self, kind: Anomaly) -> Option<String> {
         fn case(evidence: &Evidence) -> Option<&Case> {
             if let Evidence::Case(case) = evidence { Some(case) } else { None }
@@ -72,12 +76,12 @@ impl KafkaResult {
         Some(format!("{}{}", if has_message { "" } else { "in the same run, " }, closest.text))
     }
 
-    /// The kinds of errors found, in order.
+    /// The sorted names of the kinds of errors that were found.
     pub fn error_types(&self) -> Vec<&'static str> {
         self.names(|_| true)
     }
 
-    /// Those that make the history invalid.
+    /// The sorted names of the kinds of errors that were found and that make the history invalid.
     pub fn bad_error_types(&self) -> Vec<&'static str> {
         self.names(|errors| errors.are_bad(&self.options))
     }
@@ -125,7 +129,7 @@ impl Errors {
         told.chain(more)
     }
 
-    /// The cases that Jepsen shows: of skips the longest.
+    /// The cases that Jepsen would show. For skips, these are the longest skips.
     fn shown(&self) -> &[Evidence] {
         let (count, cases) = (self.cases.len(), &self.cases);
         match self.kind {
@@ -144,7 +148,7 @@ impl Unseen {
         Finding::overall(Anomaly::Unseen, self.sentence()).involving(senders).proved_by(["unseen"])
     }
 
-    /// What was never seen, in one sentence.
+    /// Describes the unseen messages in one sentence.
     pub fn sentence(&self) -> String {
         let keys = self
             .messages
@@ -163,7 +167,7 @@ impl Unseen {
     }
 }
 
-/// As Maelstrom's results, with all kinds of errors under their names: `{count, errs}`.
+/// Serializes in Maelstrom's format. Each kind of error appears under its name, as `{count, errs}`.
 impl Serialize for KafkaResult {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(None)?;
@@ -213,12 +217,12 @@ impl Serialize for Unseen {
     }
 }
 
-/// A key of a JSON object.
+/// Converts a key to a string, for use as a JSON object key.
 fn name(key: &Value) -> String {
     key.as_str().map_or_else(|| key.to_string(), str::to_owned)
 }
 
-/// In seconds.
+/// Serializes a lag, with its times in seconds.
 struct LagResult<'a>(Option<&'a Lag>);
 
 impl Serialize for LagResult<'_> {

@@ -1,5 +1,6 @@
-//! What each client saw in order: whether its polls went through the log step by step, and whether its sends came to
-//! lie in the order in which it sent them (spec §9.8). Neighbours within one operation are compared in the same way.
+//! Checks each client's session (spec
+//! 9.8): its polls must advance through a log without skipping or going back, and its sends must be stored in the order
+//! in which it sent them. Consecutive messages within one operation are checked in the same way.
 
 use std::collections::HashSet;
 
@@ -11,16 +12,16 @@ use super::records::{ByKey, KeyId, MessageId, Placed, Record, Records};
 use crate::checker::cycles::evidence::{Case, Field};
 use crate::history::{History, Kind, Op, Process, Value};
 
-/// What was found in one kind of sequence.
+/// The ordering errors found in one kind of message sequence, such as consecutive polls.
 #[derive(Default)]
 pub(super) struct Steps {
-    /// Steps over messages that are in the log.
+    /// Cases in which the sequence skipped messages of the log.
     pub skips: Cases,
-    /// Steps backwards, or on the spot.
+    /// Cases in which the sequence moved backwards or repeated a message.
     pub nonmonotonic: Cases,
 }
 
-/// Polls of one key by one process, from one poll to the next.
+/// Checks each pair of consecutive polls of the same key by the same process.
 pub(super) fn polls(history: &History, records: &Records, logs: &Logs) -> Steps {
     let mut steps = Steps::default();
     let remember = |record: &Record| record.op.kind == Kind::Ok;
@@ -50,7 +51,7 @@ pub(super) fn polls(history: &History, records: &Records, logs: &Logs) -> Steps 
     steps
 }
 
-/// Sends to one key by one process that came to lie before an earlier one.
+/// Finds sends that were stored before an earlier send by the same process to the same key.
 pub(super) fn nonmonotonic_sends(history: &History, records: &Records, logs: &Logs) -> Cases {
     let mut cases = Cases::default();
     let remember = |record: &Record| matches!(record.op.kind, Kind::Ok | Kind::Info);
@@ -79,12 +80,12 @@ pub(super) fn nonmonotonic_sends(history: &History, records: &Records, logs: &Lo
     cases
 }
 
-/// Neighbours in what one operation polled of a key.
+/// Checks the consecutive messages that a single operation polled from each key.
 pub(super) fn inside_polls(records: &Records, logs: &Logs) -> Steps {
     inside(records, logs, "polled", |record| &record.polls)
 }
 
-/// Neighbours in what one operation sent to a key.
+/// Checks the consecutive messages that a single operation sent to each key.
 pub(super) fn inside_sends(records: &Records, logs: &Logs) -> Steps {
     inside(records, logs, "sent", |record| &record.sends)
 }
@@ -111,12 +112,14 @@ fn inside<'r>(
     steps
 }
 
-/// What an operation did to a key, from which message on or up to which: none if it polled nothing.
+/// An operation, with its first or last message for one key. The message is `None` if the operation polled no message.
 type End<'r, 'h> = (&'r Record<'h>, Option<MessageId>);
 
-/// For each process and key, hands each operation to `compare` with the last one to `remember` before it, and the
-/// messages next to each other. An `assign` that may have taken effect makes the process forget the keys it does not
-/// name: it may begin anywhere when it comes back to them.
+/// Calls `compare` for consecutive operations of the same process on the same key. It passes the previous operation
+/// that `remember` accepted with its last message, and the current operation with its first message.
+///
+/// An `assign` that may have taken effect resets the process's position in each key that it does not name, because the
+/// process may resume those keys at any offset.
 fn walk<'r, 'h>(
     history: &'h History,
     records: &'r Records<'h>,
@@ -153,7 +156,7 @@ pub(super) fn assigned(op: &Op) -> HashSet<&Value> {
     op.value.as_list().unwrap_or_default().iter().collect()
 }
 
-/// From one message of a log to the next that was seen.
+/// Two messages of one log that a client observed consecutively.
 struct Step<'a> {
     records: &'a Records<'a>,
     logs: &'a Logs,
@@ -183,7 +186,8 @@ impl<'a> Step<'a> {
         self.logs.between(self.key, self.from, self.to).iter().map(|message| self.records.value(*message))
     }
 
-    /// The same for a sentence: the two themselves may be there once more, and were not skipped.
+    /// The skipped messages to mention in a description. This excludes duplicates of `from` and `to`, because the
+    /// client did see those two messages.
     fn others_skipped(&self) -> impl Iterator<Item = &'a Value> {
         self.skipped().filter(|value| ![self.from(), self.to()].contains(value))
     }

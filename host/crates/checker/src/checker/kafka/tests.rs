@@ -1,4 +1,4 @@
-//! For each anomaly a history that shows it and, next to it, one that looks alike and is tolerated.
+//! Tests each anomaly with a history that has it, and with a similar history that is valid.
 
 mod limits;
 
@@ -15,7 +15,7 @@ fn with_ww_deps(lines: &[&str]) -> KafkaResult {
     check(&written(lines), &Options { ww_deps: true })
 }
 
-/// `[["send","0",[offset,value]]]` for each pair, by process 1, one after the other.
+/// The records of one successful send per `(offset, value)` pair. Process 1 sends them to key 0, one after the other.
 fn sends(placed: &[(i64, i64)]) -> Vec<String> {
     let lines = placed.iter().flat_map(|(offset, value)| {
         [
@@ -26,7 +26,7 @@ fn sends(placed: &[(i64, i64)]) -> Vec<String> {
     lines.collect()
 }
 
-/// The same, then polls of key 0 by process 0, each returning what is given.
+/// Checks a history of `sends(placed)`, followed by process 0 polling key 0 once for each result in `polls`.
 fn sends_and_polls(placed: &[(i64, i64)], polls: &[&str]) -> KafkaResult {
     let mut lines = vec![r#"0 invoke assign ["0"]"#.to_owned(), r#"0 ok assign ["0"]"#.to_owned()];
     lines.extend(sends(placed));

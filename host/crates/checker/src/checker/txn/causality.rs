@@ -1,13 +1,14 @@
-//! Checks causal consistency, which Elle does not: a transaction must see every write in its causal past.
+//! Checks causal consistency, which Elle does not check: a transaction must see every write in its causal past.
 //!
-//! The causal order is the transitive closure of reads-from and, optionally, of session order. A list must
-//! contain every append in its reader's past. A register must hold the latest write in that past, which
-//! orders the other writers before the one that was read. The history is causally consistent if these orders
-//! and the causal order form no cycle (Biswas and Enea, "On the Complexity of Checking Transactional
+//! The causal order is the transitive closure of reads-from and, optionally, of session order. A read of a list must
+//! contain every append in the reader's past. A read of a register must return the latest write in that past, so all
+//! other writers in that past must precede the writer that was read. The history is causally consistent if these write
+//! orders and the causal order form no cycle (Biswas and Enea, "On the Complexity of Checking Transactional
 //! Consistency").
 //!
-//! Vector clocks would need one entry per session, and a history can have as many sessions as transactions.
-//! The check instead computes the past for one block of transactions at a time, as a bit mask.
+//! Vector clocks would need one entry per session, and a history can have as many sessions as transactions. The check
+//! instead splits the transactions into blocks. For one block at a time, it stores each transaction's causal past as a
+//! bit mask.
 
 mod explanation;
 #[cfg(test)]
@@ -23,11 +24,12 @@ use super::visibility::{keys_with_null_writes, writers};
 use crate::checker::cycles::graph::Graph;
 use crate::checker::verdict::Finding;
 
-/// A set of the transactions in one block.
+/// A bit set of transactions within one block.
 type Mask = u128;
 const BLOCK_SIZE: usize = Mask::BITS as usize;
 
-/// The steps that an inferred order costs. It is stored, so this bounds the memory of the check.
+/// The number of steps charged for each inferred overwrite. Overwrites are stored, so this charge makes the step limit
+/// also bound memory use.
 const STEPS_PER_OVERWRITE: usize = 200;
 
 /// Whether a transaction depends on the earlier transactions of its process.
@@ -37,7 +39,7 @@ pub(super) enum Sessions {
     Ordered,
 }
 
-/// The check used up its steps before it reached a result.
+/// The check reached its step limit before it had a result.
 #[derive(Debug)]
 pub(super) struct OverBudget;
 
@@ -67,7 +69,8 @@ pub(super) fn check(
     let cycles = Graph::of_pairs(causality.nodes.len(), &edges).components();
     let Some(cycle) = cycles.first() else { return Ok(None) };
     let is_member = |number: u32| cycle.binary_search(&number).is_ok();
-    // The causal order leads only forwards, so a cycle of registers has an overwrite that leads backwards.
+    // Causal edges only lead forwards in the topological order, so a cycle between register writes must contain an
+    // overwrite edge that leads backwards.
     let closes_cycle = |miss: &&Miss| {
         let is_earlier = |source| sweep.position(source) < sweep.position(miss.writer);
         is_member(miss.writer) && miss.source.is_some_and(|source| is_member(source) && is_earlier(source))
@@ -78,13 +81,13 @@ pub(super) fn check(
     }))
 }
 
-/// A read that does not return a write in the reader's causal past. Transactions are given by number.
+/// A read that does not return a write in the reader's causal past. Transactions are identified by their numbers.
 #[derive(Clone, Copy)]
 struct Miss {
     reader: u32,
     key: Key,
     writer: u32,
-    /// The transaction whose value a register returned instead.
+    /// For a register, the transaction whose write the read returned instead.
     source: Option<u32>,
 }
 
@@ -97,9 +100,9 @@ struct Read<'t> {
 /// A transaction in the causal order.
 #[derive(Default)]
 struct Node<'t> {
-    /// The reads that show the writes of other transactions, or their absence.
+    /// The transaction's external reads, which observe the writes of other transactions or the initial state.
     reads: Vec<Read<'t>>,
-    /// The transactions that it directly depends on.
+    /// The transactions that this transaction directly depends on.
     parents: Vec<u32>,
 }
 
@@ -109,7 +112,7 @@ struct Causality<'t, 'h> {
     sessions: Sessions,
     /// The transaction that wrote each version, if that is known.
     writers: Vec<Option<u32>>,
-    /// Indexed by transaction number.
+    /// One node per transaction, indexed by transaction number.
     nodes: Vec<Node<'t>>,
     /// The pairs of transactions whose appends are adjacent in a list.
     append_order: FxHashSet<(u32, u32)>,
@@ -127,7 +130,8 @@ impl<'t, 'h> Causality<'t, 'h> {
             let mut node = if is_committed { this.add_reads(number, &nullable) } else { Node::default() };
             let process = transactions.history.ops()[transaction.op].process;
             node.parents.extend(last_committed.get(&process));
-            // A transaction with an unknown outcome may take effect after the next one of its process.
+            // Only committed transactions extend the session order, because a transaction with an unknown outcome may
+            // take effect after its process's next transaction.
             if is_committed && sessions == Sessions::Ordered {
                 last_committed.insert(process, number as u32);
             }
@@ -173,27 +177,29 @@ impl<'t, 'h> Causality<'t, 'h> {
     }
 }
 
-/// The writes of one block to one key.
+/// The writes to one key by the transactions of one block.
 #[derive(Default)]
 struct BlockWrites {
     writers: Mask,
-    /// The writer of each write after that writer's first.
+    /// One entry for each additional write by a transaction that wrote the key more than once. The entry is that
+    /// transaction's bit.
     repeated: Vec<Mask>,
 }
 
 /// Compares each read with its causal past. A position is an index into a topological order.
 struct Sweep<'c, 't, 'h> {
     causality: &'c Causality<'t, 'h>,
-    /// The position of each transaction, and the transaction at each position.
+    /// `positions` maps each transaction to its position, and `order` is the inverse.
     positions: Vec<u32>,
     order: Vec<u32>,
-    /// For each key, the position after its last reader.
+    /// For each key, the position just after the last transaction that reads it.
     read_until: Vec<usize>,
     /// The positions of the current block.
     block: Range<usize>,
-    /// For each position from the block's start, the block's transactions that are at it or in its past.
+    /// For each position from the block's start onwards, the block's transactions that are in the causal past of the
+    /// transaction at that position, including itself.
     pasts: Vec<Mask>,
-    /// The misses that are legal only if their source overwrote their writer.
+    /// The missed register writes. Each is legal only if its `source` overwrote the write of its `writer`.
     overwrites: Vec<Miss>,
     steps: usize,
 }
@@ -216,7 +222,7 @@ impl<'c, 't, 'h> Sweep<'c, 't, 'h> {
         self.positions[number as usize] as usize
     }
 
-    /// The set of this one transaction, or the empty set if it is outside the block.
+    /// The mask that contains only this transaction. Empty if the transaction is outside the current block.
     fn bit(&self, number: u32) -> Mask {
         let position = self.position(number);
         if self.block.contains(&position) { 1 << (position - self.block.start) } else { 0 }
@@ -226,7 +232,7 @@ impl<'c, 't, 'h> Sweep<'c, 't, 'h> {
         self.position(number).checked_sub(self.block.start).map_or(0, |offset| self.pasts[offset])
     }
 
-    /// The last transaction of a set.
+    /// The transaction in `set` with the highest position.
     fn latest(&self, set: Mask) -> Option<u32> {
         Some(self.order[self.block.start + set.checked_ilog2()? as usize])
     }
@@ -246,12 +252,14 @@ impl<'c, 't, 'h> Sweep<'c, 't, 'h> {
         by_key
     }
 
-    /// Checks all reads against the writes at these positions. Fails at a miss that no overwrite can explain.
+    /// Checks all reads against the writes of the transactions in `block`. Fails if a read misses a write and no
+    /// overwrite can explain that.
     fn visit_block(&mut self, block: Range<usize>) -> Result<(), Miss> {
         self.block = block;
         self.pasts.clear();
         let (causality, by_key) = (self.causality, self.block_writes());
-        // Most workloads retire their keys, so stopping here makes the whole check nearly linear.
+        // Stop after the last reader of the block's keys. Most workloads use each key only briefly, so this makes the
+        // whole check nearly linear.
         let end = by_key.keys().map(|key| self.read_until[*key as usize]).max().unwrap_or(0);
         for position in self.block.start..end {
             let reader = self.order[position];
@@ -293,7 +301,7 @@ impl<'c, 't, 'h> Sweep<'c, 't, 'h> {
 
     fn visit_register(&mut self, reader: u32, read: &Read<'t>, visible: Mask) -> Result<(), Miss> {
         let source = self.causality.sources(read).next();
-        // An order that follows from the causal order or from another overwrite need not be stored.
+        // Skip the writers whose order already follows from the causal order or from another stored overwrite.
         let mut unordered = visible & !source.map_or(0, |source| self.past(source));
         while let Some(writer) = self.latest(unordered) {
             let miss = Miss { reader, key: read.key, writer, source };

@@ -1,11 +1,12 @@
-//! What the tests of both checkers do: they judge a few transactions, a line each.
+//! Test helpers for the list and register checkers. They check short histories that are written as one line per
+//! transaction.
 
 use super::transaction::Shape;
 use super::{TxnResult, list_append, rw_register};
 use crate::checker::cycles::scenario::{Line, history};
 
 impl Shape {
-    /// Judges transactions of this shape under a model.
+    /// Checks transactions of this shape against a consistency model.
     pub(super) fn judge(self, lines: &[Line], model: &str) -> TxnResult {
         let (history, options) = (history(lines), model.parse().unwrap());
         match self {
@@ -14,7 +15,7 @@ impl Shape {
         }
     }
 
-    /// The names of the anomalies that they show under a model.
+    /// The space-separated names of the anomalies that these transactions show under a consistency model.
     pub(super) fn found(self, lines: &[Line], model: &str) -> String {
         names(&self.judge(lines, model)).join(" ")
     }

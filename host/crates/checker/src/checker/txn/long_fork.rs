@@ -1,9 +1,9 @@
-//! Whether all readers agree on the order in which writes became visible (Jepsen's `long-fork`). Every key is written
-//! once, and groups of keys are read together; so of two reads of a group one must have seen all that the other saw.
-//! Parallel snapshot isolation allows the opposite, snapshot isolation does not.
+//! Jepsen's `long-fork` checker: all readers must agree on the order in which writes became visible. Every key is
+//! written once, and keys are read in groups. Of any two reads of a group, one must therefore include every write that
+//! the other saw. Snapshot isolation guarantees this, but parallel snapshot isolation does not.
 //!
-//! The general search for cycles finds long forks as well, but names only one for each group, and only if nothing worse
-//! hides it.
+//! The general cycle search also finds long forks, but reports at most one per group, and only if no more severe
+//! anomaly hides it.
 
 use std::collections::BTreeMap;
 
@@ -18,24 +18,24 @@ use crate::checker::verdict::{Finding, Unjudgeable, explained_by_fields, keep_fi
 use crate::checker::{Anomaly, Valid};
 use crate::history::History;
 
-/// How many forks become findings.
+/// The maximum number of findings of each kind.
 const TOLD: usize = 1000;
 
-/// The verdict on such a history, under Jepsen's names.
+/// The result of the long fork check. The field names are Jepsen's.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct LongForkResult {
-    /// False if two reads contradict each other; else unknown if a key was written twice, or if an operation is no
-    /// transaction.
+    /// False if two reads contradict each other. Otherwise unknown if a key was written twice, or if an operation is
+    /// not a transaction.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// Transactions that only read.
+    /// The number of committed read-only transactions.
     pub reads_count: usize,
-    /// Those that found nothing, and so say nothing.
+    /// The number of reads that found no value for any key. Such a read cannot reveal a fork.
     pub early_read_count: usize,
-    /// Those that found everything, and so say nothing.
+    /// The number of reads that found a value for every key. Such a read cannot reveal a fork.
     pub late_read_count: usize,
-    /// Pairs of reads, by index, each of which saw something that the other missed.
+    /// The index pairs of the reads that fork: each read saw a write that the other missed.
     pub forks: Vec<[usize; 2]>,
     #[serde(skip)]
     violations: Vec<Finding>,
@@ -45,13 +45,13 @@ pub struct LongForkResult {
     warnings: Vec<Finding>,
 }
 
-/// A read of a group: the operation, and the keys for which it found a value.
+/// One read of a group of keys: the operation's index, and the keys for which it found a value.
 struct Read {
     op: usize,
     found: FxHashSet<Key>,
 }
 
-/// Judges a history of transactions that either write one key (`[["w", k, v]]`) or read several (`[["r", k, v], …]`).
+/// Checks a history of transactions that either write one key (`[["w", k, v]]`) or read several (`[["r", k, v], …]`).
 pub fn check(history: &History) -> LongForkResult {
     let (mut transactions, mut obstacles) = Transactions::read(history, Shape::Register);
     let repeated = written_twice(&transactions, &mut obstacles);
@@ -70,7 +70,8 @@ pub fn check(history: &History) -> LongForkResult {
     let reads_count = groups.values().map(Vec::len).sum();
     let (mut forks, mut violations) = (Vec::new(), Vec::new());
     for reads in groups.values_mut() {
-        // If each read saw all that the next smaller one saw, any two can be compared.
+        // After sorting by the number of keys found, comparing neighbours suffices, because set inclusion is
+        // transitive.
         reads.sort_by_key(|read| (read.found.len(), read.op));
         for pair in reads.windows(2) {
             if let Some(finding) = fork(&transactions, &pair[0], &pair[1]) {
@@ -101,16 +102,16 @@ pub fn check(history: &History) -> LongForkResult {
     }
 }
 
-/// Two reads of different groups for each pair of keys that both groups have, if one saw only the first of them and the other
-/// only the second.
+/// Finds forks between reads of different groups that share two keys: one read saw only the first key, and the other
+/// read saw only the second. Returns at most one fork per pair of keys.
 fn forks_between(groups: &BTreeMap<Vec<Key>, Vec<Read>>) -> Vec<(&Read, &Read)> {
     let mut groups_of: FxHashMap<Key, usize> = FxHashMap::default();
     groups.keys().flatten().for_each(|key| *groups_of.entry(*key).or_default() += 1);
-    // For two keys the first read that saw only the first, with its group.
+    // For each pair of keys, the first read that found the first key and missed the second, with that read's group.
     let mut seen: BTreeMap<(Key, Key), (usize, &Read)> = BTreeMap::new();
     for (group, (keys, reads)) in groups.iter().enumerate() {
         let shared: Vec<Key> = keys.iter().copied().filter(|key| groups_of[key] > 1).collect();
-        // Of reads that saw the same the first will do.
+        // Skip a read that found the same keys as the previous read.
         let mut last = None;
         for read in reads.iter().filter(|read| last.replace(&read.found) != Some(&read.found)) {
             let (found, missed): (Vec<Key>, Vec<Key>) =
@@ -135,8 +136,8 @@ fn forks_between(groups: &BTreeMap<Vec<Key>, Vec<Read>>) -> Vec<(&Read, &Read)> 
     forks
 }
 
-/// Reads of another value than an earlier one saw under the same key, which must have been written twice; at most one a key,
-/// and none of those that are known to be `repeated`.
+/// Reports reads that return a different value for a key than an earlier read did, which means that the key was written
+/// twice. Reports each key at most once, and skips the keys that are already in `repeated`.
 fn read_otherwise(transactions: &Transactions, repeated: &FxHashSet<Key>, obstacles: &mut Vec<Unjudgeable>) {
     let mut first: FxHashMap<Key, (Version, usize)> = FxHashMap::default();
     let mut told = repeated.clone();
@@ -154,7 +155,8 @@ fn read_otherwise(transactions: &Transactions, repeated: &FxHashSet<Key>, obstac
     }
 }
 
-/// The keys that more than one transaction wrote, or may have: of those a read does not say how much it saw.
+/// Finds the keys that were, or may have been, written more than once. A read of such a key does not show which writes
+/// it saw.
 fn written_twice(transactions: &Transactions, obstacles: &mut Vec<Unjudgeable>) -> FxHashSet<Key> {
     let mut writer_of: FxHashMap<Key, usize> = FxHashMap::default();
     let mut repeated = FxHashSet::default();
@@ -173,7 +175,7 @@ fn written_twice(transactions: &Transactions, obstacles: &mut Vec<Unjudgeable>) 
     repeated
 }
 
-/// The keys of a transaction that only reads, in ascending order, and those for which it found a value.
+/// For a read-only transaction, returns its keys in ascending order, and the keys for which it found a value.
 fn read_only(micro_ops: &[MicroOp]) -> Option<(Vec<Key>, FxHashSet<Key>)> {
     let mut found = FxHashSet::default();
     for micro_op in micro_ops {
@@ -191,7 +193,7 @@ fn read_only(micro_ops: &[MicroOp]) -> Option<(Vec<Key>, FxHashSet<Key>)> {
     (!keys.is_empty()).then_some((keys, found))
 }
 
-/// What is wrong with two reads of one group, unless one saw all that the other saw.
+/// Reports a fork if each of the two reads saw a write that the other missed.
 fn fork(transactions: &Transactions, a: &Read, b: &Read) -> Option<Finding> {
     let only = |a: &Read, b: &Read| a.found.difference(&b.found).min().copied();
     let (only_a, only_b) = (only(a, b)?, only(b, a)?);

@@ -1,6 +1,6 @@
-//! Transactional histories: which isolation anomalies they show and which consistency models those rule out. This is
-//! Elle with its two workloads, [`list_append`] and [`rw_register`]. A history becomes transactions, and these a graph of
-//! dependencies, in which [`cycles`](super::cycles) looks for contradictions.
+//! Finds the isolation anomalies in a transactional history, and the consistency models that they rule out. This
+//! implements Elle with its two workloads, [`list_append`] and [`rw_register`]. The checkers parse a history into
+//! transactions and infer a dependency graph, which [`cycles`](super::cycles) searches for cycles.
 
 mod causality;
 #[cfg(test)]
@@ -32,30 +32,33 @@ use crate::checker::cycles::model::{Model, UnknownModel, boundary, forbidden_by,
 use crate::history::History;
 use phenomena::Cases;
 
-/// What a history must satisfy.
+/// The requirements that a transactional history must satisfy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Options {
-    /// The models it should satisfy. Anomalies that all of them permit are not reported.
+    /// The consistency models that the history must satisfy. An anomaly that all of them permit is not reported.
     pub consistency_models: Vec<Model>,
-    /// Anomalies that are reported whatever the models permit, and with each those that are worse.
+    /// Additional anomalies to forbid, regardless of the models. Any anomaly that implies one of these is forbidden
+    /// too.
     pub anomalies: AnomalySet,
-    /// What is assumed of registers, to learn in what order their values followed each other. Lists need none of it.
+    /// The assumptions for inferring the version order of registers. List-append histories do not use them.
     pub registers: Assumptions,
 }
 
-/// What may be assumed of each register by itself. Each tells more of the order of its values, and what contradicts it is
-/// an anomaly.
+/// Assumptions about each individual register. Each assumption reveals more of the register's version order, and a
+/// history that contradicts an assumption has an anomaly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Assumptions {
-    /// Within a transaction, writes follow reads (Elle's `wfr-keys?`).
+    /// If a transaction reads and then writes a register, the written version follows the version that was read (Elle's
+    /// `wfr-keys?`).
     pub writes_follow_reads: bool,
-    /// Each process sees the register go forward only (`sequential-keys?`).
+    /// Each register is sequentially consistent: a process never sees it go back to an older value (Elle's
+    /// `sequential-keys?`).
     pub are_sequential: bool,
-    /// Everybody does, in real time (`linearizable-keys?`).
+    /// Each register is linearizable: its versions follow real-time order (Elle's `linearizable-keys?`).
     pub are_linearizable: bool,
 }
 
-/// As Maelstrom assumes.
+/// Maelstrom's assumptions: only that writes follow reads.
 impl Default for Assumptions {
     fn default() -> Assumptions {
         Assumptions { writes_follow_reads: true, are_sequential: false, are_linearizable: false }
@@ -69,7 +72,7 @@ impl Default for Options {
 }
 
 impl Options {
-    /// The models alone.
+    /// Creates options that require these models, with no additional anomalies and the default assumptions.
     pub fn of(consistency_models: Vec<Model>) -> Options {
         Options { consistency_models, anomalies: AnomalySet::default(), registers: Assumptions::default() }
     }
@@ -79,13 +82,13 @@ impl Options {
         self.forbidden() == AnomalySet::default()
     }
 
-    /// Everything that must not occur.
+    /// All anomalies that these options forbid.
     fn forbidden(&self) -> AnomalySet {
         forbidden_by(&self.consistency_models).union(self.anomalies.implying())
     }
 }
 
-/// Names of models with commas between them.
+/// Parses a comma-separated list of consistency model names.
 impl FromStr for Options {
     type Err = UnknownModel;
 
@@ -95,27 +98,28 @@ impl FromStr for Options {
     }
 }
 
-/// What Elle says of a history (spec §13.5).
+/// The result of checking a transactional history, in Elle's format (spec
+/// 13.5).
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct TxnResult {
-    /// Whether the models hold as far as one can tell.
+    /// Whether the history satisfies the requested models, as far as the checker can determine.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// The kinds of anomalies that are reported, sorted by name.
     pub anomaly_types: Vec<Anomaly>,
-    /// Every reported anomaly; of G1a and G1b the first thousand cases.
+    /// The evidence for each reported anomaly. For G1a and G1b, only the first 1,000 cases are kept.
     pub anomalies: BTreeMap<Anomaly, Vec<Evidence>>,
     /// The weakest models that do not hold, sorted by name.
     pub not: Vec<Model>,
-    /// The stronger ones that therefore do not hold either.
+    /// The stronger models that are also ruled out as a consequence.
     pub also_not: Vec<Model>,
-    /// The first reason why something cannot be judged.
+    /// The first operation that prevented part of the history from being checked, if any.
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "as_text")]
     pub error: Option<Unjudgeable>,
     #[serde(skip)]
     obstacles: Vec<Unjudgeable>,
-    /// How many cases of each `anomalies` does not hold.
+    /// For each anomaly, the number of cases that were counted but omitted from `anomalies`.
     #[serde(skip)]
     others: BTreeMap<Anomaly, usize>,
     #[serde(skip)]
@@ -145,7 +149,7 @@ impl Explain for TxnResult {
         let text = || {
             format!("anomalies found: {counts}; this rules out {} and every stronger model", not.join(", "))
         };
-        // A history that proves nothing rules out nothing.
+        // A history can be invalid only because it proves nothing. No model is then ruled out, so there is no summary.
         (self.valid == Valid::False && !self.not.is_empty()).then(text)
     }
 
@@ -158,16 +162,16 @@ impl Explain for TxnResult {
     }
 }
 
-/// How many anomalies become findings; `anomalies` has more.
+/// The maximum number of cases that are reported as findings. `anomalies` may hold more.
 const FINDINGS_SHOWN: usize = 1000;
 
 impl TxnResult {
-    /// The result when some things could not be judged: what was found stays, but the rest is not known to be right.
+    /// Adds the operations that could not be checked. Existing violations remain, but a valid verdict becomes unknown.
     fn beside(mut self, obstacles: Vec<Unjudgeable>, history: &History) -> TxnResult {
         if obstacles.is_empty() {
             return self;
         }
-        // There may be dependencies in what was left out.
+        // Do not report an empty graph, because the skipped operations may have had dependencies.
         if self.anomalies.remove(&Anomaly::EmptyTransactionGraph).is_some() {
             (self.not, self.also_not) = boundary(ruled_out_by(self.anomalies.keys().copied().collect()));
         }
@@ -178,7 +182,7 @@ impl TxnResult {
         self
     }
 
-    /// Keeps what the models forbid of the anomalies found, and what leaves the question open.
+    /// Builds the result from all anomalies found. Only forbidden and inconclusive anomalies are reported.
     fn of(anomalies: Anomalies, options: &Options, history: &History) -> TxnResult {
         let (present, forbidden) = (anomalies.kinds(), options.forbidden());
         let warnings = match strict::wrong_read(&anomalies, options, history) {
@@ -220,7 +224,7 @@ impl TxnResult {
         result
     }
 
-    /// Brings what is derived from the anomalies up to date with them.
+    /// Recomputes `anomaly_types`, `findings` and `unjudged` from `anomalies`.
     fn summarize(&mut self, history: &History, is_inconclusive: fn(Anomaly) -> bool) {
         self.anomaly_types = self.anomalies.keys().copied().collect();
         self.anomaly_types.sort_unstable_by_key(|anomaly| anomaly.name());
@@ -236,7 +240,7 @@ impl TxnResult {
             }
         }
         for findings in [&mut self.findings, &mut self.unjudged] {
-            // What is about the history as a whole, such as that it proves nothing, comes after what happened in it.
+            // Sort by time. Findings about the whole history have no time, and come last.
             findings.sort_by_key(|finding| (finding.time_ns.is_none(), finding.time_ns));
             keep_first(findings, FINDINGS_SHOWN);
         }
@@ -246,11 +250,11 @@ impl TxnResult {
     }
 }
 
-/// Everything found in a history, whether or not a model forbids it.
+/// All anomalies found in a history, whether or not the requested models forbid them.
 #[derive(Debug, Default)]
 struct Anomalies {
     found: BTreeMap<Anomaly, Vec<Evidence>>,
-    /// Cases that were only counted.
+    /// For each anomaly, the number of cases that were counted but not stored.
     others: BTreeMap<Anomaly, usize>,
 }
 
@@ -274,7 +278,8 @@ impl Anomalies {
         self.found.keys().copied().collect()
     }
 
-    /// Warnings about transactions that contradict themselves, where the models do not forbid it. Elle says nothing then.
+    /// Warns about transactions that contradict themselves, if the requested models permit that. Elle reports nothing
+    /// in this case.
     fn permitted_contradictions(&self, forbidden: AnomalySet, history: &History) -> Vec<Finding> {
         let permitted =
             [Anomaly::Internal, Anomaly::FutureRead].into_iter().filter(|kind| !forbidden.contains(*kind));
@@ -282,15 +287,16 @@ impl Anomalies {
             let (first, others) = self.found.get(&kind)?.split_first()?;
             let finding = first.finding(kind, history);
             let text = format!("{}; the requested consistency models do not check for this", finding.text);
-            // Below repeatable read, a second read may really differ from the first.
+            // The warning is strict only at repeatable read and above. Under weaker models, two reads of a key may
+            // legitimately differ.
             let is_strict = forbidden.contains(Anomaly::G2Item);
             Some(Finding { text, others: others.len(), is_strict, ..finding })
         };
         permitted.filter_map(warning).collect()
     }
 
-    /// Adds process or real-time order to the data dependencies if a forbidden class needs it, and searches for cycles.
-    /// `is_linked` says that data dependencies were found, even if only from transactions to themselves.
+    /// Searches for cycles, after adding process or real-time order if a forbidden anomaly needs it. `is_linked` says
+    /// whether any data dependency was inferred, including the self-dependencies that the graph omits.
     fn add_cycles(
         &mut self,
         mut dependencies: GraphBuilder,
@@ -314,8 +320,8 @@ impl Anomalies {
         }
     }
 
-    /// Adds what only the anti-dependencies of predicates make cyclic; these are all dependencies, and
-    /// [`Anomalies::add_cycles`] has seen the others.
+    /// Adds the cycles that need a predicate anti-dependency. `dependencies` must contain all edges, and
+    /// [`Anomalies::add_cycles`] must already have searched the graph without predicate anti-dependencies.
     fn add_predicate_cycles(
         &mut self,
         mut dependencies: GraphBuilder,
@@ -335,7 +341,7 @@ impl Anomalies {
     }
 }
 
-/// Adds process or real-time order if a forbidden class needs it.
+/// Adds process or real-time order to the graph, if a forbidden class of cycle needs it.
 fn add_order(dependencies: &mut GraphBuilder, forbidden: AnomalySet) {
     if forbidden.intersects(Anomaly::cycles_of(Strength::Realtime)) {
         dependencies.add_realtime_order();

@@ -1,5 +1,6 @@
-//! Anomalies that both workloads share and that need no graph: reads of aborted and of intermediate writes, and lost
-//! updates (spec §13.3).
+//! Anomalies that the list and register checkers detect without a dependency graph: aborted reads, intermediate reads
+//! and lost updates (spec
+//! 13.3).
 
 use rustc_hash::FxHashMap;
 
@@ -10,10 +11,11 @@ use crate::checker::places::Places;
 use crate::checker::verdict::Finding;
 use crate::history::Value;
 
-/// Cases of one anomaly that are told one by one. Where every read shows what failed there are more than fit into memory.
+/// The maximum number of stored cases of one anomaly. If every read contains aborted writes, all the cases would not
+/// fit in memory.
 const TOLD: usize = 1000;
 
-/// The first cases of an anomaly, and how many others there are.
+/// The first `TOLD` cases of an anomaly, and the number of remaining cases.
 #[derive(Default)]
 pub(super) struct Cases {
     pub first: Vec<Case>,
@@ -29,7 +31,7 @@ impl Cases {
     }
 }
 
-/// G1a: committed reads of what a failed transaction wrote; in a list, of any element.
+/// Finds G1a: committed reads of a value that a failed transaction wrote. For a list, every element is checked.
 pub(super) fn aborted_reads(transactions: &Transactions) -> Cases {
     let mut aborted = Places::none(transactions.version_count());
     for (number, transaction) in transactions.iter().filter(|(_, it)| it.outcome == Outcome::Fail) {
@@ -50,7 +52,8 @@ pub(super) fn aborted_reads(transactions: &Transactions) -> Cases {
     cases
 }
 
-/// G1b: committed reads of what another transaction wrote and then overwrote; in a list, of the last element.
+/// Finds G1b: committed reads of a value that another transaction wrote and then overwrote. For a list, only the last
+/// element is checked.
 pub(super) fn intermediate_reads(transactions: &Transactions) -> Cases {
     let mut intermediate = Places::none(transactions.version_count());
     for (number, transaction) in transactions.iter() {
@@ -100,7 +103,7 @@ fn dirty_read(
     Case { op: Some(reader.op), fields, text }
 }
 
-/// Two or more committed transactions that read the same state of a key and then wrote the key.
+/// Finds lost updates: two or more committed transactions read the same state of a key, and then wrote that key.
 pub(super) fn lost_updates(transactions: &Transactions) -> Vec<Case> {
     let mut group_of: FxHashMap<(Key, Option<&[Version]>), usize> = FxHashMap::default();
     let mut groups: Vec<(Key, Seen, Vec<usize>)> = Vec::new();
@@ -118,7 +121,7 @@ pub(super) fn lost_updates(transactions: &Transactions) -> Vec<Case> {
     lost.map(|(key, seen, ops)| lost_update(transactions, key, seen, ops)).collect()
 }
 
-/// The keys that a transaction wrote after reading them, with what it read first.
+/// The keys that a transaction read and then wrote, each with the result of the first read.
 fn updated(micro_ops: &[MicroOp]) -> Vec<(Key, Seen)> {
     let mut updated = Vec::new();
     let mut first_read: FxHashMap<Key, Option<Seen>> = FxHashMap::default();
@@ -151,7 +154,7 @@ fn lost_update(transactions: &Transactions, key: Key, seen: Seen, ops: Vec<usize
     Case { op, fields, text }
 }
 
-/// What micro-operations write.
+/// The versions that these micro-operations write.
 pub(super) fn writes(micro_ops: &[MicroOp]) -> impl Iterator<Item = Version> {
     micro_ops.iter().filter_map(|micro_op| match micro_op.action {
         Action::Write(version) => Some(version),
@@ -172,8 +175,8 @@ pub(super) fn committed_reads<'t>(
     })
 }
 
-/// That no read found anything, although some began after a write of their key had been acknowledged. Whatever a model forbids, it
-/// would not have shown.
+/// Warns if every read was empty, although some reads began after a write of their key was acknowledged. Such a history
+/// cannot reveal the anomalies that a model forbids.
 pub(super) fn blindness(transactions: &Transactions) -> Option<Finding> {
     if committed_reads(transactions).any(|(.., seen)| !transactions.elements(seen).is_empty()) {
         return None;
@@ -195,7 +198,8 @@ pub(super) fn blindness(transactions: &Transactions) -> Option<Finding> {
     (missed > 0).then(|| partial_check(text).strictly())
 }
 
-/// A read that should have shown something else; `expected` is that in Elle's notation, `should` in words.
+/// Builds an `internal` case, for a read that contradicts its own transaction. `expected` is the correct value in
+/// Elle's notation, and `should` describes that value in words.
 pub(super) fn internal(
     transactions: &Transactions,
     op: usize,

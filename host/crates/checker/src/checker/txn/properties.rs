@@ -1,5 +1,5 @@
-//! What must hold of any history: a serial execution, however its operations overlap, shows no anomaly, and a planted
-//! cycle is found and named.
+//! Property tests. A serial execution has no anomaly, however its operations overlap in time. A deliberately inserted
+//! cycle is found and correctly classified.
 
 use std::collections::HashMap;
 
@@ -14,8 +14,8 @@ use crate::checker::cycles::graph::Dependency;
 use crate::checker::cycles::scenario::{Line, history};
 use crate::checker::cycles::search::classify;
 
-/// A transaction to execute: `(is write, key)` steps, what its client learns, and how long before and after its moment
-/// of execution it begins and ends.
+/// A transaction to execute: its `(is_write, key)` steps, its reported outcome, whether it takes effect if that outcome
+/// is unknown, how long before its execution it begins, and how long after its execution it ends.
 type Plan = (Vec<(bool, u64)>, &'static str, bool, u64, u64);
 
 fn plans() -> impl Strategy<Value = Vec<Plan>> {
@@ -46,7 +46,7 @@ fn execute(plans: &[Plan], shape: Shape) -> Vec<Executed> {
         if *outcome == "ok" || (*outcome == "info" && *takes_effect) {
             store = draft;
         }
-        // On a clock where the transaction takes effect at 10 × its number, in units that keep all events apart.
+        // Transactions take effect at evenly spaced times. Adding `2 * number` makes all begin and end times distinct.
         let moment = 1_000_000 + 10_000 * number;
         let (begin, end) =
             (moment - 1000 * before - 500 + 2 * number, moment + 1000 * after + 500 + 2 * number + 1);
@@ -93,7 +93,8 @@ fn judge(executed: &[Executed], shape: Shape, model: &str) -> TxnResult {
     shape.judge(&lines(executed), model)
 }
 
-/// Transactions on keys of their own, all concurrent, that depend on each other in a circle.
+/// Builds concurrent transactions on otherwise unused keys, whose dependencies form a cycle with the edge types in
+/// `by`.
 fn planted(by: &[Dependency], shape: Shape) -> Vec<Executed> {
     let count = by.len();
     let write = if shape == Shape::List { "append" } else { "w" };

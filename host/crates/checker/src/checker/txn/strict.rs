@@ -1,5 +1,5 @@
-//! Selects the checks that go beyond Elle's, and reports the models that even these do not cover. All results
-//! are warnings, so that the verdict is Elle's unless the caller asks for a strict one.
+//! Selects the checks that go beyond Elle's, and reports the models that remain only partly checked. All results are
+//! warnings, so the verdict matches Elle's unless the caller asks for a strict verdict.
 
 use super::causality::{self, OverBudget, Sessions};
 use super::transaction::{Shape, Transactions};
@@ -10,13 +10,13 @@ use crate::checker::cycles::model::Model;
 use crate::checker::verdict::Finding;
 use crate::history::History;
 
-/// The steps of the causal check if the verdict depends on it.
+/// The step limit of the causal check when the requested models rely on that check.
 const MAX_STEPS: usize = 2_000_000_000;
 
-/// Its steps if it only supplements Elle's search for cycles.
+/// The step limit of the causal check when it only supplements Elle's cycle search.
 const MAX_SUPPLEMENTARY_STEPS: usize = 20_000_000;
 
-/// The models that forbid more than the checks here and in Elle look for.
+/// The models that forbid some anomalies that neither Elle nor this crate detects.
 const CHECKED_IN_PART: &[Model] = {
     use Model::*;
     &[
@@ -39,25 +39,26 @@ const CHECKED_IN_PART: &[Model] = {
     ]
 };
 
-/// The models that are covered only for lists and registers, because they need a check from this module.
+/// The models that need the additional checks in this module. Those checks support only lists and registers.
 const BEYOND_ELLE: &[Model] = {
     use Model::*;
     &[MonotonicAtomicView, ReadAtomic, UpdateAtomic, CausalCerone, Causal]
 };
 
-/// The anomalies of single reads that causal consistency forbids. The causal check assumes their absence.
+/// The single-read anomalies that causal consistency forbids. The causal check assumes that the history has none of
+/// them.
 const WRONG_READS: &[Anomaly] = {
     use Anomaly::*;
     &[G1a, G1b, Internal, FutureRead, DuplicateElements, UnwrittenRead]
 };
 
 impl Options {
-    /// Whether one of the models implies this one.
+    /// Whether any requested model implies the model `weaker`.
     fn demands(&self, weaker: Model) -> bool {
         self.consistency_models.iter().any(|model| model.weaker().contains(weaker))
     }
 
-    /// The kind of causal consistency that the models imply, if any.
+    /// The kind of causal consistency that the requested models imply, if any.
     fn causality(&self) -> Option<Sessions> {
         use Model::*;
         let demands_any = |models: &[Model]| models.iter().any(|model| self.demands(*model));
@@ -68,7 +69,8 @@ impl Options {
     }
 }
 
-/// The warnings for a history of lists or registers in which Elle found no violation.
+/// Runs the additional checks on a list or register history in which Elle found no violation, and returns their
+/// warnings.
 pub(super) fn warnings(transactions: &Transactions, options: &Options) -> Vec<Finding> {
     let fractured = options
         .demands(Model::MonotonicAtomicView)
@@ -82,7 +84,8 @@ pub(super) fn predicate_warnings(options: &Options) -> Vec<Finding> {
     coverage(options, false, BEYOND_ELLE)
 }
 
-/// A strict warning about a wrong read that Elle permits although the models imply causal consistency.
+/// If the requested models imply causal consistency, returns a strict warning about an anomaly in `WRONG_READS` that
+/// Elle permits.
 pub(super) fn wrong_read(anomalies: &Anomalies, options: &Options, history: &History) -> Option<Finding> {
     options.causality()?;
     let forbidden = options.forbidden();
@@ -97,7 +100,8 @@ fn check_causality(transactions: &Transactions, options: &Options) -> Option<Fin
         Sessions::Ordered => Anomaly::GSingleItemProcess,
     });
     if is_supplementary {
-        // Lists reveal their version order, so Elle finds such a violation as a cycle. Registers can hide it.
+        // Run the check only for registers. Lists reveal their version order, so Elle's cycle search already finds
+        // their causal violations.
         let has_registers = transactions.shape == Shape::Register;
         return has_registers
             .then(|| causality::check(transactions, sessions, MAX_SUPPLEMENTARY_STEPS))?
@@ -115,8 +119,9 @@ fn check_causality(transactions: &Transactions, options: &Options) -> Option<Fin
     }
 }
 
-/// Elle's `causal-cerone` has no sessions, since `serializable` implies it, but most definitions of causal
-/// consistency have them. A history on which the two disagree is therefore neither passed nor failed.
+/// Warns if the history is causally consistent only when session order is ignored. Elle's `causal-cerone` ignores
+/// sessions, because `serializable` implies it, but most definitions of causal consistency include them. Such a history
+/// therefore neither passes nor fails.
 fn session_doubt(transactions: &Transactions) -> Option<Finding> {
     let violation = causality::check(transactions, Sessions::Ordered, MAX_STEPS).ok()??;
     let text = "the history is causally consistent only if the order within each process is ignored, as \
@@ -124,7 +129,7 @@ fn session_doubt(transactions: &Transactions) -> Option<Finding> {
     Some(Finding { details: vec![violation.text], ..partial_check(text.to_owned()) })
 }
 
-/// The warnings about models that are not checked in full. `uncovered` adds to the usual ones.
+/// Warns about requested models that are not fully checked: those in `CHECKED_IN_PART` and those in `uncovered`.
 fn coverage(options: &Options, has_strict_check: bool, uncovered: &[Model]) -> Vec<Finding> {
     let mut warnings = Vec::new();
     if options.forbids_nothing() {

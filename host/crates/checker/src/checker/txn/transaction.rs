@@ -1,6 +1,6 @@
-//! The transactions of a history in compact form: micro-operations in one flat array, keys and versions as numbers. A
-//! *version* is a key together with a value that was written to it or read from it; every index of the two checkers is
-//! an array over versions. The values themselves are only used again to describe what was found.
+//! A compact representation of a history's transactions. All micro-operations are in one flat array, and keys and
+//! versions are numbered. A *version* is a key together with a value that was written to it or read from it. The list
+//! and register checkers index their tables by version number, and use the original values only in messages.
 
 use std::ops::Range;
 
@@ -11,17 +11,17 @@ use crate::checker::places::Places;
 use crate::checker::verdict::{Finding, Unjudgeable, at_time};
 use crate::history::{Elements, History, Kind, Op, Value};
 
-/// A number for a key.
+/// The number that identifies a key.
 pub(super) type Key = u32;
-/// A number for a key and one of its values.
+/// The number that identifies a version: a key together with one of its values.
 pub(super) type Version = u32;
 
-/// How a workload writes and what it reads.
+/// The data type of a workload's keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Shape {
-    /// `["append", key, element]`, reads are lists of elements.
+    /// Writes are `["append", key, element]`, and reads return lists of elements.
     List,
-    /// `["w", key, value]`, reads are single values.
+    /// Writes are `["w", key, value]`, and reads return single values.
     Register,
 }
 
@@ -34,41 +34,42 @@ impl Shape {
     }
 }
 
-/// What became of a transaction.
+/// The outcome of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// It committed.
+    /// The transaction committed.
     Ok,
-    /// It did not.
+    /// The transaction definitely did not commit.
     Fail,
-    /// Nobody knows.
+    /// The transaction completed with an unknown outcome.
     Info,
-    /// It has no completion at all.
+    /// The transaction has no completion.
     Pending,
 }
 
 impl Outcome {
-    /// Whether its writes may have taken effect, as far as a completion says.
+    /// Whether the transaction completed and its writes may have taken effect.
     pub(super) fn is_possible(self) -> bool {
         matches!(self, Outcome::Ok | Outcome::Info)
     }
 }
 
-/// What a read saw.
+/// The result of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Seen {
-    /// `null`: the initial state. In a transaction that is not ok it says nothing.
+    /// The read returned `null`, which is the initial state. If the transaction did not commit, `null` carries no
+    /// information.
     Nothing,
-    /// A list of that many elements, or one value of a register; see [`Transactions::elements`].
+    /// The elements of a list or the single value of a register, as a range that [`Transactions::elements`] resolves.
     Versions { start: u32, len: u32 },
 }
 
-/// What a micro-operation does.
+/// The action of a micro-operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
-    /// Writes or appends.
+    /// Writes or appends this version.
     Write(Version),
-    /// Reads.
+    /// Reads the key, with this result.
     Read(Seen),
 }
 
@@ -82,7 +83,7 @@ pub(super) struct MicroOp {
 /// One transaction.
 #[derive(Clone, Debug)]
 pub(super) struct Transaction {
-    /// The index of its completion, or of its invocation if it has none.
+    /// The index of the transaction's completion, or of its invocation if it has no completion.
     pub(super) op: usize,
     pub(super) outcome: Outcome,
     micro_ops: Range<u32>,
@@ -98,13 +99,14 @@ pub(super) struct Transactions<'h> {
     keys: Vec<&'h Value>,
     versions: Vec<(Key, &'h Value)>,
     key_of: FxHashMap<&'h Value, Key>,
-    /// For each key the versions of its values. Few keys are in use at a time, so these tables stay in the processor's
-    /// caches however long the history is.
+    /// For each key, a table from its values to their version numbers. Only a few keys are in use at a time, so the
+    /// active tables stay in the CPU cache even for a long history.
     versions_of: Vec<FxHashMap<&'h Value, Version>>,
 }
 
 impl<'h> Transactions<'h> {
-    /// Reads every client operation. Those that are not transactions of this shape are left out and returned.
+    /// Parses every client operation. Operations that are not transactions of this shape are skipped, and returned as
+    /// errors.
     pub(super) fn read(history: &'h History, shape: Shape) -> (Transactions<'h>, Vec<Unjudgeable>) {
         let mut malformed = Vec::new();
         let mut transactions = Transactions {
@@ -136,7 +138,7 @@ impl<'h> Transactions<'h> {
         (transactions, malformed)
     }
 
-    /// Leaves out all steps that concern these keys. What the others show does not depend on them.
+    /// Removes all micro-operations on these keys. Anomalies found on the remaining keys are still valid.
     pub(super) fn leave_out(&mut self, keys: &FxHashSet<Key>) {
         let mut kept = Vec::with_capacity(self.micro_ops.len());
         for transaction in &mut self.all {
@@ -209,12 +211,12 @@ impl<'h> Transactions<'h> {
         self.iter().filter(|(_, transaction)| transaction.outcome == Outcome::Ok)
     }
 
-    /// A transaction by its number.
+    /// Looks up a transaction by its number.
     pub(super) fn get(&self, number: usize) -> &Transaction {
         &self.all[number]
     }
 
-    /// The number of a transaction by the index of its completion.
+    /// The number of the transaction whose completion has the index `op`.
     pub(super) fn number_of(&self, op: usize) -> Option<usize> {
         self.all.binary_search_by_key(&op, |transaction| transaction.op).ok()
     }
@@ -224,7 +226,8 @@ impl<'h> Transactions<'h> {
         &self.micro_ops[transaction.micro_ops.start as usize..transaction.micro_ops.end as usize]
     }
 
-    /// The elements a list showed, in order, or a register's value; none for the initial state.
+    /// The versions that a read returned: a list's elements in order, or a register's single value. Empty for the
+    /// initial state.
     pub(super) fn elements(&self, seen: Seen) -> &[Version] {
         match seen {
             Seen::Versions { start, len } => &self.elements[start as usize..(start + len) as usize],
@@ -232,17 +235,17 @@ impl<'h> Transactions<'h> {
         }
     }
 
-    /// How many keys occur.
+    /// The number of distinct keys.
     pub(super) fn key_count(&self) -> usize {
         self.keys.len()
     }
 
-    /// How many versions occur.
+    /// The number of distinct versions.
     pub(super) fn version_count(&self) -> usize {
         self.versions.len()
     }
 
-    /// The key as written.
+    /// The original value of a key, as recorded in the history.
     pub(super) fn key_value(&self, key: Key) -> &'h Value {
         self.keys[key as usize]
     }
@@ -252,12 +255,12 @@ impl<'h> Transactions<'h> {
         self.versions[version as usize].0
     }
 
-    /// The value or element as written.
+    /// The original value or list element of a version, as recorded in the history.
     pub(super) fn value(&self, version: Version) -> &'h Value {
         self.versions[version as usize].1
     }
 
-    /// What was seen, as the client recorded it.
+    /// The result of a read, in the form that the client recorded.
     pub(super) fn seen_value(&self, seen: Seen) -> Value {
         match (self.shape, self.elements(seen)) {
             _ if seen == Seen::Nothing => Value::Null,
@@ -266,12 +269,12 @@ impl<'h> Transactions<'h> {
         }
     }
 
-    /// These elements as a list.
+    /// Converts versions to a list of their original values.
     pub(super) fn list(&self, elements: &[Version]) -> Value {
         elements.iter().map(|version| self.value(*version).clone()).collect()
     }
 
-    /// A step as the client recorded it.
+    /// A micro-operation in the form that the client recorded.
     pub(super) fn micro_op_value(&self, micro_op: MicroOp) -> Value {
         let (name, value) = match micro_op.action {
             Action::Write(version) => (self.shape.write_name(), self.value(version).clone()),
@@ -280,14 +283,14 @@ impl<'h> Transactions<'h> {
         Value::List(vec![name.into(), self.key_value(micro_op.key).clone(), value])
     }
 
-    /// What invocations tried to write, and the first attempts to write the same value to the same key twice, at most
-    /// one a key: its reads cannot say whose write they show.
+    /// Collects the versions that invocations tried to write. Also returns, for each key, the first repeated attempt to
+    /// write the same value, because a read of that value cannot be attributed to one write.
     pub(super) fn attempts(&mut self) -> (Attempts, Vec<(Key, Unjudgeable)>) {
         let mut attempts = Places::none(self.versions.len());
         let mut repeated: Vec<(Key, Unjudgeable)> = Vec::new();
         let mut repeated_keys = FxHashSet::default();
         for op in self.history.invocations() {
-            // Whatever is malformed is reported for the completion.
+            // Skip malformed values here, because `read` reports them for the completion.
             for micro_op in micro_ops_of(self.history, op).unwrap_or_default() {
                 let Ok((name, shown, element)) = parts(op, micro_op) else { continue };
                 if name != self.shape.write_name() {
@@ -306,8 +309,9 @@ impl<'h> Transactions<'h> {
         (Attempts(attempts), repeated)
     }
 
-    /// Committed transactions that do not say what became of each step that was asked: a finding for the first of them. The
-    /// original checkers judge what is there.
+    /// Warns about committed transactions whose result does not match the requested micro-operations. One finding
+    /// describes the first such transaction. The original checkers use the result without comparing it with the
+    /// request.
     pub(super) fn altered(&self) -> Vec<Finding> {
         let mut altered = self.committed().filter_map(|(_, transaction)| {
             let done = &self.history.ops()[transaction.op];
@@ -321,7 +325,7 @@ impl<'h> Transactions<'h> {
             let place = asked.iter().zip(shown).position(|steps| !is_same(steps));
             let what = match place {
                 Some(place) => format!("it has {} in place of {}", shown[place].told(), asked[place].told()),
-                // Some tools do not write down what was asked.
+                // Some tools record an invocation without its micro-operations, so accept an empty request.
                 None if asked.is_empty() || asked.len() == shown.len() => return None,
                 None => {
                     let plural = if shown.len() == 1 { "" } else { "s" };
@@ -345,18 +349,18 @@ impl<'h> Transactions<'h> {
     }
 }
 
-/// For each version the last invocation that tried to write it.
+/// For each version, the index of the last invocation that tried to write it.
 pub(super) struct Attempts(Places);
 
 impl Attempts {
-    /// Whether any invocation tried to write this.
+    /// Whether any invocation tried to write this version.
     pub(super) fn contain(&self, version: Version) -> bool {
         self.0.get(version as usize).is_some()
     }
 }
 
-/// The steps of an operation as recorded. A completion that is not ok may have dropped them; then they are those of
-/// its invocation.
+/// The recorded micro-operations of an operation. If a `fail` or `info` completion has no value, the invocation's value
+/// is used.
 pub(super) fn micro_ops_of<'h>(history: &'h History, op: &'h Op) -> Result<&'h [Value], Unjudgeable> {
     let value = if op.kind == Kind::Ok { &op.value } else { history.result_of(op) };
     let reason = || format!("a transaction must be a list of micro-operations, not {}", value.told());
@@ -364,7 +368,7 @@ pub(super) fn micro_ops_of<'h>(history: &'h History, op: &'h Op) -> Result<&'h [
 }
 
 fn parts<'h>(op: &Op, micro_op: &'h Value) -> Result<(&'h str, &'h Value, &'h Value), Unjudgeable> {
-    // Some write a read that has not happened yet without a value.
+    // Some tools omit the value of a read in an invocation.
     static NOTHING: Value = Value::Null;
     let (name, key, value) = match micro_op.as_list() {
         Some([name, key, value]) => (name.as_str(), key, value),

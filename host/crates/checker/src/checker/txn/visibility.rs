@@ -1,9 +1,11 @@
-//! Checks atomic visibility, which Elle does not: a transaction that sees one write of another must see all of them.
+//! Checks atomic visibility, which Elle does not check: a transaction that sees one write of another transaction must
+//! see all of its writes.
 //!
-//! If a reader has seen a transaction that wrote key y, then whatever it reads of y was written by that transaction or a later one. That
-//! orders the two writers. The history is read atomic if no such read returns the initial state, and these orders form no cycle with the
-//! other dependencies between writes and reads (Biswas and Enea, "On the Complexity of Checking Transactional Consistency", 2019).
-//! Monotonic atomic view demands this only of the reads that follow the one that saw the transaction.
+//! Suppose that a reader has seen transaction T, and T wrote key y. The reader's value of y must then come from T or
+//! from a later writer, which orders the two writers. The history is read atomic if no such read returns the initial
+//! state, and if these orders form no cycle with the other write and read dependencies (Biswas and Enea, "On the
+//! Complexity of Checking Transactional Consistency", 2019). Monotonic atomic view applies this rule only to the reads
+//! that follow the read that saw T.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -14,18 +16,19 @@ use crate::checker::cycles::evidence::named;
 use crate::checker::cycles::graph::Graph;
 use crate::checker::verdict::Finding;
 
-/// The most transactions that a finding names.
+/// The maximum number of transactions that a finding names.
 const MAX_NAMED: usize = 8;
 
-/// A transaction's read of a key that it has not written.
+/// A read of a key that the reading transaction has not written yet.
 #[derive(Clone, Copy)]
 struct Read {
     key: Key,
-    /// The number of the transaction whose write it returned. `None` for the initial state.
+    /// The number of the transaction whose write the read returned. `None` for the initial state.
     writer: Option<u32>,
 }
 
-/// `reader` saw `seen` in the key `witness`, and then or earlier read a key that `seen` also wrote.
+/// An atomic visibility constraint. Transaction `reader` saw a write of transaction `seen` in the key `witness`, and
+/// `read` is its read of a key that `seen` also wrote.
 struct Constraint {
     reader: usize,
     seen: u32,
@@ -33,7 +36,7 @@ struct Constraint {
     read: Read,
 }
 
-/// A strict warning about the first fractured read.
+/// Returns a strict warning about the first read that violates atomic visibility (a fractured read).
 pub(super) fn fractured_read(transactions: &Transactions, includes_earlier_reads: bool) -> Option<Finding> {
     let (writers, nullable) = (writers(transactions), keys_with_null_writes(transactions));
     let (mut edges, mut constraints) = (FxHashSet::default(), Vec::new());
@@ -75,7 +78,7 @@ pub(super) fn fractured_read(transactions: &Transactions, includes_earlier_reads
             constraint.read.writer.and_then(|writer| cycle_of.get(&writer)) == Some(cycle)
         })
     };
-    // A read of a writer that completed earlier is the likeliest to be the fractured one.
+    // Prefer a read whose writer completed before `seen`, because that read is most likely the fractured one.
     let in_cycles = constraints.iter().filter(is_in_cycle);
     match in_cycles.min_by_key(|constraint| constraint.read.writer > Some(constraint.seen)) {
         Some(constraint) => Some(constraint.finding(transactions)),
@@ -83,7 +86,8 @@ pub(super) fn fractured_read(transactions: &Transactions, includes_earlier_reads
     }
 }
 
-/// A cycle of reads and writes alone. Elle misses one if a transaction reads a key twice.
+/// Reports a cycle that consists only of write and read dependencies. Elle can miss such a cycle if a transaction reads
+/// a key twice.
 pub(super) fn circular_flow(transactions: &Transactions, members: &[u32]) -> Finding {
     let history = transactions.history;
     let ops: Vec<_> =
@@ -96,7 +100,8 @@ pub(super) fn circular_flow(transactions: &Transactions, members: &[u32]) -> Fin
     Finding::at(Anomaly::G1c, &history.ops()[ops[0]], text).strictly()
 }
 
-/// The transaction that wrote each version, if exactly one did, and that may have committed.
+/// For each version, the transaction that wrote it. `None` unless the version was written exactly once, by a
+/// transaction that may have committed.
 pub(super) fn writers(transactions: &Transactions) -> Vec<Option<u32>> {
     let (mut writers, mut counts) =
         (vec![None; transactions.version_count()], vec![0u32; transactions.version_count()]);
@@ -111,7 +116,8 @@ pub(super) fn writers(transactions: &Transactions) -> Vec<Option<u32>> {
     writers
 }
 
-/// The registers to which a transaction wrote `null`. An empty read of one need not show its initial state.
+/// The registers to which a transaction wrote `null`. A read of `null` from such a register is not necessarily a read
+/// of its initial state.
 pub(super) fn keys_with_null_writes(transactions: &Transactions) -> FxHashSet<Key> {
     let is_null =
         |version: &Version| transactions.shape == Shape::Register && transactions.value(*version).is_null();
@@ -119,7 +125,8 @@ pub(super) fn keys_with_null_writes(transactions: &Transactions) -> FxHashSet<Ke
     versions.filter(is_null).map(|version| transactions.key_of_version(version)).collect()
 }
 
-/// The reads of a transaction whose writers are known. Adds to `edges` the order of writers that a list shows.
+/// A transaction's external reads that return the initial state or have a known writer. Also adds to `edges` the order
+/// of writers that each list reveals.
 fn external_reads(
     transactions: &Transactions,
     reader: usize,

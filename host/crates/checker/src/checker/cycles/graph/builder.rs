@@ -1,4 +1,5 @@
-//! Filling a dependency graph: single dependencies, all of many on all of many others, and the orders of time.
+//! Builds a dependency graph from single dependencies, dependencies between whole sets of operations, process order and
+//! real-time order.
 
 use rustc_hash::FxHashMap;
 
@@ -14,20 +15,21 @@ pub struct GraphBuilder<'h> {
 }
 
 impl<'h> GraphBuilder<'h> {
-    /// No dependencies yet.
+    /// Creates a builder without any dependencies.
     pub fn new(history: &'h History) -> GraphBuilder<'h> {
         GraphBuilder { history, edges: Vec::new(), node_count: history.ops().len() }
     }
 
-    /// The completion at index `from` must come before the one at index `to`. Nothing depends on itself: such an
-    /// edge is dropped.
+    /// Adds a dependency: the completion at index `from` must precede the completion at index `to`. An edge from an
+    /// operation to itself is ignored.
     pub fn add(&mut self, from: usize, to: usize, dependency: Dependency) {
         if from != to {
             self.push(from, to, Relations::of(&[dependency]));
         }
     }
 
-    /// Each of the first must come before each of the second, except itself. Both must be in ascending order.
+    /// Adds a dependency from every operation in `from` to every different operation in `to`. Both lists must be in
+    /// ascending order.
     pub fn add_all(&mut self, from: &[usize], to: &[usize], dependency: Dependency) {
         if from.len() * to.len() <= PAIRS_PER_OPERATION * (from.len() + to.len()) {
             for &before in from {
@@ -40,7 +42,7 @@ impl<'h> GraphBuilder<'h> {
         self.add_all_by_passages(from, to, Relations::of(&[dependency]));
     }
 
-    /// The same with a number of edges that is linear in the number of operations.
+    /// Like `add_all`, but uses auxiliary nodes, so that the number of edges is linear in the number of operations.
     fn add_all_by_passages(&mut self, from: &[usize], to: &[usize], relations: Relations) {
         let split = |these: &[usize], others: &[usize]| -> (Vec<usize>, Vec<usize>) {
             these.iter().partition(|op| others.binary_search(op).is_ok())
@@ -48,7 +50,8 @@ impl<'h> GraphBuilder<'h> {
         let (both, only_from) = split(from, to);
         let (_, only_to) = split(to, &both);
         let others = self.add_passage(&only_to);
-        // Two chains through those that stand on both sides: each leads to all before it and to all after it.
+        // An operation in both sets must not reach itself. Two chains link it to the shared operations before it and
+        // after it.
         let upward = self.add_chain(both.iter().copied());
         let downward = self.add_chain(both.iter().rev().copied());
         for (place, &op) in both.iter().enumerate() {
@@ -65,7 +68,7 @@ impl<'h> GraphBuilder<'h> {
         }
     }
 
-    /// An auxiliary node that leads to these nodes.
+    /// Adds an auxiliary node with an edge to each node in `to`.
     fn add_passage(&mut self, to: &[usize]) -> usize {
         let node = self.node_count;
         self.node_count += 1;
@@ -75,7 +78,8 @@ impl<'h> GraphBuilder<'h> {
         node
     }
 
-    /// An auxiliary node for each of these, which leads to it and to all earlier ones.
+    /// Adds an auxiliary node for each operation in `ops`. Each such node reaches its own operation and all earlier
+    /// operations in `ops`.
     fn add_chain(&mut self, ops: impl Iterator<Item = usize>) -> Vec<usize> {
         let mut chain: Vec<usize> = Vec::new();
         for op in ops {
@@ -90,12 +94,12 @@ impl<'h> GraphBuilder<'h> {
         self.edges.push(Edge { from: from as u32, to: to as u32, relations });
     }
 
-    /// Whether no dependency was added.
+    /// Whether the graph has no edges yet.
     pub fn is_empty(&self) -> bool {
         self.edges.is_empty()
     }
 
-    /// Adds the order in which each process completed its `ok` operations: each before the process's next.
+    /// Adds process order: each `ok` operation precedes the next `ok` operation of the same process.
     pub fn add_process_order(&mut self) {
         let mut last_of: FxHashMap<Process, usize> = FxHashMap::default();
         for op in self.history.completions().filter(|op| op.kind == Kind::Ok) {
@@ -105,16 +109,16 @@ impl<'h> GraphBuilder<'h> {
         }
     }
 
-    /// Adds real time: an `ok` operation before every one that was invoked after it had ended and that has a completion,
-    /// whatever that is. A crashed operation may still take effect at any time, so nothing need come after it.
+    /// Adds real-time order: an `ok` operation precedes every operation that was invoked after it ended and that has a
+    /// completion of any type. A crashed operation may still take effect at any time, so it precedes nothing.
     ///
-    /// Completions lead to an auxiliary node that stands for a moment, which leads to the operations invoked between
-    /// it and the next such moment, and to that next moment.
+    /// To keep the graph small, completions link to an auxiliary node that represents a point in time. That node links
+    /// to the next such node, and to the operations that were invoked between the two.
     pub fn add_realtime_order(&mut self) {
         self.add_realtime_order_of(|_| true);
     }
 
-    /// The same between the operations that `counts` likes.
+    /// Like `add_realtime_order`, but only between the operations for which `counts` returns true.
     pub fn add_realtime_order_of(&mut self, counts: impl Fn(&Op) -> bool) {
         let mut moment = None;
         let mut ended = Vec::new();
@@ -122,7 +126,8 @@ impl<'h> GraphBuilder<'h> {
             match op.kind {
                 Kind::Ok => ended.push(op.index),
                 Kind::Invoke => {
-                    // Nothing comes of an operation that never ended, and a history that ends so proves nothing.
+                    // An operation without a completion gets no edge. Otherwise, such edges could make a history that
+                    // proves nothing appear to have dependencies.
                     let Some(completion) = self.history.completion_of(op.index) else { continue };
                     if !ended.is_empty() {
                         moment = Some(self.add_moment(moment, &ended));
@@ -148,7 +153,8 @@ impl<'h> GraphBuilder<'h> {
         moment
     }
 
-    /// Searches all that was added for cycles. For a part of a history, the graph has nodes only for that part.
+    /// Builds the graph and searches it for cycles. If the history is a view of a part, the graph has nodes only for
+    /// that part's operations.
     pub(crate) fn find_cycles(mut self, naming: Naming) -> Found {
         let Some(part) = self.history.part() else { return find_cycles(&self.build(), naming) };
         let others = self.history.len() - part.len();
@@ -167,12 +173,12 @@ impl<'h> GraphBuilder<'h> {
         found
     }
 
-    /// The graph of all that was added.
+    /// Builds the graph from the added dependencies.
     pub fn build(self) -> Graph {
         Graph::from_edges(self.node_count, self.history.ops().len(), self.edges)
     }
 }
 
-/// How many edges [`GraphBuilder::add_all`] spends on an operation rather than add auxiliary nodes. Maelstrom writes a
-/// key 16 times by default.
+/// [`GraphBuilder::add_all`] adds direct edges up to this number per operation, and uses auxiliary nodes beyond it. By
+/// default, Maelstrom writes each key 16 times.
 const PAIRS_PER_OPERATION: usize = 16;

@@ -1,4 +1,4 @@
-//! The strongly connected components of a graph, and an order of them.
+//! The strongly connected components of a graph, and their topological order.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -7,19 +7,19 @@ use rustc_hash::FxHashMap;
 
 use super::Graph;
 
-/// The component of a node that lies on no cycle.
+/// The component number of a node that lies on no cycle.
 pub(in super::super) const ACYCLIC: u32 = u32::MAX;
 
 impl Graph {
-    /// The strongly connected components that hold a cycle: those of two or more nodes, each sorted, in the order of
-    /// their first nodes.
+    /// The strongly connected components with two or more nodes, which are those that contain a cycle. Each component
+    /// is sorted, and the components are ordered by their first nodes.
     pub(in crate::checker) fn components(&self) -> Vec<Vec<u32>> {
         grouped(&self.component_of())
     }
 
-    /// A place for each node such that every edge leads to a higher one, or within a component to the same. Among
-    /// nodes that could come next the one with the lowest number does; so the order is roughly that of time, and places
-    /// tell early that one node cannot reach another.
+    /// A topological rank for each node: every edge leads to a higher rank, or to the same rank within a component.
+    /// Ties go to the lowest node number, so the order roughly follows time. A search can prune with the ranks, because
+    /// no node can reach a node of lower rank.
     pub(in crate::checker) fn places(&self) -> Vec<u32> {
         let component_of = self.component_of();
         let name_of = |node: u32| match component_of[node as usize] {
@@ -58,8 +58,8 @@ impl Graph {
         places
     }
 
-    /// For each node, a number of its strongly connected component, or [`ACYCLIC`] if that is the node alone.
-    /// Tarjan's algorithm, with its stack on the heap because a chain of operations may be as long as the history.
+    /// The number of each node's strongly connected component, or [`ACYCLIC`] if the node is alone in its component.
+    /// Uses Tarjan's algorithm with an explicit stack, because a chain of operations may be as long as the history.
     pub(in super::super) fn component_of(&self) -> Vec<u32> {
         let mut search = Tarjan::new(self);
         for node in 0..self.node_count() as u32 {
@@ -71,7 +71,7 @@ impl Graph {
     }
 }
 
-/// The nodes of each component, components in the order of their first nodes.
+/// Groups the nodes by component. The components are ordered by their first nodes.
 fn grouped(component_of: &[u32]) -> Vec<Vec<u32>> {
     let mut group_of = FxHashMap::default();
     let mut groups: Vec<Vec<u32>> = Vec::new();
@@ -95,7 +95,7 @@ struct Tarjan<'g> {
     component_of: Vec<u32>,
     opened: Vec<u32>,
     open_count: u32,
-    /// The path from the root, each node with the place of its next edge.
+    /// The depth-first path from the root. Each node is paired with the index of its next unexplored edge.
     path: Vec<(u32, u32)>,
 }
 
@@ -149,7 +149,7 @@ impl<'g> Tarjan<'g> {
         *lowest = bound.min(*lowest);
     }
 
-    /// Everything opened since `root` is one component, called by its root.
+    /// Assigns `root` and all unassigned nodes opened after it to one component, which takes the number of `root`.
     fn close(&mut self, root: u32) {
         let from = self.opened.iter().rposition(|node| *node == root).unwrap_or(0);
         let name = if self.opened.len() - from == 1 { ACYCLIC } else { root };

@@ -1,5 +1,6 @@
-//! Which operation must come before which, and why: a graph whose nodes are operations by their index in the history.
-//! Checkers fill it with the dependencies they infer; [`search`](super::search) looks for contradictions in it.
+//! The dependency graph. Its nodes are operations, identified by their indices in the history. An edge records that one
+//! operation must precede another, and why. Checkers add the dependencies that they infer, and
+//! [`search`](super::search) looks for cycles.
 //!
 //! ```
 //! use glomers_checker::checker::cycles::graph::{Dependency, GraphBuilder};
@@ -15,9 +16,9 @@
 //! # assert!(!has_cycle(&History::default(), 0, 0));
 //! ```
 //!
-//! Where all of many operations come before all of many others, the pairs would be quadratic in number. Such edges lead
-//! through *auxiliary* nodes instead, so that the graph stays linear in the size of the history: the first step into
-//! them carries the reason, the others only lead on.
+//! If every operation in one large set precedes every operation in another, direct edges would be quadratic in number.
+//! Such edges are routed through *auxiliary* nodes instead, so that the graph stays linear in the size of the history.
+//! Only the edge that enters the first auxiliary node carries the dependency type.
 
 mod builder;
 mod components;
@@ -27,24 +28,25 @@ use rustc_hash::FxHashMap;
 pub use builder::GraphBuilder;
 pub(super) use components::ACYCLIC;
 
-/// Why one operation must come before another: the data dependencies of Adya's thesis, and two orders of time.
+/// The reason why one operation must precede another: a data dependency from Adya's thesis, process order or real-time
+/// order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Dependency {
-    /// The second overwrote what the first wrote.
+    /// The second operation overwrote a value that the first operation wrote.
     Ww,
-    /// The second read what the first wrote.
+    /// The second operation read a value that the first operation wrote.
     Wr,
-    /// The second overwrote what the first read (an anti-dependency).
+    /// The second operation overwrote a value that the first operation read (an anti-dependency).
     Rw,
-    /// One process did the first, then the second.
+    /// The same process executed the first operation before the second.
     Process,
-    /// The first had ended before the second began.
+    /// The first operation ended before the second began.
     Realtime,
 }
 
 impl Dependency {
-    /// Elle's name.
+    /// The dependency's name in Elle, such as `ww`.
     pub fn name(self) -> &'static str {
         match self {
             Dependency::Ww => "ww",
@@ -56,12 +58,12 @@ impl Dependency {
     }
 }
 
-/// A set of dependencies: all the reasons for one edge, or those that a search may follow.
+/// A set of dependency types, such as the types of one edge or the types that a search may follow.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Relations(u8);
 
 impl Relations {
-    /// The set of these.
+    /// Creates the set of these dependency types.
     pub const fn of(dependencies: &[Dependency]) -> Relations {
         let mut bits = 0;
         let mut at = 0;
@@ -72,33 +74,34 @@ impl Relations {
         Relations(bits)
     }
 
-    /// Whether it is in.
+    /// Whether the set contains `dependency`.
     pub fn contains(self, dependency: Dependency) -> bool {
         self.0 & (1 << dependency as u8) != 0
     }
 
-    /// Whether there is none.
+    /// Whether the set is empty.
     pub fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// Those in either.
+    /// The union of the two sets.
     pub const fn union(self, other: Relations) -> Relations {
         Relations(self.0 | other.0)
     }
 
-    /// Those in both.
+    /// The intersection of the two sets.
     pub const fn intersection(self, other: Relations) -> Relations {
         Relations(self.0 & other.0)
     }
 
-    /// Those only here.
+    /// The members of this set that are not in `other`.
     pub const fn without(self, other: Relations) -> Relations {
         Relations(self.0 & !other.0)
     }
 }
 
-/// The edges that leave auxiliary nodes. They may be followed in every search, being the rest of an edge.
+/// The type of the edges that leave auxiliary nodes. Every search may follow them, because they only continue an edge
+/// that has a real dependency type.
 pub(super) const PASSAGE: Relations = Relations(1 << 7);
 
 #[derive(Clone, Copy)]
@@ -108,18 +111,19 @@ struct Edge {
     relations: Relations,
 }
 
-/// A dependency graph, its edges sorted by where they begin.
+/// A dependency graph, with its edges sorted by source node.
 pub struct Graph {
-    /// The edges of node `n` are those from `starts[n]` up to `starts[n + 1]`.
+    /// The outgoing edges of node `n` are `edges[starts[n]..starts[n + 1]]`.
     starts: Vec<u32>,
     edges: Vec<(u32, Relations)>,
-    /// The nodes below are operations, the others auxiliary.
+    /// The number of operations. Nodes with lower numbers are operations, and the rest are auxiliary.
     op_count: usize,
 }
 
 impl Graph {
     fn from_edges(node_count: usize, op_count: usize, edges: Vec<Edge>) -> Graph {
-        // Where the edges of each node go, and then where they end.
+        // Counting sort by source node. `ends[n]` starts as the position of node `n`'s first edge, and advances to the
+        // end of its edges.
         let mut ends = vec![0; node_count + 1];
         edges.iter().for_each(|edge| ends[edge.from as usize + 1] += 1);
         (0..node_count).for_each(|node| ends[node + 1] += ends[node]);
@@ -151,51 +155,54 @@ impl Graph {
         Graph { starts, edges: sorted, op_count }
     }
 
-    /// A graph of any kind of node, without reasons for its edges, to find its components.
+    /// Builds a graph from edges without dependency types, for finding strongly connected components. The nodes need
+    /// not be operations.
     pub(in crate::checker) fn of_pairs(node_count: usize, pairs: &[(u32, u32)]) -> Graph {
         let edge = |&(from, to): &(u32, u32)| Edge { from, to, relations: Relations::default() };
         Graph::from_edges(node_count, node_count, pairs.iter().map(edge).collect())
     }
 
-    /// Operations and auxiliary nodes together.
+    /// The number of nodes, including auxiliary nodes.
     pub(super) fn node_count(&self) -> usize {
         self.starts.len() - 1
     }
 
-    /// Operations alone.
+    /// The number of nodes that are operations.
     pub(super) fn op_count(&self) -> usize {
         self.op_count
     }
 
-    /// Whether a node is not an operation, but part of an edge.
+    /// Whether a node is an auxiliary node instead of an operation.
     pub(super) fn is_auxiliary(&self, node: u32) -> bool {
         node as usize >= self.op_count
     }
 
-    /// What must come after a node, and why.
+    /// The successors of a node, each with the dependency types of the edge.
     pub(super) fn after(&self, node: u32) -> &[(u32, Relations)] {
         let node = node as usize;
         &self.edges[self.starts[node] as usize..self.starts[node + 1] as usize]
     }
 
-    /// Why `from` must come before `to`.
+    /// The dependency types of the edge from `from` to `to`. Empty if there is no such edge.
     pub(super) fn between(&self, from: u32, to: u32) -> Relations {
         let after = self.after(from);
         let found = after.binary_search_by_key(&to, |(node, _)| *node);
         found.map_or(Relations::default(), |at| after[at].1)
     }
 
-    /// Every reason that occurs.
+    /// All dependency types that occur in the graph.
     pub(super) fn relations(&self) -> Relations {
         self.edges.iter().fold(Relations::default(), |all, (_, relations)| all.union(*relations))
     }
 
-    /// The edges that may be followed, for these reasons only.
+    /// A copy of the graph that keeps only the dependency types in `followed`, and the edges that leave auxiliary
+    /// nodes.
     pub(super) fn restricted(&self, followed: Relations) -> Graph {
         self.map_edges(|relations| relations.intersection(followed.union(PASSAGE)))
     }
 
-    /// The same nodes, each edge with the reasons that `keep` leaves it; edges left without any are dropped.
+    /// A copy of the graph in which `keep` transforms each edge's dependency types. An edge is dropped if no type
+    /// remains.
     pub(super) fn map_edges(&self, keep: impl Fn(Relations) -> Relations) -> Graph {
         let mut starts = Vec::with_capacity(self.starts.len());
         let mut edges = Vec::new();
@@ -208,7 +215,7 @@ impl Graph {
         Graph { starts, edges, op_count: self.op_count }
     }
 
-    /// The part of the graph between these nodes, which must be sorted. Node `i` of it is `members[i]`.
+    /// The subgraph induced by `members`, which must be sorted. Node `i` of the subgraph is `members[i]`.
     pub(super) fn induced(&self, members: &[u32]) -> Graph {
         let place_of: FxHashMap<u32, u32> = members.iter().copied().zip(0..).collect();
         let mut starts = Vec::with_capacity(members.len() + 1);
@@ -226,9 +233,9 @@ impl Graph {
         Graph { starts, edges, op_count }
     }
 
-    /// A copy in which each node has two states, so that walks in it are exactly the walks here that follow `others`
-    /// and anti-dependencies, but never two of these in a row. State `2n` of node `n` was reached by one of the
-    /// others, `2n + 1` by an anti-dependency.
+    /// Builds a graph with two states per node. Its walks correspond exactly to the walks in this graph that use
+    /// `others` and anti-dependencies, but never two anti-dependencies in a row. State `2n` means that node `n` was
+    /// reached by an edge in `others`, and state `2n + 1` that it was reached by an anti-dependency.
     pub(super) fn without_adjacent_rw(&self, others: Relations) -> Graph {
         let mut starts = Vec::with_capacity(2 * self.node_count() + 1);
         let mut edges = Vec::new();

@@ -1,7 +1,7 @@
 use super::*;
 use crate::history::{History, Kind, Op, Value};
 
-/// A history of `(process, type)` records.
+/// Builds a history from `(process, type)` records.
 fn history(records: &[(u64, &str)]) -> History {
     let op = |(position, (process, kind)): (usize, &(u64, &str))| {
         let record = format!(r#"{{"type":"{kind}","process":{process},"f":"txn"}}"#);
@@ -10,7 +10,7 @@ fn history(records: &[(u64, &str)]) -> History {
     History::new(records.iter().enumerate().map(op).collect()).unwrap()
 }
 
-/// Whether a walk over edges leads from one operation to the other.
+/// Whether the graph has a path from `from` to `to`.
 fn leads(graph: &Graph, from: u32, to: u32) -> bool {
     let mut seen = vec![false; graph.node_count()];
     let mut open = vec![from];
@@ -74,7 +74,7 @@ fn all_of_many_come_before_all_of_many_others_but_not_before_themselves() {
     }
 }
 
-/// The operations that one edge leads to, be it through auxiliary nodes.
+/// The operations that `from` reaches in one step, either directly or through auxiliary nodes.
 fn passed_to(graph: &Graph, from: u32) -> Vec<usize> {
     let mut ops = Vec::new();
     let mut open: Vec<u32> = graph.after(from).iter().map(|(to, _)| *to).collect();

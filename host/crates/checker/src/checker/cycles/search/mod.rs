@@ -1,12 +1,15 @@
-//! Finds the contradictions in a dependency graph and names each by its class (spec §13.3; Adya's thesis; the Elle
-//! paper). Per strongly connected component and class at most one cycle is shown, and a class is not searched where a
-//! found one implies it. Which models fall is settled before, in linear time, by [`existence`]; the budget of the
-//! search decides what gets a name. Only consistent-view and repeatable-read have no sub-graph of their own, so that a
-//! search cut short may leave them open, which `cycle-search-timeout` then says.
+//! Finds and classifies the cycles in a dependency graph (spec
+//! 13.3; Adya's thesis; the Elle paper). The search reports at most one cycle per class and strongly connected
+//! component. It tries the most severe classes first, and skips a class that an earlier result implies.
 //!
-//! The search is complete, which Elle's is not, because of that order. Take G1c with process edges: it is sought only
-//! where neither G1c nor G0-process was found, so *any* cycle of ww, wr and process edges in the component has a wr and
-//! a process edge, and a shortest one will do. The same holds for all classes but G-nonadjacent-item; see `nonadjacent`.
+//! Before the search, [`existence`] determines in linear time which models are violated, so the search budget limits
+//! only which specific cycles are reported. The exceptions are consistent-view and repeatable-read, which have no
+//! existence test. An unfinished search may leave those two undecided, and then reports `cycle-search-timeout`.
+//!
+//! The order of the classes makes this search complete, unlike Elle's. For example, G1c-process is searched only if
+//! neither G1c nor G0-process was found. *Any* cycle of ww, wr and process edges in the component must then have both a
+//! wr edge and a process edge, so a shortest cycle suffices. The same argument holds for every class except
+//! G-nonadjacent-item; see `nonadjacent`.
 
 use super::component::{Component, DATA, edges_of};
 use super::existence::{self, CycleExists};
@@ -18,30 +21,30 @@ use crate::checker::Anomaly;
 
 pub use super::component::{FoundCycle, Naming, READS_FIRST, WRITES_FIRST, classify};
 
-/// Edges that may be looked at for one class in one component. A tenth of a second or so.
+/// The maximum number of edges examined for one class in one component. This takes about a tenth of a second.
 const STEPS_PER_CLASS: u64 = 10_000_000;
-/// Edges that may be looked at to replace a cycle by a shorter one.
+/// The maximum number of edges examined to find a shorter cycle, after one cycle has been found.
 const STEPS_TO_SHORTEN: u64 = 200_000;
 
 const READS_AND_WRITES: Relations = Relations::of(&[Dependency::Ww, Dependency::Wr]);
 
-/// A class whose search in one component was not finished within its steps.
+/// A search for one class in one component that reached its step limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CutShort {
-    /// What was sought.
+    /// The anomaly that was being searched for.
     pub sought: Anomaly,
     /// The number of operations in the component.
     pub scc_size: usize,
 }
 
-/// What a graph contains.
+/// The result of searching a graph for cycles.
 #[derive(Debug, Default)]
 pub struct Found {
-    /// One cycle per class and component.
+    /// The cycles found: at most one per class and component.
     pub cycles: Vec<FoundCycle>,
-    /// The sub-graphs of each component that are cyclic, whether or not a cycle was named.
+    /// The subgraphs of each component that contain a cycle, whether or not the search found a specific cycle.
     pub existing: Vec<CycleExists>,
-    /// Searches not finished.
+    /// The searches that reached their step limit.
     pub cut_short: Vec<CutShort>,
 }
 
@@ -97,7 +100,8 @@ impl Component<'_> {
         self.shortest_cycle((closing, &candidates), others, budget)
     }
 
-    /// The shortest cycle that begins with one of the candidates, edges of kind `closing`, and goes on along `others`.
+    /// Finds the shortest cycle that starts with a candidate edge, which has the type `closing`, and continues along
+    /// edges with types in `others`.
     fn shortest_cycle(
         &mut self,
         (closing, candidates): (Dependency, &[(u32, u32)]),
@@ -131,7 +135,8 @@ impl Component<'_> {
     }
 }
 
-/// The orders that cycles of a strength may use as well as data; `None` if the graph lacks the one they need.
+/// The ordering edge types that cycles of this strength may use in addition to data dependencies. `None` if the graph
+/// has no edge of the required type.
 fn order_for(strength: Strength, present: Relations) -> Option<Relations> {
     match strength {
         Strength::Data => Some(Relations::default()),

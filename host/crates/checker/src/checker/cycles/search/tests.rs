@@ -9,7 +9,7 @@ use crate::checker::twins::cases;
 
 const NODES: usize = 6;
 
-/// A graph over the completions of six concurrent transactions, numbered from 0.
+/// Searches a graph with these edges between six concurrent transactions, which are numbered from 0.
 fn found(edges: &[(usize, usize, Dependency)]) -> Found {
     let history = transactions();
     let mut builder = GraphBuilder::new(&history);
@@ -58,7 +58,7 @@ fn implied_classes_are_not_shown_but_independent_ones_are() {
 
 #[test]
 fn an_edge_may_serve_as_any_of_its_kinds() {
-    // Taken as anti-dependency, 0 → 1 makes write skew; taken as real time, read skew.
+    // As an anti-dependency, the edge 0 → 1 gives write skew. As a real-time edge, it gives read skew.
     let found = found(&[(0, 1, Rw), (0, 1, Realtime), (1, 0, Rw)]);
     assert_eq!(names(&found), ["G2-item", "G-single-item-realtime"]);
 }
@@ -81,7 +81,7 @@ fn cyclic_sub_graphs_are_told_even_where_no_cycle_bears_their_name() {
 
 #[test]
 fn nonadjacent_cycles_are_found_beside_shorter_walks() {
-    // The walk 0 → 1 → 2 → 1 → 3 → 0 has no adjacent anti-dependencies, but only 1 ⇄ 2 comes out of it.
+    // The walk 0 → 1 → 2 → 1 → 3 → 0 has no adjacent anti-dependencies, but splitting it yields only the cycle 1 ⇄ 2.
     let shared = [(0, 1, Rw), (1, 2, Wr), (2, 1, Wr), (1, 3, Rw), (3, 0, Ww)];
     assert_eq!(names(&found(&shared)), ["G1c", "G2-item"]);
     let detour = [(2, 4, Ww), (4, 5, Ww), (5, 3, Rw)];
@@ -105,8 +105,8 @@ fn a_search_without_steps_left_is_cut_short() {
 
 type Edges = BTreeSet<(usize, usize, Dependency)>;
 
-/// Every class of every simple cycle, by trying them all. An edge goes by the first of its data dependencies, or by any
-/// order of time.
+/// The classes of all simple cycles, found by brute force. An edge counts as its highest-priority data dependency, or
+/// as any of its ordering types.
 fn classes_by_enumeration(edges: &Edges) -> AnomalySet {
     let is_first = |(from, to, dependency): &(usize, usize, Dependency)| {
         let earlier = edges.range((*from, *to, Ww)..(*from, *to, *dependency));
@@ -120,7 +120,7 @@ fn classes_by_enumeration(edges: &Edges) -> AnomalySet {
     classes
 }
 
-/// Tries all ways to close a path whose first node is its least.
+/// Records the class of every simple cycle that extends the path `nodes` and has `nodes[0]` as its lowest node.
 fn extend(edges: &Edges, nodes: &mut Vec<usize>, by: &mut Vec<Dependency>, classes: &mut AnomalySet) {
     let last = nodes[nodes.len() - 1];
     for &(_, to, dependency) in edges.range((last, 0, Ww)..(last + 1, 0, Ww)) {
@@ -136,7 +136,7 @@ fn extend(edges: &Edges, nodes: &mut Vec<usize>, by: &mut Vec<Dependency>, class
     }
 }
 
-/// Random edges; the orders of time never lead backwards.
+/// Generates random edges. Process and real-time edges always lead from a lower node to a higher node.
 fn some_edges() -> impl Strategy<Value = Edges> {
     let data = (0..NODES, 0..NODES, prop::sample::select(vec![Ww, Wr, Rw, Rw, Rw]));
     let order = (0..NODES, 0..NODES, prop::sample::select(vec![Process, Realtime]));

@@ -1,4 +1,4 @@
-//! The worst lag against its definition.
+//! Compares the optimized computation of the worst lag with a direct implementation of its definition.
 
 use proptest::prelude::*;
 
@@ -22,7 +22,7 @@ fn keys_that_nobody_sends_to_count_for_the_lag() {
     assert_eq!((lag.time_ns, lag.lag_ns, lag.key), (2_000_000, 0, Value::from("5")));
 }
 
-/// The lag of every key at every poll, as its definition has it, and the worst of all.
+/// Computes the lag of every key at every poll directly from the definition, and returns the worst.
 fn lag_by_definition(history: &History) -> Option<(u64, u64)> {
     let records = Records::of(history);
     let mut worst: Option<(u64, u64)> = None;
@@ -88,7 +88,7 @@ proptest! {
                 ops.push(Op::from_value(Value::from_json(&record).unwrap(), ops.len()).unwrap());
                 time += passed;
             }
-            // A clock that was set back.
+            // Sometimes move the clock backwards.
             time = if passed == 0 && what == 3 { time.saturating_sub(3) } else { time };
         }
         let history = History::new(ops).unwrap();

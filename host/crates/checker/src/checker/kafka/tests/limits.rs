@@ -1,4 +1,5 @@
-//! What cannot be judged, what is only measured, and how much is shown.
+//! Tests the histories that cannot be checked, the measurements that do not affect the verdict, and the limits on
+//! reported cases.
 
 use super::*;
 
@@ -59,7 +60,7 @@ fn errors_count_beside_what_cannot_be_judged() {
     let result = judged(&lines.iter().map(String::as_str).collect::<Vec<_>>());
     assert_eq!((result.valid, result.error_types()), (Valid::False, vec!["lost-write", "unseen"]));
     assert_eq!((result.violations().len(), result.unjudged().len()), (2, 1));
-    // A poll that cannot be read may have been the one that is missed.
+    // A malformed poll may have returned the message that appears to be missing.
     lines.push(r#"0 invoke poll [["poll"]]"#.to_owned());
     lines.push(r#"0 ok poll [["poll",7]]"#.to_owned());
     let result = judged(&lines.iter().map(String::as_str).collect::<Vec<_>>());
@@ -104,7 +105,7 @@ fn a_poll_precedes_a_failed_operation_in_time() {
 fn the_worst_lag_is_from_the_loss_of_currency_to_the_poll() {
     let result = sends_and_polls(&THREE, &["[[0,1]]", "[[1,2],[2,3]]"]);
     let lag = result.worst_realtime_lag.expect("there are polls");
-    // The poll that began at 8 ms came to offset 0, which had been out of date since 5 ms.
+    // The poll that began at 8 ms reached only offset 0, but the log had grown beyond that offset at 5 ms.
     assert_eq!((lag.time_ns, lag.lag_ns), (8_000_000, 3_000_000));
 }
 

@@ -13,7 +13,7 @@ use crate::checker::txn::transaction::Key;
 use crate::checker::txn::visibility::circular_flow;
 use crate::checker::verdict::Finding;
 
-/// The most dependencies that a finding lists.
+/// The maximum number of dependencies that a finding lists.
 const MAX_LINKS: usize = 12;
 
 impl Causality<'_, '_> {
@@ -43,7 +43,7 @@ impl Causality<'_, '_> {
         if links.len() > MAX_LINKS {
             details.push(format!("the chain has {} dependencies in all", links.len()));
         }
-        // The order of two writes may rest on sessions even if this chain does not.
+        // The order of two writes may depend on session order, even if this chain contains no session edge.
         let needs_sessions = self.sessions == Sessions::Ordered
             && (source.is_some() || links.iter().any(|link| self.key_read(*link).is_none()));
         let kind = if needs_sessions { Anomaly::GSingleItemProcess } else { Anomaly::GSingleItem };
@@ -53,7 +53,7 @@ impl Causality<'_, '_> {
             .strictly()
     }
 
-    /// A shortest chain of direct dependencies, each as a parent and its child.
+    /// A shortest chain of direct dependencies from `from` to `to`, as `(parent, child)` pairs.
     fn links(&self, from: u32, to: u32) -> Vec<(u32, u32)> {
         let (mut child_of, mut queue) = (FxHashMap::default(), VecDeque::from([to]));
         while let Some(child) = queue.pop_front().filter(|child| *child != from) {
@@ -68,7 +68,7 @@ impl Causality<'_, '_> {
         iter::successors(link(from), |(_, child)| link(*child)).collect()
     }
 
-    /// A key in which the child read a write of the parent.
+    /// A key from which the child transaction read a write of the parent transaction, if there is one.
     fn key_read(&self, (parent, child): (u32, u32)) -> Option<Key> {
         let mut reads = self.nodes[child as usize].reads.iter();
         reads.find(|read| self.sources(read).any(|source| source == parent)).map(|read| read.key)

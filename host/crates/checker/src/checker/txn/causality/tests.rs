@@ -18,13 +18,13 @@ struct Txn {
     writes: Vec<usize>,
 }
 
-/// What a read returns after these transactions have run in this order.
+/// The result of reading `key` after the transactions in `order` have run.
 fn result(all: &[Txn], order: impl Iterator<Item = usize>, key: usize, shape: Shape) -> Vec<usize> {
     let mut writers: Vec<usize> = order.filter(|other| all[*other].writes.contains(&key)).collect();
     if shape == Shape::List { writers } else { Vec::from_iter(writers.pop()) }
 }
 
-/// Each transaction reads from an arbitrary set of others, so most histories are read atomic.
+/// Generates transactions that each see an arbitrary subset of the others, so that most histories are read atomic.
 fn transactions(shape: Shape) -> impl Strategy<Value = Vec<Txn>> {
     let one = (0..3usize, 0..4usize, 0..4usize, 0..64usize, 0..12usize);
     prop::collection::vec(one, 3..7).prop_map(move |drawn| {
@@ -47,8 +47,8 @@ fn transactions(shape: Shape) -> impl Strategy<Value = Vec<Txn>> {
     })
 }
 
-/// Tries the definition itself: every total order, and every transitive visibility relation within it.
-/// `done` lists the transactions so far, each with the set of those that it sees.
+/// Checks causal consistency by brute force, trying every total order and every transitive visibility relation within
+/// that order. `done` lists the transactions ordered so far, each with a bit set of the transactions that it sees.
 fn has_execution(all: &[Txn], done: &[(usize, usize)], shape: Shape, sessions: Sessions) -> bool {
     let executed: usize = done.iter().map(|(number, _)| 1 << number).sum();
     let is_legal = |next: usize, visible: usize| {
@@ -64,7 +64,7 @@ fn has_execution(all: &[Txn], done: &[(usize, usize)], shape: Shape, sessions: S
     };
     done.len() == all.len()
         || (0..all.len()).filter(|next| executed & (1 << next) == 0).any(|next| {
-            // Seeing more only constrains later transactions, so the minimal sets are enough.
+            // A larger visible set only adds constraints for later transactions, so trying the minimal sets suffices.
             let legal: Vec<usize> = (0..=executed).filter(|visible| is_legal(next, *visible)).collect();
             let mut minimal =
                 legal.iter().filter(|set| legal.iter().all(|other| other == *set || other & !**set != 0));
@@ -72,8 +72,8 @@ fn has_execution(all: &[Txn], done: &[(usize, usize)], shape: Shape, sessions: S
         })
 }
 
-/// Compares both checkers. `padding` unrelated transactions come first, to move a block boundary among the
-/// others.
+/// Compares the causal check with brute force. The history starts with `padding` unrelated transactions, so that a
+/// block boundary can fall among the generated transactions.
 fn compare(all: &[Txn], shape: Shape, padding: usize) {
     let line = |(number, txn): (usize, &Txn)| {
         let list = |values: &[usize]| values.iter().map(usize::to_string).collect::<Vec<_>>().join(",");

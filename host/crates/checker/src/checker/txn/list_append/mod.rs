@@ -1,5 +1,7 @@
-//! Transactions that append to lists and read them whole: what txn-list-append checks (spec §9.9, §13.3). Since a read
-//! shows every append before it, the order of a key's versions can be read off, and with it all dependencies.
+//! Checks transactions that append to lists and read whole lists (the `txn-list-append` workload, spec
+//! 9.9,
+//! 13.3). A read contains every earlier append in order, so it reveals the key's version order, from which all
+//! dependencies follow.
 
 mod order;
 mod within;
@@ -16,7 +18,7 @@ use crate::checker::{Anomaly, Valid};
 use crate::history::{History, Value};
 use order::{State, VersionOrders};
 
-/// Judges a history of list-append transactions.
+/// Checks a history of list-append transactions.
 pub fn check(history: &History, options: &Options) -> TxnResult {
     let forbidden = options.forbidden();
     let (mut transactions, mut obstacles) = Transactions::read(history, Shape::List);
@@ -68,7 +70,7 @@ fn unwritten_read(history: &History, op: usize, key: &Value, element: &Value) ->
     Case { op: Some(op), fields, text }
 }
 
-/// Dirty updates: in the order of a key's versions, a committed append follows a failed one.
+/// Finds dirty updates: a committed append that follows a failed append in a key's version order.
 fn dirty_updates(transactions: &Transactions, orders: &VersionOrders) -> Vec<Case> {
     let mut cases = Vec::new();
     for order in orders.all() {
@@ -113,7 +115,7 @@ fn dirty_update(transactions: &Transactions, versions: &[Version], failed: usize
     Case { op: Some(committed), fields, text }
 }
 
-/// Infers the dependencies and explains them.
+/// Infers and explains the dependencies between list-append transactions.
 struct Appends<'t, 'h> {
     transactions: &'t Transactions<'h>,
     orders: &'t VersionOrders,
@@ -157,7 +159,7 @@ impl<'h> Appends<'_, 'h> {
         }
     }
 
-    /// The completions of the transactions that read a state.
+    /// The completion indices of the transactions that read `state`.
     fn readers(&self, state: State) -> Vec<usize> {
         self.orders.readers(state).iter().map(|reader| self.transactions.get(*reader as usize).op).collect()
     }
@@ -169,7 +171,8 @@ impl<'h> Appends<'_, 'h> {
         }
     }
 
-    /// The completion of the transaction that brought a key into a state. A failed one is not part of the graph.
+    /// The completion index of the transaction whose append produced `state`. Failed transactions are excluded, because
+    /// they are not in the graph.
     fn possible_writer(&self, state: State) -> Option<usize> {
         let State::After(version) = state else { return None };
         let writer = self.transactions.get(self.orders.possible_writer(version)?);
@@ -191,7 +194,8 @@ impl<'h> Appends<'_, 'h> {
         })
     }
 
-    /// What the second transaction did to depend on the first in this way.
+    /// Finds the micro-operation in transaction `to` that causes this dependency on `from`. Returns the state that it
+    /// read or appended to, the version that it appended (if any), and its index.
     fn find_step(
         &self,
         from: usize,

@@ -1,4 +1,4 @@
-//! In which order the versions of each key came: that of the longest list anyone read.
+//! Infers the version order of each key from the longest list that any transaction read.
 
 use rustc_hash::FxHashMap;
 
@@ -7,17 +7,17 @@ use super::super::transaction::{Action, Key, MicroOp, Outcome, Seen, Transaction
 use crate::checker::cycles::evidence::{Case, Field, named};
 use crate::checker::places::Places;
 
-/// A state of one key: empty, or as the append of some version left it.
+/// A state of one list: either empty, or ending with a particular version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
-    /// Before the first append.
+    /// The empty list, before the first append.
     Initial(Key),
-    /// After the append of this version.
+    /// The list just after this version was appended.
     After(Version),
 }
 
 impl State {
-    /// The state that a read showed.
+    /// The state that a read observed.
     pub(super) fn seen(read: MicroOp, transactions: &Transactions) -> State {
         let last = match read.action {
             Action::Read(seen) => transactions.elements(seen).last(),
@@ -35,24 +35,24 @@ struct Read {
     op: usize,
 }
 
-/// The order of every key's versions, and who wrote and read which.
+/// The version order of every key, with the writer and the readers of each version.
 pub(super) struct VersionOrders {
     of_key: Vec<Vec<Version>>,
-    /// Where a version is in its key's order; nowhere if no read shows it.
+    /// The position of each version in its key's order. A version has no entry if its position is unknown.
     place_of: Places,
     writer_of: Places,
     possible_writer_of: Places,
-    /// The transactions that read each state, those of state `s` from `starts[s]` up to `starts[s + 1]`.
+    /// The transactions that read state `s` are `readers[starts[s]..starts[s + 1]]`.
     starts: Vec<u32>,
     readers: Vec<u32>,
-    /// Two reads of one key of which neither is a prefix of the other.
+    /// Pairs of reads of the same key in which neither list is a prefix of the other.
     incompatible: Vec<(Read, Read)>,
-    /// Elements without a writer, and a read that shows each.
+    /// The elements that no completed transaction appended, each with a read that contains it.
     unwritten: Vec<(Read, Version)>,
 }
 
 impl VersionOrders {
-    /// Takes the longest read of each key for the order of its versions.
+    /// Infers each key's version order from its longest read.
     pub(super) fn infer(transactions: &Transactions) -> VersionOrders {
         let (starts, readers) = readers(transactions);
         let mut orders = VersionOrders {
@@ -118,13 +118,13 @@ impl VersionOrders {
         }
     }
 
-    /// The elements of version orders that no completed transaction appended: the key, the element, and the read that
-    /// shows it.
+    /// The elements that were read, but that no completed transaction appended, as (key, element, index of the read).
     pub(super) fn unwritten(&self) -> impl Iterator<Item = (Key, Version, usize)> {
         self.unwritten.iter().map(|(read, version)| (read.key, *version, read.op))
     }
 
-    /// A key that nobody saw filled, but with just one append, needs no read to be ordered.
+    /// Orders the keys that have exactly one append and no non-empty read. With a single version, the order is known
+    /// without a read.
     fn order_single_appends(&mut self, transactions: &Transactions) {
         let mut appends_to: FxHashMap<Key, Vec<Version>> = FxHashMap::default();
         for (_, transaction) in transactions.iter().filter(|(_, it)| it.outcome.is_possible()) {
@@ -141,23 +141,23 @@ impl VersionOrders {
         }
     }
 
-    /// The order of each key.
+    /// The version order of each key, indexed by key number.
     pub(super) fn all(&self) -> &[Vec<Version>] {
         &self.of_key
     }
 
-    /// The completed transaction that appended a version, whatever became of it.
+    /// The completed transaction that appended a version, regardless of its outcome.
     pub(super) fn writer(&self, version: Version) -> Option<usize> {
         self.writer_of.get(version as usize)
     }
 
-    /// The transaction that appended a version, unless it failed.
+    /// The completed transaction that appended a version. `None` if that transaction failed.
     pub(super) fn possible_writer(&self, version: Version) -> Option<usize> {
         self.possible_writer_of.get(version as usize)
     }
 
-    /// The state in which a version's append found its key. Of a version that no read shows, only so much is known
-    /// that it came after all that were shown.
+    /// The state of the list just before `version` was appended. If no read contains the version, this returns the last
+    /// known state, because the version must follow all observed versions.
     pub(super) fn before(&self, version: Version, transactions: &Transactions) -> State {
         let key = transactions.key_of_version(version);
         match self.place_of.get(version as usize) {
@@ -167,12 +167,12 @@ impl VersionOrders {
         }
     }
 
-    /// Whether a version has a place in its key's order.
+    /// Whether the version's position in its key's order is known.
     pub(super) fn was_seen(&self, version: Version) -> bool {
         self.place_of.get(version as usize).is_some()
     }
 
-    /// The last state of a key that is known.
+    /// The last known state of a key.
     pub(super) fn last(&self, key: Key) -> State {
         self.of_key[key as usize].last().map_or(State::Initial(key), |version| State::After(*version))
     }
@@ -183,7 +183,7 @@ impl VersionOrders {
         &self.readers[self.starts[state] as usize..self.starts[state + 1] as usize]
     }
 
-    /// The pairs of reads that no one order of versions explains, the shorter one first.
+    /// Reports the pairs of reads that no single version order explains. The shorter read comes first.
     pub(super) fn incompatible(&self, transactions: &Transactions) -> Vec<Case> {
         let case = |(shorter, longer): &(Read, Read)| {
             let key = transactions.key_value(shorter.key).clone();
@@ -209,7 +209,7 @@ fn place_of_state(state: State, key_count: usize) -> usize {
     }
 }
 
-/// The committed readers of each state, grouped by state.
+/// Groups the committed readers by the state that they read. Returns the `starts` and `readers` of `VersionOrders`.
 fn readers(transactions: &Transactions) -> (Vec<u32>, Vec<u32>) {
     let state_count = transactions.version_count() + transactions.key_count();
     let mut pairs = Vec::new();

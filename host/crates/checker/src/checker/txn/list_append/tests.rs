@@ -106,7 +106,8 @@ fn a_history_is_valid_exactly_under_the_models_that_permit_what_it_shows() {
     }
 }
 
-/// The same history under a session model if `process` is shared, and under real time if it is not.
+/// Returns the anomalies of two variants of a history. `make` takes the process of one transaction: first the shared
+/// process 0, checked with session order, and then a separate process, checked with real-time order.
 fn session_or_realtime(make: impl Fn(u64) -> Vec<Line<'static>>) -> (String, String) {
     let (session, apart) = (make(0), make(9));
     assert_eq!(List.found(&session, "serializable"), "", "no data dependency may be cyclic");
@@ -146,7 +147,8 @@ fn two_writers_that_do_not_see_each_other_later_are_g_nonadjacent() {
     ];
     assert_eq!(List.found(lines, "serializable"), "");
     assert_eq!(List.found(lines, "strong-session-serializable"), "G-nonadjacent-item-process");
-    // With real time each of these reads is stale by itself; a cycle that needs both takes writers that go on longer.
+    // The writers must stay open across both reads. Otherwise each read would be stale by itself, and the cycle would
+    // not need both anti-dependencies.
     let lines: &[Line] = &[
         (0, 20, 0, "ok", "r 1 null; r 2 [1]"),
         (1, 21, 1, "ok", "append 1 1"),

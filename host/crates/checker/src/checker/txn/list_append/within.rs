@@ -1,4 +1,4 @@
-//! Anomalies that one transaction shows by itself.
+//! Anomalies that can be detected within a single transaction.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::super::transaction::{Action, Key, MicroOp, Seen, Transaction, Transac
 use crate::checker::cycles::evidence::{Case, Field, named};
 use crate::history::Value;
 
-/// Reads that show an element more than once.
+/// Finds reads that contain an element more than once.
 pub(super) fn duplicate_elements(transactions: &Transactions) -> Vec<Case> {
     committed_reads(transactions)
         .filter_map(|(reader, read, seen)| duplicates(transactions, reader, read, seen))
@@ -49,7 +49,7 @@ fn duplicates(transactions: &Transactions, reader: &Transaction, read: MicroOp, 
     Some(Case { op: Some(reader.op), fields, text })
 }
 
-/// Transactions that read something which they append only later.
+/// Finds transactions that read an element before they append that element themselves.
 pub(super) fn future_reads(transactions: &Transactions) -> Vec<Case> {
     transactions.committed().filter_map(|(_, transaction)| future_read(transactions, transaction)).collect()
 }
@@ -85,18 +85,19 @@ fn future_read(transactions: &Transactions, transaction: &Transaction) -> Option
     None
 }
 
-/// What a transaction knows of a key by its own steps.
+/// The content of a list, as far as a transaction's own earlier micro-operations determine it.
 #[derive(Clone, Debug)]
 enum Known {
-    /// It was `null`.
+    /// The list was read as `null`.
     Nothing,
-    /// It was exactly this.
+    /// The list consists of exactly these versions.
     Whole(Vec<Version>),
-    /// It ended with this; what came before is unknown.
+    /// The list ends with these versions, and its earlier elements are unknown.
     Ending(Vec<Version>),
 }
 
-/// Committed transactions with a read that contradicts their own earlier reads and appends; the first such read each.
+/// Finds committed transactions in which a read contradicts the transaction's earlier reads and appends. Reports the
+/// first such read of each transaction.
 pub(super) fn internal_contradictions(transactions: &Transactions) -> Vec<Case> {
     transactions.committed().filter_map(|(_, transaction)| contradiction(transactions, transaction)).collect()
 }
@@ -136,7 +137,7 @@ impl Known {
         }
     }
 
-    /// Whether a read may show this.
+    /// Whether a read that returns `shown` is consistent with the known content.
     fn allows(&self, seen: Seen, shown: &[Version]) -> bool {
         match self {
             Known::Nothing => shown.is_empty(),
@@ -145,7 +146,7 @@ impl Known {
         }
     }
 
-    /// In Elle's notation, and in words.
+    /// Formats the known content twice: in Elle's notation, and in words.
     fn told(&self, transactions: &Transactions) -> (Value, String) {
         let (unknown, versions): (&[&str], &[Version]) = match self {
             Known::Nothing => return (Value::Null, "null".to_owned()),

@@ -1,8 +1,8 @@
-//! Transactions that read by predicates: Elle's `closed-predicate`. All keys are known, and each is changed once at most. So
-//! a predicate's result says something of the keys that are *not* in it as well: which of their states it must have met.
-//! From that come the dependencies by which phantoms show.
+//! Checks transactions with predicate reads (Elle's `closed-predicate`). All keys are known, and each key is changed at
+//! most once. A predicate read therefore also reveals the state of each key that it does *not* return: that state must
+//! fail the predicate. The resulting dependencies expose phantoms.
 //!
-//! An operation `init` may say what there is at first, as a map. The micro-operations of a `txn` are `[:insert k v]`,
+//! An optional `init` operation gives the initial values as a map. The micro-operations of a `txn` are `[:insert k v]`,
 //! `[:w k v]`, `[:delete k]`, `[:r k v]` and `[:rp predicate {k v, …}]`, where the predicate is `:true`, `[:= v]` or
 //! `[:mod divisor remainder]`.
 
@@ -22,10 +22,10 @@ use crate::checker::verdict::{Finding, Unjudgeable, keep_first};
 use crate::history::{History, Kind, Op, Value};
 use universe::{Key, Predicate, Universe, Version, text};
 
-/// How many reads of values that nobody wrote become findings.
+/// The maximum number of warnings about reads of values that no transaction wrote.
 const UNWRITTEN_TOLD: usize = 8;
 
-/// Judges such a history.
+/// Checks a history of transactions with predicate reads.
 pub fn check(history: &History, options: &Options) -> TxnResult {
     let forbidden = options.forbidden();
     let (universe, mut obstacles) = Universe::of(history);
@@ -34,7 +34,7 @@ pub fn check(history: &History, options: &Options) -> TxnResult {
     universe.keys.iter().for_each(|key| steps.add_writes(key));
     let is_transaction = |op: &&Op| op.kind == Kind::Ok && op.f != "init";
     for op in history.completions().filter(is_transaction) {
-        // Whatever is no list is an obstacle already.
+        // `Universe::of` has already reported any transaction whose value is not a list.
         for (place, micro_op) in micro_ops_of(history, op).unwrap_or_default().iter().enumerate() {
             if let Err(obstacle) = steps.add_reads(&universe, (op, place, micro_op), &mut missed) {
                 obstacles.push(obstacle);
@@ -52,12 +52,12 @@ pub fn check(history: &History, options: &Options) -> TxnResult {
     result
 }
 
-/// The dependencies between operations, each with what shows it first.
+/// The dependencies between operations, each with the first evidence found for it.
 struct Steps<'h> {
     history: &'h History,
-    /// By the two operations, the kind, and whether it is an anti-dependency of a predicate.
+    /// The evidence, keyed by (from, to, dependency type, whether it is a predicate anti-dependency).
     of: FxHashMap<(usize, usize, Dependency, bool), DataStep>,
-    /// Reads of values that nobody wrote, which Elle lets pass.
+    /// Warnings about reads of values that no transaction wrote. Elle accepts such reads.
     unwritten: Vec<Finding>,
 }
 
@@ -65,7 +65,7 @@ struct Steps<'h> {
 struct Read<'h> {
     op: usize,
     place: usize,
-    /// The micro-operation and its predicate, if it has one.
+    /// For a predicate read, the micro-operation and its parsed predicate.
     predicate: Option<(&'h Value, &'h Predicate<'h>)>,
 }
 
@@ -91,8 +91,8 @@ impl<'h> Steps<'h> {
         }
     }
 
-    /// What a micro-operation of a committed transaction says, if it reads. Adds the keys that its predicate must have found
-    /// and did not.
+    /// Adds the dependencies of one micro-operation of a committed transaction, if it is a read. Appends a case to
+    /// `missed` for each key that a predicate read omits although all of the key's versions match.
     fn add_reads(
         &mut self,
         universe: &Universe<'h>,
@@ -140,8 +140,9 @@ impl<'h> Steps<'h> {
         Ok(())
     }
 
-    /// A read of a key in a state: after whoever brought it there, and before whoever changed it, as far as a predicate
-    /// would tell the difference.
+    /// Adds the dependencies of a read that observed `version`. The read follows the writer of that version, and
+    /// precedes the writer of the next version. A predicate read instead precedes each later write that changes whether
+    /// the key matches.
     fn add_read(&mut self, key: &Key, version: Version, read: &Read) {
         let step = |writer: universe::Writer, next: Option<Version>| {
             let (a_mop_index, b_mop_index) = match next {
@@ -191,7 +192,7 @@ impl<'h> Steps<'h> {
         self.unwritten.push(finding.strictly());
     }
 
-    /// All dependencies, with or without the anti-dependencies of predicates.
+    /// Builds the dependency graph. Predicate anti-dependencies are included only if `has_predicates` is set.
     fn graph(&self, has_predicates: bool) -> GraphBuilder<'h> {
         let mut graph = GraphBuilder::new(self.history);
         for &(from, to, dependency, is_of_predicate) in self.of.keys() {

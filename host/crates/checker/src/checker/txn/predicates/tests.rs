@@ -1,4 +1,5 @@
-//! Phantoms and what else predicates show. Where a history is small enough to be unique in its kind, Elle's tests have it too.
+//! Tests phantoms and the other anomalies of predicate reads. Some minimal histories are necessarily the same as in
+//! Elle's tests.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,8 @@ use crate::checker::Valid;
 use crate::checker::txn::judge::names;
 use crate::history::written;
 
-/// Transactions one after the other, each by a process of its own. The first may be what there is at first.
+/// Checks transactions that run one after the other, each in its own process. The first entry may be a map of initial
+/// values.
 fn judged(transactions: &[&str], model: &str) -> TxnResult {
     let mut lines = Vec::new();
     for (process, transaction) in transactions.iter().enumerate() {
@@ -107,11 +109,12 @@ fn a_key_that_was_changed_twice_says_nothing() {
     assert_eq!(judged(&[r#"[["rp","odd",{}]]"#], "serializable").valid, Valid::Unknown);
 }
 
-/// One step: what to do with which key, where that can be done.
+/// One step: a number that selects the action, and a key. The action is applied only if it is legal for that key.
 type Step = (u8, u64);
 
-/// Executes transactions one after the other; each key is changed once at most, and the even ones are there from the
-/// beginning. Each transaction is a process of its own that begins some places before and ends some places after.
+/// Executes transactions serially, and returns the lines of the history. Even keys exist initially, and each key is
+/// changed at most once. Each transaction has its own process, and its recorded interval extends before and after its
+/// execution.
 fn execute(plans: &[(Vec<Step>, &str, bool, u64, u64)]) -> Vec<String> {
     let mut store: BTreeMap<u64, u64> = (0..4).map(|key| (2 * key, key % 2)).collect();
     let all = |store: &BTreeMap<u64, u64>, matches: &dyn Fn(u64) -> bool| {

@@ -1,4 +1,4 @@
-//! Every state that each key of a closed universe was ever in, and which of them a predicate is true of.
+//! The versions of every key in a closed-predicate history, and the predicates that select among them.
 
 use std::collections::HashMap;
 
@@ -10,16 +10,16 @@ use crate::history::{History, Kind, Op, Value};
 /// A state of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Version<'h> {
-    /// Nobody has inserted it yet.
+    /// The key has not been inserted yet.
     Unborn,
-    /// It was deleted.
+    /// The key has been deleted.
     Dead,
-    /// It has this value.
+    /// The key has this value.
     Value(&'h Value),
 }
 
 impl Version<'_> {
-    /// As Elle writes it.
+    /// Converts the version to Elle's notation.
     pub fn to_value(self) -> Value {
         match self {
             Version::Unborn => Value::Name(":elle/unborn".into()),
@@ -29,14 +29,15 @@ impl Version<'_> {
     }
 }
 
-/// Who brought a key into a state: the operation, and the place of the micro-operation in it.
+/// The write that produced a version: the operation's index, and the index of the micro-operation within that
+/// operation.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Writer {
     pub op: usize,
     pub place: usize,
 }
 
-/// A key and its states in order: how it began, and what one transaction made of it.
+/// A key with its versions in order: the initial version, followed by at most one changed version.
 #[derive(Debug)]
 pub(super) struct Key<'h> {
     pub name: &'h Value,
@@ -44,7 +45,7 @@ pub(super) struct Key<'h> {
 }
 
 impl<'h> Key<'h> {
-    /// What a read without a value found.
+    /// The version that a read of `null` observed: `Dead` if the key was deleted, and otherwise `Unborn`.
     pub fn nothing(&self) -> Version<'h> {
         match self.versions.last() {
             Some((Version::Dead, _)) => Version::Dead,
@@ -52,7 +53,7 @@ impl<'h> Key<'h> {
         }
     }
 
-    /// The states after one. A key that was there from the beginning was unborn before.
+    /// The versions that follow `version`. If the key has an initial value, all its versions follow `Unborn`.
     pub fn after(&self, version: Version) -> &[(Version<'h>, Option<Writer>)] {
         match self.versions.iter().position(|(known, _)| *known == version) {
             Some(place) => &self.versions[place + 1..],
@@ -62,17 +63,18 @@ impl<'h> Key<'h> {
     }
 }
 
-/// All keys that anybody wrote.
+/// All keys that any operation wrote.
 #[derive(Debug, Default)]
 pub(super) struct Universe<'h> {
     pub keys: Vec<Key<'h>>,
-    /// By name as text: in JSON, the keys of maps are strings.
+    /// The index of each key in `keys`. Names are converted to text, because JSON map keys are strings.
     place_of: HashMap<String, usize>,
 }
 
 impl<'h> Universe<'h> {
-    /// What the operations that may have taken effect wrote. Keys that were changed twice have no known order of states;
-    /// they are left out, and returned as reasons why not all can be judged.
+    /// Collects the writes of the operations that may have taken effect. A key that was changed twice has no known
+    /// version order, so its versions are dropped. Such keys and malformed operations are returned as obstacles to a
+    /// complete check.
     pub fn of(history: &'h History) -> (Universe<'h>, Vec<Unjudgeable>) {
         let (mut universe, mut obstacles) = (Universe::default(), Vec::new());
         for op in history.client_ops().filter(|op| is_possible(history, op)) {
@@ -131,13 +133,13 @@ impl<'h> Universe<'h> {
         &mut self.keys[place]
     }
 
-    /// A key by its name.
+    /// Looks up a key by its name.
     pub fn get(&self, name: &Value) -> Option<&Key<'h>> {
         self.place_of.get(&text(name)).map(|place| &self.keys[*place])
     }
 }
 
-/// Keys that are the same as keys of a map in JSON.
+/// Converts a key to text, so that it matches the same key in a JSON map.
 pub(super) fn text(name: &Value) -> String {
     name.as_str().map_or_else(|| name.to_string(), str::to_owned)
 }
@@ -150,18 +152,18 @@ fn is_possible(history: &History, op: &Op) -> bool {
     }
 }
 
-/// Which versions a read asks for.
+/// The condition that selects the keys that a predicate read returns.
 pub(super) enum Predicate<'h> {
-    /// `:true`: all there are.
+    /// `:true` matches every existing key.
     All,
-    /// `[:= v]`.
+    /// `[:= v]` matches the value `v`.
     Equals(&'h Value),
-    /// `[:mod divisor remainder]`.
+    /// `[:mod divisor remainder]` matches the integers with this remainder.
     Modulo(i64, i64),
 }
 
 impl<'h> Predicate<'h> {
-    /// Reads one in Elle's notation.
+    /// Parses a predicate in Elle's notation.
     pub fn of(value: &'h Value) -> Option<Predicate<'h>> {
         let name = |value: &'h Value| value.as_str();
         match value.as_list() {
@@ -175,7 +177,7 @@ impl<'h> Predicate<'h> {
         }
     }
 
-    /// Whether it is true of a state. Of a key that does not exist it never is.
+    /// Whether a version satisfies the predicate. An unborn or deleted key never does.
     pub fn matches(&self, version: Version) -> bool {
         let Version::Value(value) = version else { return false };
         match *self {

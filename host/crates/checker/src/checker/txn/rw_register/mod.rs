@@ -1,5 +1,7 @@
-//! Transactions that write and read registers (spec §9.10, §13.4). A read shows only one version, so little is known of
-//! the order of versions: the initial state came first, and the rest is what may be [assumed](super::Assumptions).
+//! Checks transactions that write and read registers (spec
+//! 9.10,
+//! 13.4). A read returns only one version, so it reveals little about the version order. The initial state always comes
+//! first, and any further order is inferred from the [assumptions](super::Assumptions).
 
 mod stale;
 mod versions;
@@ -17,13 +19,15 @@ use crate::checker::cycles::search::{Naming, READS_FIRST};
 use crate::history::{History, Value};
 use versions::{Externals, VersionGraph};
 
-/// Judges a history of register transactions as Maelstrom does: whatever anomaly Elle reports makes it invalid, even
-/// that no dependency could be inferred, except that a search was given up.
+/// Checks a history of register transactions as Maelstrom does. Any anomaly that Elle reports makes the history
+/// invalid, including an empty dependency graph. The exception is a cycle search that reached its step limit, which
+/// does not affect the verdict.
 pub fn check(history: &History, options: &Options) -> TxnResult {
     as_maelstrom_reads_it(check_as_elle(history, options), history)
 }
 
-/// Judges it as Elle does: if no dependency could be inferred, or a search was given up, it is unknown.
+/// Checks a history of register transactions as Elle does. An empty dependency graph, or a cycle search that reached
+/// its step limit, gives an unknown verdict.
 pub fn check_as_elle(history: &History, options: &Options) -> TxnResult {
     let forbidden = options.forbidden();
     let (mut transactions, mut obstacles) = Transactions::read(history, Shape::Register);
@@ -64,7 +68,8 @@ pub fn check_as_elle(history: &History, options: &Options) -> TxnResult {
     result
 }
 
-/// An empty graph counts against the history, a search that was given up does not count.
+/// Converts Elle's verdict to Maelstrom's: an empty graph makes the history invalid, and an unfinished cycle search
+/// does not affect the verdict.
 fn as_maelstrom_reads_it(mut result: TxnResult, history: &History) -> TxnResult {
     let is_cut_short = |anomaly| anomaly == Anomaly::CycleSearchTimeout;
     result.summarize(history, is_cut_short);
@@ -78,7 +83,8 @@ fn as_maelstrom_reads_it(mut result: TxnResult, history: &History) -> TxnResult 
     result
 }
 
-/// The keys with a value that several committed transactions wrote and one read: it is not known whose write was read.
+/// Finds the keys with a value that several committed transactions wrote and that some transaction read. Such a read
+/// cannot be attributed to one write.
 fn ambiguous_keys(
     transactions: &Transactions,
     externals: &Externals,
@@ -102,11 +108,11 @@ fn ambiguous_keys(
     keys
 }
 
-/// How many reads of values that could not be there become findings.
+/// The maximum number of warnings about unwritten reads, and of warnings about future reads.
 const UNWRITTEN_TOLD: usize = 8;
 
-/// Committed reads of values that no transaction wrote, whatever became of it: the first read of each. Elle lets them
-/// pass.
+/// Warns about committed reads of values that no transaction even tried to write. Only the first read of each value is
+/// reported. Elle accepts such reads.
 pub(super) fn unwritten_reads(transactions: &Transactions, attempts: &Attempts) -> Vec<Finding> {
     let mut is_known = vec![false; transactions.version_count()];
     for (_, transaction) in transactions.iter() {
@@ -121,7 +127,7 @@ pub(super) fn unwritten_reads(transactions: &Transactions, attempts: &Attempts) 
             continue;
         }
         let reader = reader.op;
-        // What Go's maps and the like hold where they hold nothing.
+        // Detect zero values, which a map in Go and similar languages returns for a missing key.
         let is_empty =
             value.as_i64() == Some(0) || value.as_str() == Some("") || value.as_bool() == Some(false);
         let text = format!(
@@ -143,7 +149,8 @@ pub(super) fn unwritten_reads(transactions: &Transactions, attempts: &Attempts) 
     warnings
 }
 
-/// Committed transactions that read what only they write, and before they do. Elle lets them pass.
+/// Warns about committed transactions that read a value before writing it, when no other transaction wrote that value.
+/// Elle accepts such reads.
 fn future_reads(transactions: &Transactions) -> Vec<Finding> {
     let writes = |version| move |micro_op: &MicroOp| micro_op.action == Action::Write(version);
     let is_written_by_others = |version, op| {
@@ -177,7 +184,8 @@ fn future_reads(transactions: &Transactions) -> Vec<Finding> {
         .collect()
 }
 
-/// Committed transactions with a read that contradicts their own earlier reads and writes; the first such read each.
+/// Finds committed transactions in which a read contradicts the transaction's earlier reads and writes. Reports the
+/// first such read of each transaction.
 fn internal_contradictions(transactions: &Transactions) -> Vec<Case> {
     let contradiction = |micro_ops: &[MicroOp], op: usize| {
         let mut known: FxHashMap<Key, Option<Version>> = FxHashMap::default();
@@ -203,7 +211,7 @@ fn internal_contradictions(transactions: &Transactions) -> Vec<Case> {
         .collect()
 }
 
-/// Infers the dependencies and explains them.
+/// Infers and explains the dependencies between register transactions.
 struct Registers<'t, 'h> {
     transactions: &'t Transactions<'h>,
     externals: &'t Externals,
@@ -211,7 +219,8 @@ struct Registers<'t, 'h> {
 }
 
 impl<'h> Registers<'_, 'h> {
-    /// The dependencies, and whether there were any, even if only of transactions on themselves.
+    /// Builds the dependency graph. Also returns whether any dependency was inferred, including the self-dependencies
+    /// that the graph omits.
     fn dependencies(&self) -> (GraphBuilder<'h>, bool) {
         let mut graph = GraphBuilder::new(self.transactions.history);
         let mut is_linked = false;
@@ -252,7 +261,8 @@ impl<'h> Registers<'_, 'h> {
         self.micro_ops(op).iter().position(|micro_op| micro_op.action == Action::Write(version))
     }
 
-    /// Where an operation first read a version, or with none the initial state.
+    /// The index of the first micro-operation in `op` that read `version` from `key`. A `version` of `None` means the
+    /// initial state.
     fn place_of_read(&self, op: usize, key: Key, version: Option<Version>) -> Option<usize> {
         self.micro_ops(op).iter().position(|micro_op| match micro_op.action {
             Action::Read(seen) => {

@@ -1,6 +1,6 @@
-//! Stale reads that the dependency graph misses. Blind writes have no known order unless keys are assumed to be
-//! linearizable, so Elle lets a read of an overwritten value pass even under strict serializability, which implies
-//! that assumption.
+//! Detects stale reads that the dependency graph misses. Blind writes have no known order unless keys are assumed to be
+//! linearizable. Elle therefore accepts a read of an overwritten value even under strict serializability, although that
+//! model implies linearizable keys.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -11,7 +11,8 @@ use crate::checker::cycles::evidence::named;
 use crate::checker::cycles::graph::Graph;
 use crate::checker::verdict::Finding;
 
-/// A warning if real time orders the versions of some key in a cycle. `ambiguous` keys had a value written twice.
+/// Returns a warning if the real-time order of some key's versions contains a cycle. The keys in `ambiguous` are
+/// skipped, because the same value was written to them twice.
 pub(super) fn warning(
     transactions: &Transactions,
     externals: &Externals,
@@ -19,7 +20,7 @@ pub(super) fn warning(
 ) -> Option<Finding> {
     let count = transactions.version_count();
     let mut successions = in_real_time(transactions, externals);
-    // The graph already finds stale reads of the initial state.
+    // Ignore the initial state, because the dependency graph already finds stale reads of it.
     successions.retain(|step| {
         step.before != step.after
             && (step.before.max(step.after) as usize) < count
@@ -43,7 +44,7 @@ pub(super) fn warning(
     Some(Finding { others: cycles.len() - 1, ..finding }.strictly())
 }
 
-/// The first succession that completes a cycle among these versions.
+/// The first entry of `successions` that completes a cycle among these versions.
 fn closing<'s>(successions: &'s [Succession], versions: &[Version]) -> Option<&'s Succession> {
     let node_of: FxHashMap<Version, u32> = versions.iter().copied().zip(0..).collect();
     let pair = |step: &Succession| Some((*node_of.get(&step.before)?, *node_of.get(&step.after)?));

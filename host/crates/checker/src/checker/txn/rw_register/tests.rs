@@ -7,7 +7,7 @@ use crate::checker::txn::Assumptions;
 use crate::checker::txn::judge::names;
 use crate::checker::txn::transaction::Shape::Register;
 
-/// What transactions show under a model if so much is assumed of registers, in Elle's reading.
+/// Checks transactions against a model with Elle's verdicts, under the given assumptions about registers.
 fn assuming(registers: Assumptions, lines: &[Line], model: &str) -> TxnResult {
     let options = Options { registers, ..model.parse().unwrap() };
     check_as_elle(&history(lines), &options)

@@ -1,4 +1,4 @@
-//! What transactions did to registers as seen from outside, and what that says of the order of versions.
+//! Extracts each transaction's external reads and writes, and infers the version order of registers from them.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use smallvec::SmallVec;
@@ -9,15 +9,16 @@ use crate::checker::cycles::evidence::{Case, Field};
 use crate::checker::cycles::graph::Graph;
 use crate::history::{Kind, Process, Value};
 
-/// Transactions. Most versions have one writer and few readers.
+/// A short list of transaction numbers. Most versions have one writer and few readers.
 type Few = SmallVec<[u32; 4]>;
 
-/// External reads (the first of a key, unless the transaction wrote it before) and external writes (the last of a key)
-/// of each transaction, and the committed transactions by what they read and wrote.
+/// The external reads and writes of each transaction, with an index of the committed readers and writers of each
+/// version. An *external read* is a read that is the transaction's first access to its key. An *external write* is the
+/// transaction's last write to a key.
 pub(super) struct Externals {
     reads: Vec<(Key, Option<Version>)>,
     writes: Vec<(Key, Version)>,
-    /// The reads and writes of transaction `t` end at `ends[t]`.
+    /// `ends[t]` holds the end offsets of transaction `t`'s entries in `reads` and in `writes`.
     ends: Vec<(u32, u32)>,
     writers: Vec<Few>,
     readers: Vec<Few>,
@@ -89,12 +90,12 @@ impl Externals {
         (reads_from as usize..reads_to as usize, writes_from as usize..writes_to as usize)
     }
 
-    /// What a transaction read; with no version the initial state.
+    /// A transaction's external reads. A version of `None` means the initial state.
     pub(super) fn read_by(&self, number: usize) -> &[(Key, Option<Version>)] {
         &self.reads[self.ranges(number).0]
     }
 
-    /// What a transaction wrote.
+    /// A transaction's external writes.
     pub(super) fn written_by(&self, number: usize) -> &[(Key, Version)] {
         &self.writes[self.ranges(number).1]
     }
@@ -109,7 +110,7 @@ impl Externals {
         &self.readers[version as usize]
     }
 
-    /// The committed transactions that wrote a key: all of them came after its initial state.
+    /// The committed transactions that wrote a key. All of them follow the key's initial state.
     pub(super) fn writers_of_key(&self, key: Key) -> &[u32] {
         &self.writers_of_key[key as usize]
     }
@@ -120,7 +121,8 @@ impl Externals {
     }
 }
 
-/// The keys to which anybody wrote `null`: whoever reads that does not know whether it is the initial state.
+/// The keys to which any transaction wrote `null`. A read of `null` from such a key is not necessarily a read of its
+/// initial state.
 fn nulled(transactions: &Transactions) -> FxHashSet<Key> {
     let micro_ops = transactions.iter().flat_map(|(_, transaction)| transactions.micro_ops(transaction));
     let is_null =
@@ -128,16 +130,16 @@ fn nulled(transactions: &Transactions) -> FxHashSet<Key> {
     micro_ops.filter(|micro_op| is_null(micro_op.action)).map(|micro_op| micro_op.key).collect()
 }
 
-/// Which version of a key is known to have followed which. That every version followed the initial state goes without
-/// saying.
+/// The known order of each key's versions. Edges from the initial state are not stored, because it precedes every
+/// version.
 pub(super) struct VersionGraph {
     after: FxHashMap<Version, Vec<Version>>,
 }
 
-/// A version, or above those the initial state of a key.
+/// A version number or, for values from `version_count` upwards, the initial state of a key.
 type State = u32;
 
-/// One thing that may be assumed of registers, in the order in which Elle tries them.
+/// An assumption from which version order can be inferred. The variants are in the order in which Elle applies them.
 #[derive(Clone, Copy)]
 enum Source {
     WritesFollowReads,
@@ -156,7 +158,7 @@ impl Source {
         sources.into_iter().filter(|(is_assumed, _)| *is_assumed).map(|(_, source)| source)
     }
 
-    /// Elle's name.
+    /// The assumption's name in Elle.
     fn name(self) -> &'static str {
         match self {
             Source::WritesFollowReads => "wfr-keys",
@@ -173,7 +175,7 @@ impl Source {
         }
     }
 
-    /// Pairs of states of which the second followed the first.
+    /// The `(earlier, later)` pairs of states that this assumption implies.
     fn order(self, transactions: &Transactions, externals: &Externals) -> Vec<(State, State)> {
         match self {
             Source::WritesFollowReads => within_transactions(transactions, externals),
@@ -186,8 +188,8 @@ impl Source {
 }
 
 impl VersionGraph {
-    /// Adds what each assumption says. If that makes the order of any key cyclic, the assumption is not to be trusted for
-    /// the others either: then it is left out, and each cycle is an anomaly.
+    /// Infers the version order from each assumption in turn. If an assumption makes any key's order cyclic, that
+    /// assumption is discarded for all keys, and each cycle is reported as an anomaly.
     pub(super) fn infer(
         transactions: &Transactions,
         externals: &Externals,
@@ -248,7 +250,7 @@ fn within_transactions(transactions: &Transactions, externals: &Externals) -> Ve
     order
 }
 
-/// What a transaction had to do with a key: the states in which it first and last knew it.
+/// A transaction's access to one key: the first and the last state of the key that it read or wrote.
 #[derive(Clone, Copy)]
 struct Touch {
     key: Key,
@@ -256,7 +258,8 @@ struct Touch {
     last: State,
 }
 
-/// The keys whose state a transaction is known to have seen or made. Nobody knows what a crashed one read.
+/// The keys that a transaction is known to have read or written. The reads of a crashed transaction are unknown, so
+/// only its writes count.
 fn touched(transactions: &Transactions, externals: &Externals, number: usize) -> Vec<Touch> {
     let outcome = transactions.get(number).outcome;
     let written = if outcome.is_possible() { externals.written_by(number) } else { &[] };
@@ -288,22 +291,24 @@ fn along_processes(transactions: &Transactions, externals: &Externals) -> Vec<(S
     order
 }
 
-/// Two states of a key: one transaction ended with the first before another began that has the second.
+/// Two states of a key in real-time order: a transaction that left the key in state `before` ended before a transaction
+/// that read or wrote `after` began.
 pub(super) struct Succession {
     pub before: State,
     pub after: State,
-    /// The completions of the two transactions.
+    /// `earlier_op` and `later_op` are the completion indices of the two transactions.
     pub earlier_op: usize,
     pub later_op: usize,
 }
 
-/// Each transaction that touched a key comes after those that had ended when it began, but for those that another of them
-/// had already followed.
+/// Orders the states of each key by real time. A transaction follows every transaction on the same key that ended
+/// before it began. Pairs that follow by transitivity are omitted.
 pub(super) fn in_real_time(transactions: &Transactions, externals: &Externals) -> Vec<Succession> {
     let mut order = Vec::new();
-    // Completions with the state that each left.
+    // Pairs of a completion index and the state in which that transaction left the key.
     type Ended = Vec<(usize, State)>;
-    // By key, those that none followed yet; by its completion, what each open transaction touches and follows.
+    // `ended` holds, for each key, the completed transactions that have no completed successor yet. `open` holds each
+    // open transaction's accesses and their predecessors, keyed by its completion index.
     let mut ended: FxHashMap<Key, Ended> = FxHashMap::default();
     let mut open: FxHashMap<usize, Vec<(Touch, Ended)>> = FxHashMap::default();
     for op in transactions.history.client_ops() {

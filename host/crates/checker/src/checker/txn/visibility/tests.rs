@@ -7,7 +7,8 @@ use crate::checker::txn::{Assumptions, Options, TxnResult, list_append, rw_regis
 use crate::checker::verdict::Explain;
 use crate::history::{History, written};
 
-/// Each transaction is a process and its steps, such as `0 w1=5 r2=`. They run one after the other. A list's elements have commas.
+/// Builds a history of transactions that run one after the other. Each is written as a process and its steps, such as
+/// `0 w1=5 r2=`. The elements of a list are separated by commas.
 pub fn history(transactions: &[impl AsRef<str>], has_lists: bool) -> History {
     let lines = transactions.iter().flat_map(|transaction| {
         let (process, steps) = transaction.as_ref().split_once(' ').unwrap();
@@ -54,7 +55,7 @@ const STALE_READ: &[&str] = &["0 w1=1", "1 r1=", "2 r1=1"];
 fn every_model_rejects_its_defining_anomaly_or_says_that_it_is_checked_in_part() {
     use Model::*;
     for &model in Model::ALL {
-        // The anomaly, and a weaker model that allows it.
+        // A history with the model's defining anomaly, and a weaker model that allows that anomaly.
         let (anomaly, weaker) = match model {
             ReadUncommitted => (WRITE_CYCLE, None),
             ReadCommitted => (INTERMEDIATE_READ, Some(ReadUncommitted)),
@@ -92,14 +93,16 @@ fn every_model_rejects_its_defining_anomaly_or_says_that_it_is_checked_in_part()
     }
 }
 
-/// A step of a transaction over three registers. Transaction `t` writes the value `t`, and a read names its writer.
+/// A step of a transaction over three registers. Transaction `t` writes the value `t`, so a read's value identifies its
+/// writer.
 #[derive(Clone, Copy, Debug)]
 enum Step {
     Write(usize),
     Read(usize, Option<usize>),
 }
 
-/// Transactions that read before they write, and only what another one wrote.
+/// Generates transactions whose reads precede their writes. Each read returns the initial state or another
+/// transaction's write.
 fn transactions() -> impl Strategy<Value = Vec<Vec<Step>>> {
     let transaction = (prop::collection::vec((0..3usize, 0..6usize), 0..4), 0..8usize);
     prop::collection::vec(transaction, 2..6).prop_map(|drawn| {
@@ -121,7 +124,8 @@ fn transactions() -> impl Strategy<Value = Vec<Vec<Step>>> {
     })
 }
 
-/// Whether the order, completed in some way, has each writer before its readers, and no read older than a write that it has seen.
+/// Whether `order` can be extended to a total order in which each writer precedes its readers, and no transaction reads
+/// a value older than a write of a transaction that it has seen.
 fn has_order(transactions: &[Vec<Step>], order: &mut Vec<usize>, is_read_atomic: bool) -> bool {
     if order.len() < transactions.len() {
         return (0..transactions.len()).any(|next| {
@@ -167,7 +171,8 @@ proptest! {
         };
         let lines: Vec<String> = transactions.iter().enumerate().filter_map(text).collect();
         for model in [Model::ReadAtomic, Model::MonotonicAtomicView] {
-            // Writes follow reads in every order that is tried, but Elle's inference from that would hide a gap in this check.
+            // Disable Elle's writes-follow-reads inference. It is valid for these histories, but could hide a gap in
+            // the check under test.
             let registers = Assumptions { writes_follow_reads: false, ..Assumptions::default() };
             let result = rw_register::check_as_elle(&history(&lines, false), &Options { registers, ..Options::of(vec![model]) });
             let is_allowed = has_order(&transactions, &mut Vec::new(), model == Model::ReadAtomic);
