@@ -1,5 +1,5 @@
-//! Checks two concurrent queues against a sequential model. The one with a single shard is linearizable; the sharded
-//! one loses nothing, but reorders its elements.
+//! Checks two concurrent queues against a sequential model. The queue with a single shard is linearizable. The sharded
+//! queue loses no elements, but reorders them.
 
 use std::collections::VecDeque;
 use std::sync::Mutex;

@@ -1,8 +1,8 @@
-//! Measures the CPU time that a checker takes to read and to check each of some history files.
+//! Measures the CPU time that a checker takes to read and to check each given history file.
 //!
 //!     cargo run -p glomers-checker --example time_files -- CHECKER FILE...
 //!
-//! Prints one line per file: its name, the verdict, and the microseconds to read it and to check it.
+//! Prints one line per file: the file's name, the verdict, and the read time and check time in microseconds.
 
 use std::error::Error;
 use std::hint::black_box;
@@ -12,7 +12,7 @@ use cpu_time::ProcessTime;
 use glomers_checker::checker::catalog::{Checker, Options};
 use glomers_checker::history::{History, ReadError, read_histories};
 
-/// Each figure is the least of this many runs.
+/// Each reported time is the minimum over this many runs.
 const RUNS: usize = 5;
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -38,7 +38,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// The result of some work, and the least CPU time that it took.
+/// Runs `work` repeatedly, and returns its result and the shortest CPU time of a run.
 fn fastest<T>(work: impl Fn() -> T) -> (T, Duration) {
     let time = |_| {
         let start = ProcessTime::now();

@@ -1,4 +1,4 @@
-//! Runs a checker from the catalog, after verifying that the history is one it can check.
+//! Runs a checker from the catalog, after verifying that the checker supports the history's operations.
 
 use std::io::Read;
 
@@ -98,7 +98,8 @@ impl Checker {
     }
 }
 
-/// Transactions are recognized by their value, because other tools give them other names.
+/// Whether the operation has one of these names. A transaction is also recognized by its value, because other tools do
+/// not always name it `txn`.
 fn is_one_of(op: &Op, names: &[&str]) -> bool {
     names.contains(&&*op.f) || names.contains(&"txn") && is_transaction(&op.value)
 }

@@ -5,7 +5,7 @@ use std::fmt;
 use crate::checker::catalog;
 use crate::history::{HistoryError, ReadError};
 
-/// Why a history could not be built, read or checked.
+/// The reason why a history could not be built, read or checked.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Error {
@@ -13,9 +13,9 @@ pub enum Error {
     UnknownChecker(String),
     /// The history contains an operation that the checker does not support.
     UnknownOperation {
-        /// The index of its invocation.
+        /// The index of the operation's invocation.
         index: usize,
-        /// Its name.
+        /// The operation's name.
         name: String,
         /// The operations that the checker supports.
         expected: &'static [&'static str],
@@ -32,7 +32,7 @@ pub enum Error {
     MultipleHistories,
     /// A recorded value has no JSON representation.
     Value {
-        /// The index of its record.
+        /// The index of the record that holds the value.
         index: usize,
         /// The serializer's message.
         reason: String,

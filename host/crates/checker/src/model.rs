@@ -1,5 +1,5 @@
-//! Linearizability against a sequential model written with ordinary Rust types. This adapts the model to the search in
-//! `checker::linear::object`, which works on serialized states.
+//! Checks linearizability against a sequential model that is written with ordinary Rust types. This module adapts such
+//! a model to the search in `checker::linear::object`, which works on serialized states.
 
 use std::collections::HashMap;
 
@@ -48,13 +48,14 @@ pub trait Model: Clone + Serialize {
     /// Applies an operation and returns the result that a correct system would give.
     fn step(&mut self, name: &str, input: Self::Input) -> Self::Output;
 
-    /// The independent object that an operation accesses, such as its key. Each object starts in the initial state
-    /// and is checked separately, which is much faster. By default there is one object.
+    /// Returns the independent object that an operation accesses, such as its key. Each object starts in the initial
+    /// state and is checked separately, which is much faster than checking all objects together. By default there is
+    /// one object.
     fn partition(_name: &str, _input: &Self::Input) -> Value {
         Value::Null
     }
 
-    /// Whether operations with this name never change the state. Declaring them speeds up the search.
+    /// Whether operations with this name never change the state. Declaring read-only operations speeds up the search.
     fn is_read_only(_name: &str) -> bool {
         false
     }
@@ -82,7 +83,7 @@ pub fn check_model_within(initial: impl Model, history: &History, budget: &Budge
 
 struct Adapter<M> {
     initial: M,
-    /// Every state handed to the search, by its serialized form.
+    /// Every state that was passed to the search, keyed by its serialized form.
     states: HashMap<Vec<u8>, M>,
 }
 

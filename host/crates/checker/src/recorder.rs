@@ -90,7 +90,7 @@ impl Recorder {
 #[must_use = "dropping an invocation records an unknown outcome"]
 pub struct Invocation {
     recorder: Recorder,
-    /// The invocation's record, until it is completed.
+    /// The invocation's record. `None` once the completion has been recorded.
     record: Option<Op>,
 }
 

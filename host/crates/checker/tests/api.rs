@@ -8,7 +8,7 @@ use glomers_checker::{
     check_model, check_model_within,
 };
 
-/// One counter per key.
+/// A model with one counter per key.
 #[derive(Clone, serde::Serialize)]
 struct Counter(i64);
 

@@ -1,8 +1,9 @@
-//! Everything that can be wrong with a run, and everything that can keep it from being judged, in one list. A finding
-//! says here what it is about, and in words only for people: programs compare anomalies, never texts.
+//! The list of all problems that a finding can report: violations, and conditions that prevent a verdict. A finding
+//! identifies its problem with an [`Anomaly`]. Programs should compare anomalies, because a finding's text is only for
+//! people.
 //!
-//! The names are Elle's, Jepsen's and Maelstrom's where these have one. They are written to `results.json`, so a name
-//! that is in use stays.
+//! The names come from Elle, Jepsen and Maelstrom where those tools have one. The names appear in `results.json`, so
+//! they must not change.
 
 use std::fmt;
 
@@ -10,7 +11,8 @@ use serde::{Serialize, Serializer};
 
 macro_rules! anomalies {
     ($($(#[$doc:meta])* $variant:ident $name:literal $title:literal,)*) => {
-        /// What a finding is about. Two findings of one anomaly are instances of the same problem.
+        /// The kind of problem that a finding reports. Two findings with the same anomaly are instances of the same
+        /// problem.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(u8)]
         pub enum Anomaly {
@@ -21,12 +23,12 @@ macro_rules! anomalies {
             /// Every anomaly.
             pub const ALL: &[Anomaly] = &[$(Anomaly::$variant),*];
 
-            /// The name for programs.
+            /// The machine-readable name, such as `G1a`.
             pub fn name(self) -> &'static str {
                 match self { $(Anomaly::$variant => $name,)* }
             }
 
-            /// The name for people, who may not know Adya's thesis by heart.
+            /// The human-readable name, such as `Aborted read`.
             pub fn title(self) -> &'static str {
                 match self { $(Anomaly::$variant => $title,)* }
             }
@@ -35,7 +37,8 @@ macro_rules! anomalies {
 }
 
 anomalies! {
-    // Transactions, by Elle's names. Cycles of dependencies, each class alone, with process and with real-time edges.
+    // Transaction anomalies, named as in Elle. Each class of dependency cycle has three variants: with data
+    // dependencies only, with process edges, and with real-time edges.
 
     /// A cycle of write dependencies.
     G0 "G0" "Write cycle",
@@ -43,9 +46,9 @@ anomalies! {
     G0Process "G0-process" "Write cycle within a session",
     /// G0 with at least one real-time edge.
     G0Realtime "G0-realtime" "Write cycle in real time",
-    /// A read of something a failed transaction wrote.
+    /// A read of a value that a failed transaction wrote.
     G1a "G1a" "Aborted read",
-    /// A read of something its transaction overwrote later.
+    /// A read of an intermediate value, which the writing transaction later overwrote.
     G1b "G1b" "Intermediate read",
     /// A cycle of write and read dependencies.
     G1c "G1c" "Circular information flow",
@@ -72,57 +75,59 @@ anomalies! {
     /// G2-item with at least one real-time edge.
     G2ItemRealtime "G2-item-realtime" "Write skew in real time",
 
-    // The same where an anti-dependency comes from a read by a predicate: what it missed was written later.
+    // The same cycle classes for predicate reads. A predicate read has an anti-dependency on a later write that it did
+    // not observe.
 
-    /// A cycle with exactly one anti-dependency, of a predicate or of an item.
+    /// A cycle with exactly one anti-dependency, from either a predicate read or an item read.
     GSingle "G-single" "Read skew by a predicate",
     /// G-single with at least one process edge.
     GSingleProcess "G-single-process" "Stale read by a predicate within a session",
     /// G-single with at least one real-time edge.
     GSingleRealtime "G-single-realtime" "Stale read by a predicate",
-    /// A cycle with several anti-dependencies, none adjacent to another.
+    /// A cycle with several nonadjacent anti-dependencies, which may come from predicate reads.
     GNonadjacent "G-nonadjacent" "Long fork seen by a predicate",
     /// G-nonadjacent with at least one process edge.
     GNonadjacentProcess "G-nonadjacent-process" "Long fork seen by a predicate within a session",
     /// G-nonadjacent with at least one real-time edge.
     GNonadjacentRealtime "G-nonadjacent-realtime" "Long fork seen by a predicate in real time",
-    /// A cycle with adjacent anti-dependencies.
+    /// A cycle with adjacent anti-dependencies, which may come from predicate reads.
     G2 "G2" "Phantom",
     /// G2 with at least one process edge.
     G2Process "G2-process" "Phantom within a session",
     /// G2 with at least one real-time edge.
     G2Realtime "G2-realtime" "Phantom in real time",
 
-    // What transactions show without a cycle.
+    // Transaction anomalies that are not cycles.
 
-    /// A read by a predicate that misses a key, though the predicate is true of all that the key ever was.
+    /// A predicate read omitted a key, although every version of that key satisfies the predicate.
     PredicateReadMiss "predicate-read-miss" "Predicate missed a key",
-    /// A read that contradicts what its own transaction read or wrote before.
+    /// A read that contradicts an earlier read or write in the same transaction.
     Internal "internal" "Internal inconsistency",
-    /// Two reads of one key of which neither is a prefix of the other.
+    /// Two reads of the same key returned lists, and neither list is a prefix of the other.
     IncompatibleOrder "incompatible-order" "Incompatible order",
-    /// A read of something its own transaction writes later.
+    /// A transaction read a value that the same transaction writes only later.
     FutureRead "future-read" "Future read",
-    /// A committed write on top of a failed one.
+    /// A committed write was applied on top of a failed transaction's write.
     DirtyUpdate "dirty-update" "Dirty update",
     /// Two transactions that read the same version of a key and both replaced it.
     LostUpdate "lost-update" "Lost update",
-    /// One read that shows an element twice.
+    /// A single read contains the same element twice.
     DuplicateElements "duplicate-elements" "Duplicate elements",
-    /// A read of something that nobody tried to write. Not Elle's, which gives no verdict then.
+    /// A read of a value that no client tried to write. Elle has no such anomaly, and gives no verdict in this case.
     UnwrittenRead "unwritten-read" "Read of an unwritten value",
     /// The inferred order of a key's versions is cyclic.
     CyclicVersions "cyclic-versions" "Cyclic versions",
 
-    // A cycle that no search has named. The name says which consistency model it violates.
+    // Cycles that are known to exist, although the search found no specific cycle. Each name gives the violated
+    // consistency model.
 
-    /// Write dependencies are cyclic, and no cycle was named.
+    /// The write dependencies contain a cycle, but the search found no specific cycle.
     Pl1CycleExists "PL-1-cycle-exists" "Dependency cycle",
-    /// Write and read dependencies are cyclic, and no cycle was named.
+    /// The write and read dependencies contain a cycle, but the search found no specific cycle.
     Pl2CycleExists "PL-2-cycle-exists" "Dependency cycle",
-    /// There is a cycle without adjacent anti-dependencies, and none was named.
+    /// A cycle without adjacent anti-dependencies exists, but the search found no specific cycle.
     PlSiCycleExists "PL-SI-cycle-exists" "Dependency cycle",
-    /// Data dependencies are cyclic, and no cycle was named.
+    /// The data dependencies contain a cycle, but the search found no specific cycle.
     Pl3CycleExists "PL-3-cycle-exists" "Dependency cycle",
     /// Like PL-1-cycle-exists, with process edges.
     StrongSessionPl1CycleExists "strong-session-PL-1-cycle-exists" "Dependency cycle",
@@ -141,182 +146,184 @@ anomalies! {
     /// Like PL-3-cycle-exists, with real-time edges.
     PlSsCycleExists "PL-SS-cycle-exists" "Dependency cycle",
 
-    // What leaves a verdict on transactions open.
+    // Conditions that make the verdict on a transactional history unknown.
 
     /// No dependency at all could be inferred, so the history proves nothing.
     EmptyTransactionGraph "empty-transaction-graph" "No dependencies",
-    /// The search for a class of cycles ran out of steps before it was complete.
+    /// The search for a class of cycles reached its step limit before it finished.
     CycleSearchTimeout "cycle-search-timeout" "Search limit reached",
 
-    // Replicated logs (kafka), by Jepsen's names. `int-` is what one operation shows by itself.
+    // Replicated log (Kafka) anomalies, named as in Jepsen. The prefix `int-` marks an anomaly within a single
+    // operation.
 
-    /// A transaction polled what it sent itself.
+    /// A transaction polled a message that the same transaction sent, before it committed.
     PrecommittedRead "precommitted-read" "Read before commit",
-    /// A message that was in the log and that no poll returned, though one returned a later message. In a queue or a
-    /// register, an acknowledged write that is gone in the end.
+    /// No poll returned a message in the log, although some poll returned a later message. For a queue or a register,
+    /// an acknowledged write is missing at the end.
     LostWrite "lost-write" "Lost write",
-    /// One message at several offsets.
+    /// The same message appears at several offsets.
     Duplicate "duplicate" "Duplicate message",
-    /// One offset that holds several messages.
+    /// Different messages appear at the same offset.
     InconsistentOffsets "inconsistent-offsets" "Inconsistent offset",
-    /// A client's polls left out messages.
+    /// A client skipped messages between two consecutive polls.
     PollSkip "poll-skip" "Skipped messages",
-    /// A client's polls went back, or stayed where they were.
+    /// A client's poll started at or before the last offset that its previous poll returned.
     NonmonotonicPoll "nonmonotonic-poll" "Nonmonotonic poll",
-    /// A client's later message came to lie before its earlier one.
+    /// A client's later message got a lower offset than its earlier message.
     NonmonotonicSend "nonmonotonic-send" "Messages out of order",
-    /// One poll left out messages.
+    /// A single poll skipped messages.
     IntPollSkip "int-poll-skip" "Skipped messages in one poll",
-    /// One poll went back, or returned a message twice.
+    /// Within a single poll, the offsets decreased or repeated.
     IntNonmonotonicPoll "int-nonmonotonic-poll" "Nonmonotonic offsets in one poll",
-    /// Others' messages came to lie between those of one transaction. Allowed.
+    /// Other clients' messages were stored between the messages of one transaction. This is allowed.
     IntSendSkip "int-send-skip" "Interleaved messages",
-    /// The messages of one transaction came to lie in another order.
+    /// The messages of one transaction were stored in a different order than they were sent.
     IntNonmonotonicSend "int-nonmonotonic-send" "Messages of one transaction out of order",
-    /// Acknowledged messages that no poll had returned by the end.
+    /// Acknowledged messages that no poll had returned by the end of the history.
     Unseen "unseen" "Unseen messages",
-    /// A committed offset that nobody can have committed, or that ran back.
+    /// A committed offset that no client could have committed, or that moved backwards.
     ImpossibleCommit "impossible-commit" "Impossible committed offset",
 
-    // Sets, counters, ids, echoes, registers.
+    // Anomalies of sets, counters, unique IDs, echo requests and registers.
 
     /// An element that was known to exist is missing from the latest reads.
     LostElement "lost-element" "Lost element",
-    /// An element was read before anybody tried to add it.
+    /// An element was read before any client tried to add it.
     PrematureRead "premature-read" "Element read before it was added",
-    /// The final read of a counter is not a sum that the additions allow.
+    /// The final read of a counter returned a value that the additions cannot sum to.
     ImpossibleSum "impossible-sum" "Impossible counter value",
-    /// A client's later read of a counter is lower, though nothing was subtracted.
+    /// A client read a lower counter value than in its previous read, although nothing was subtracted.
     NonmonotonicRead "nonmonotonic-read" "Counter decreased",
-    /// An id was handed out twice.
+    /// The same ID was generated twice.
     DuplicateId "duplicate-id" "Duplicate ID",
-    /// The reply to an echo request holds something else.
+    /// The reply to an echo request does not contain the request's payload.
     WrongEcho "wrong-echo" "Wrong echo",
     /// An echo request got an error.
     RefusedEcho "refused-echo" "Echo failed",
-    /// An echo request got no answer in time.
+    /// An echo request timed out.
     UnansweredEcho "unanswered-echo" "Echo timed out",
-    /// The operations on an object, such as a register, have no order that explains what they returned.
+    /// No valid sequential order of the operations on an object, such as a register, explains their results.
     NotLinearizable "not-linearizable" "Not linearizable",
-    /// A rule of a workload's own was broken.
+    /// A workload-specific rule was violated.
     BrokenRule "broken-rule" "Workload rule violated",
-    /// A read of a set that began after an element was known to exist, and misses it.
+    /// A read of a set omits an element that was known to exist before the read began.
     StaleRead "stale-read" "Stale read of a set",
     /// A client's later write was visible and its earlier one was not.
     NonmonotonicWrite "nonmonotonic-write" "Client's writes out of order",
 
-    // Banks, by Jepsen's names.
+    // Bank anomalies, named as in Jepsen.
 
-    /// A read of all accounts that does not add up to what there is.
+    /// The balances in a read of all accounts do not add up to the expected total.
     WrongTotal "wrong-total" "Wrong total balance",
-    /// An account below zero.
+    /// An account has a negative balance.
     NegativeBalance "negative-value" "Negative balance",
-    /// An account that should not exist.
+    /// A read shows an account that should not exist.
     UnknownAccount "unexpected-key" "Unknown account",
-    /// An account without a balance.
+    /// A read shows an account without a balance.
     MissingBalance "nil-balance" "Account without a balance",
 
-    // How much succeeded.
+    // Availability problems.
 
-    /// Fewer requests succeeded than was demanded.
+    /// Fewer requests succeeded than the availability requirement demands.
     NotAvailable "not-available" "Availability too low",
-    /// No operation of some kind ever succeeded.
+    /// All operations of some kind failed or had unknown outcomes.
     NoSuccess "no-success" "No successful operation",
-    /// Operations ended with an error that a node answered.
+    /// A node replied to some operations with an error.
     ErrorReply "error-reply" "Error replies",
-    /// Operations got no answer in time, and there was no other error.
+    /// Some operations timed out, and there was no other error.
     NetTimeout "net-timeout" "Timeouts",
-    /// A client could make nothing of a reply.
+    /// A client could not interpret a reply.
     UnhandledException "unhandled-exception" "Exception",
 
-    // What leaves other verdicts open.
+    // Conditions that make the verdict of other checkers unknown.
 
-    /// The history has nothing by which the question could be decided.
+    /// The history contains no operations that could confirm or refute the property.
     NothingJudged "nothing-judged" "Nothing to check",
     /// The history begins in the middle of a run.
     CutHistory "cut-history" "Truncated history",
-    /// Indices or times of a history contradict its order.
+    /// The records' indices or timestamps contradict their order in the history.
     DisorderedHistory "disordered-history" "Uncertain operation order",
-    /// To decide it would take more than the checker may spend.
+    /// Reaching a verdict would exceed the checker's resource limits.
     Undecided "undecided" "Search limit reached",
-    /// An operation is not one of this workload, or its value is not of the form that it must have.
+    /// An operation does not belong to this workload, or its value has the wrong shape.
     MalformedOperation "malformed-operation" "Malformed operation",
-    /// The same value was written twice, so a read of it does not say which write it shows.
+    /// The same value was written twice, so a read of that value cannot be attributed to one write.
     AmbiguousWrite "ambiguous-write" "Ambiguous write",
-    /// Something was read whose write never ended.
+    /// A read returned a value whose write never completed.
     UnfinishedWrite "unfinished-write" "Unfinished write",
-    /// Ids that have no common order, such as a number and a string.
+    /// The generated IDs cannot be ordered, for example because they mix numbers and strings.
     IncomparableIds "incomparable-ids" "Incomparable IDs",
-    /// Polls listed a key and never returned a message of it.
+    /// Polls listed a key, but never returned a message for that key.
     EmptyKey "empty-key" "Key without messages",
-    /// A message at an offset below 0.
+    /// A message has a negative offset.
     NegativeOffset "negative-offset" "Negative offset",
 
-    /// The workload itself has failed, so that nothing can be said of the system.
+    /// The workload itself failed, so the run says nothing about the system under test.
     WorkloadFailed "workload-failed" "Workload failed",
-    /// A program exceeded a limit of the simulator or used a feature that it lacks, so the run has no verdict.
+    /// A program exceeded a limit of the simulator, or used a feature that the simulator lacks, so the run has no
+    /// verdict.
     Unsupported "unsupported" "The simulator cannot run this program",
 
-    // Nodes: a run that could not begin, deaths, swaps of plugins.
+    // Node lifecycle problems: failed startups, crashes and failed plugin swaps.
 
-    /// A node did not answer its first requests.
+    /// A node did not reply to its initialization requests.
     StartUnanswered "start-unanswered" "Startup failed: no reply",
-    /// A node answered its first requests with something else than it must.
+    /// A node sent an invalid reply to its initialization requests.
     StartWrong "start-wrong" "Startup failed: invalid reply",
-    /// A node answered its first requests with an error.
+    /// A node replied to its initialization requests with an error.
     StartRefused "start-refused" "Startup failed: error reply",
     /// A node died before it was ready.
     StartDied "start-died" "Startup failed: node died",
-    /// A node died by itself.
+    /// A node died without being killed by the test.
     NodeDied "node-died" "Crash",
-    /// A node's plugin could not be swapped for its successor.
+    /// A node's plugin could not be swapped for the new version.
     SwapRefused "swap-refused" "Swap refused",
 
-    // Inside nodes.
+    // Problems with the internal state of nodes.
 
-    /// A plugin broke an assertion of its own.
+    /// An assertion in a plugin failed.
     BrokenAssertion "broken-assertion" "Assertion failed",
-    /// A plugin does something else when it shows its state.
+    /// Inspecting a plugin's state changed the plugin's behaviour.
     UnstableInspection "unstable-inspection" "Inspection changes the run",
-    /// A condition over the states of all nodes did not hold.
+    /// An invariant over the states of all nodes was violated.
     BrokenInvariant "broken-invariant" "Invariant violated",
-    /// A condition over the states of all nodes has no answer.
+    /// An invariant over the states of all nodes could not be evaluated.
     UndecidedInvariant "undecided-invariant" "Invariant cannot be evaluated",
 
-    // Nodes: what they did that they should not, though the run went on.
+    // Protocol violations by nodes that do not stop the run.
 
-    /// A line of a node's output is not a message.
+    /// A node printed a line that is not a valid message.
     NotAMessage "not-a-message" "Output that is not a message",
     /// A line of a node's output is not UTF-8.
     NotUtf8 "not-utf-8" "Output that is not UTF-8",
-    /// A message in the name of somebody who does not exist.
+    /// A message names a sender that does not exist.
     UnknownSource "unknown-source" "Unknown sender",
-    /// A message in the name of somebody else.
+    /// A node sent a message with another participant's name as the sender.
     FalseSource "false-source" "Forged sender",
-    /// A message to somebody who does not exist.
+    /// A message is addressed to a node or client that does not exist.
     UnknownDestination "unknown-destination" "Unknown destination",
-    /// A message to a node that was not there yet.
+    /// A message is addressed to a node that had not started yet.
     TooEarly "too-early" "Message to a node that has not started",
-    /// A message to a client that was gone.
+    /// A message is addressed to a client that had already closed.
     TooLate "too-late" "Message to a closed client",
-    /// An answer to a request that its client had given up.
+    /// A reply arrived after the client had stopped waiting for it.
     Late "late" "Late reply",
-    /// A message to a client that answers nothing the client waits for.
+    /// A message to a client is not a reply to any of that client's pending requests.
     AnswersNothing "answers-nothing" "Unexpected reply",
-    /// A request that a service could make nothing of.
+    /// A service received a request that it could not interpret.
     BadRequest "bad-request" "Bad request to a service",
-    /// A request to a service without a `msg_id`, though an answer is wanted.
+    /// A request to a service needs a reply, but has no `msg_id`.
     NamelessRequest "nameless-request" "Request without msg_id",
-    /// More output than anyone can want to read.
+    /// A node produced an excessive amount of output, or nodes exchanged messages in an endless loop.
     Flood "flood" "Too much output",
     /// A node did not read its input.
     Deaf "deaf" "Node does not read its input",
-    /// A node did not get ready again after a restart.
+    /// A node did not become ready after a restart.
     NotRestarted "not-restarted" "Node did not restart",
-    /// A node left every request unanswered to the end.
+    /// A node left all its requests unanswered until the end of the run.
     Mute "mute" "Unresponsive node",
 
-    // Liveness, after all faults have ended.
+    // Liveness violations, checked after all faults have ended.
 
     /// A node did not complete a request within the recovery time.
     NoProgress "no-progress" "No progress",
@@ -325,7 +332,8 @@ anomalies! {
 }
 
 impl Anomaly {
-    /// Whether it follows from when operations began and ended, or in which order a client did them.
+    /// Whether detecting this anomaly relies on the real-time order of operations, or on the order of one client's
+    /// operations.
     pub fn needs_real_time(self) -> bool {
         let name = self.name();
         let is_of_order = ["-process", "-realtime"].iter().any(|end| name.ends_with(end));
@@ -342,14 +350,14 @@ impl Anomaly {
         is_of_order || is_strong || is_of_sessions || is_of_time
     }
 
-    /// Whether a write that the history does not have may explain it.
+    /// Whether a write that is missing from the history could explain this anomaly.
     pub fn needs_all_writes(self) -> bool {
         use Anomaly::*;
         matches!(self, NotLinearizable | UnwrittenRead | ImpossibleSum | ImpossibleCommit | BrokenRule)
     }
 
-    /// Whether it only says that something was not done, or not in time: nobody was told anything wrong. A search for
-    /// the cause of a wrong answer must not take one of these for it.
+    /// Whether this anomaly means only that operations failed or timed out, and not that a client received a wrong
+    /// result. A search for the cause of a wrong result must not count such an anomaly as a reproduction.
     pub fn is_mere_unavailability(self) -> bool {
         use Anomaly::*;
         matches!(

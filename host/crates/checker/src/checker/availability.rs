@@ -1,4 +1,5 @@
-//! Which share of the clients' requests succeeded, against what the user demands (spec §12.3).
+//! Checks that the fraction of successful client requests meets the user's requirement (spec
+//! 12.3).
 
 use serde::Serialize;
 
@@ -6,7 +7,7 @@ use super::verdict::{Finding, at_time, explained_by_fields};
 use super::{Anomaly, Valid};
 use crate::history::{History, Kind, Op, notation};
 
-/// What `--availability` demands.
+/// The required availability, as set by `--availability`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Availability {
     /// Every request succeeds.
@@ -19,16 +20,17 @@ pub enum Availability {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct AvailabilityResult {
-    /// Whether the demand is met; true if there is none.
+    /// Whether the requirement is met. True if there is no requirement.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// Ok completions per invocation; 1 when there are none.
+    /// The number of `ok` completions divided by the number of invocations, or 1 if there are no invocations.
     pub ok_fraction: f64,
     #[serde(skip)]
     violations: Vec<Finding>,
 }
 
-/// Compares the clients' success with the demand. Final reads count, the fault injector does not.
+/// Checks the fraction of successful client requests against `demand`. Final reads are counted, but the fault
+/// injector's operations are not.
 pub fn check(history: &History, demand: Option<Availability>) -> AvailabilityResult {
     let invocations = history.requests().count();
     let successes = history.completed().filter(|(_, end)| end.kind == Kind::Ok).count();

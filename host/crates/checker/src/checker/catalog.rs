@@ -1,5 +1,5 @@
-//! Checkers by name, for histories of tests that the bench has no workload for: other people's, as Jepsen, Elle and
-//! Knossos know them. Names and verdicts are those of the originals.
+//! The catalog of named checkers, for histories that other test tools recorded. The names and verdicts match those of
+//! the original checkers in Jepsen, Elle and Knossos.
 
 use super::linear::{self, Budget, Object};
 use super::{
@@ -7,35 +7,35 @@ use super::{
 };
 use crate::history::{History, Value};
 
-/// A checker that needs nothing but a history.
+/// A named checker that needs only a history as its input.
 pub struct Checker {
-    /// Its name.
+    /// The checker's name, such as `cas-register`.
     pub name: &'static str,
-    /// The operations it judges.
+    /// The names of the operations that the checker supports.
     pub operations: &'static [&'static str],
-    /// Those whose results show something: without one that succeeded there is nothing to judge.
+    /// The operations whose results can reveal a violation. If none of them succeeded, there is nothing to check.
     pub telling: &'static [&'static str],
     check: fn(&History, &Options) -> Checked,
 }
 
-/// What checkers can be told. Each looks only at its own.
+/// The options of all checkers. Each checker ignores the options that do not apply to it.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// Transactions: what they must satisfy.
+    /// For the transaction checkers: the consistency requirements.
     pub txn: txn::Options,
-    /// Banks: what they promise.
+    /// For `bank`: the expected total, and whether balances may be negative.
     pub bank: bank::Options,
-    /// Registers: what they hold at first. `multi-register` also takes a map from keys to values.
+    /// For the register checkers: the initial value. `multi-register` also accepts a map from keys to initial values.
     pub initial: Value,
-    /// `set-full`: whether the set must be linearizable.
+    /// For `set-full`: whether the set must be linearizable.
     pub is_linearizable: bool,
-    /// All: whether each value is `[key, value]`, and each key to be judged by itself.
+    /// For all checkers: whether each value is `[key, value]`, and each key is checked separately.
     pub is_independent: bool,
 }
 
 macro_rules! checkers {
     ($($name:literal [$($silent:literal)* : $($telling:literal)+] $check:expr;)*) => {
-        /// Every checker, by name.
+        /// All checkers, sorted by name.
         pub const ALL: &[Checker] = &[$(Checker {
             name: $name,
             operations: &[$($silent,)* $($telling),+],
@@ -79,22 +79,23 @@ fn register(history: &History, options: &Options) -> linear::LinearResult {
 }
 
 impl Checker {
-    /// The checker of that name.
+    /// Looks up a checker by name.
     pub fn named(name: &str) -> Option<&'static Checker> {
         ALL.iter().find(|checker| checker.name == name)
     }
 
-    /// Whether it takes all operations for those on one object. The others know keys, or transactions.
+    /// Whether the checker treats all operations as accesses to a single object. The other checkers handle keys or
+    /// transactions.
     pub fn has_one_object(&self) -> bool {
         !self.operations.contains(&"txn") && !["g2", "kv", "sequential"].contains(&self.name)
     }
 
-    /// Whether it expects each value as `[key, value]`.
+    /// Whether the checker expects each operation's value to be `[key, value]`.
     pub fn has_keys(&self, options: &Options) -> bool {
         options.is_independent || ["g2", "kv"].contains(&self.name)
     }
 
-    /// Judges a history.
+    /// Checks a history, separately for each key if `options.is_independent` is set.
     pub fn check(&self, history: &History, options: &Options) -> Checked {
         if !options.is_independent {
             return (self.check)(history, options);

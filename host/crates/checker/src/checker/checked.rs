@@ -1,4 +1,4 @@
-//! What comes of judging a history, whoever has judged.
+//! The result type that all checkers share.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,42 +10,44 @@ use super::verdict::{Explain, Finding};
 use super::{Anomaly, Valid};
 use crate::history::Lacks;
 
-/// The [`Finding::which`] of a [`partial_check`].
+/// The [`Finding::which`] label of the warnings that [`partial_check`] creates.
 const PARTIAL_CHECK: &str = "partial-check";
 
-/// The [`Finding::which`] of a warning that only a strict verdict takes a consistency model into account.
+/// The [`Finding::which`] of the warning that a requested consistency model affects the verdict only under `--strict`.
 pub(super) const NEEDS_STRICT: &str = "needs-strict";
 
-/// A warning that a property was checked in part or not at all, for which the system is not to blame. It
-/// never becomes a violation.
+/// Creates a warning that a property was checked only partly or not at all. The system under test is not at fault, so
+/// this warning never becomes a violation.
 pub(super) fn partial_check(text: String) -> Finding {
     Finding { which: Some(PARTIAL_CHECK.to_owned()), ..Finding::overall(Anomaly::NothingJudged, text) }
 }
 
-/// What a checker found, in the form all workloads share. It serializes as its `result`.
+/// A checker's verdict and findings, in a form that all workloads share. Only the `result` field is serialized.
 #[derive(Debug, Serialize)]
 #[serde(transparent)]
 pub struct Checked {
     /// The verdict.
     #[serde(skip)]
     pub valid: Valid,
-    /// Maelstrom's result map for the workload, `valid?` included, as JSON: integers keep all their digits.
+    /// The workload's result map in Maelstrom's format, including `valid?`. It is stored as raw JSON, so that large
+    /// integers stay exact.
     pub result: Box<RawValue>,
-    /// Why it is not valid, in words, the earliest offence first. Empty unless it is invalid.
+    /// The violations, earliest first. Empty unless the verdict is invalid.
     #[serde(skip)]
     pub violations: Vec<Finding>,
-    /// All that was found in one line, where there may be too much to tell.
+    /// A one-line summary of the violations, from checkers that may find too many to list.
     #[serde(skip)]
     pub summary: Option<String>,
-    /// What could not be judged, and why, whatever the verdict.
+    /// The parts of the history that could not be checked, with the reasons. These can accompany any verdict.
     #[serde(skip)]
     pub unjudged: Vec<Finding>,
-    /// What is suspicious but not Maelstrom's business. Changes the verdict only through [`Checked::hold_strictly`].
+    /// Suspicious behaviour that Maelstrom's checker accepts. Warnings affect the verdict only through
+    /// [`Checked::hold_strictly`].
     #[serde(skip)]
     pub warnings: Vec<Finding>,
 }
 
-/// Results by the names of their checks.
+/// The results of several checks, keyed by check name.
 #[derive(Serialize)]
 struct Results<'a> {
     #[serde(flatten)]
@@ -54,7 +56,7 @@ struct Results<'a> {
     valid: Valid,
 }
 
-/// The verdict, followed by each finding with its details.
+/// Displays the verdict, followed by each finding with its details.
 impl fmt::Display for Checked {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self.valid {
@@ -90,7 +92,7 @@ impl Checked {
         Checked { unjudged: vec![Finding::nothing_judged(reason)], ..Checked::unknown() }
     }
 
-    /// The result when there was nothing to look at.
+    /// An unknown verdict without findings, for when there was no history to check.
     pub fn unknown() -> Checked {
         let valid = Valid::Unknown;
         let result = to_raw_value(&serde_json::json!({ "valid?": valid })).expect("it can be written");
@@ -98,7 +100,7 @@ impl Checked {
         Checked { valid, result, violations, summary: None, unjudged, warnings }
     }
 
-    /// What this checker found.
+    /// Builds a `Checked` from a checker's verdict and its detailed result.
     pub fn new(valid: Valid, result: &(impl Explain + Serialize)) -> Checked {
         Checked {
             valid,
@@ -110,7 +112,7 @@ impl Checked {
         }
     }
 
-    /// The result of who only finds things.
+    /// Builds the result of a checker that reports only violations. The verdict is valid if there are none.
     pub fn found(violations: Vec<Finding>) -> Checked {
         let valid = Valid::from(violations.is_empty());
         let result = to_raw_value(&serde_json::json!({ "valid?": valid, "findings": violations }));
@@ -118,14 +120,15 @@ impl Checked {
         Checked { valid, result, violations, ..Checked::unknown() }
     }
 
-    /// The result when the workload itself has failed, for this reason and in these functions.
+    /// The result when the workload itself failed. `frames` holds the failure's backtrace.
     pub fn failed(reason: String, frames: Vec<String>) -> Checked {
         let text = format!("the workload failed: {reason}");
         let finding = Finding { details: frames, ..Finding::overall(Anomaly::WorkloadFailed, text) };
         Checked { unjudged: vec![finding], ..Checked::unknown() }
     }
 
-    /// The results of several checks as one. That of a single one stays as it is.
+    /// Combines the results of several named checks into one, with the worst verdict. A single result is returned
+    /// unchanged.
     pub fn all(mut checks: Vec<(&str, Checked)>) -> Checked {
         if checks.len() == 1 {
             return checks.remove(0).1;
@@ -136,7 +139,7 @@ impl Checked {
         let result = to_raw_value(&Results { results: &results, valid }).expect("it can be written");
         let mut all = Checked { valid, result, ..Checked::unknown() };
         for (name, checked) in checks {
-            // Evidence is now one level deeper.
+            // The combined result nests each check under its name, so prefix the evidence pointers with that name.
             let deeper = |finding: Finding| {
                 let evidence = finding.evidence.as_ref().map(|path| format!("/{name}{path}"));
                 Finding { evidence, ..finding }
@@ -148,7 +151,8 @@ impl Checked {
         all
     }
 
-    /// Takes back what was built on something that the history does not say.
+    /// Adjusts the findings for information that the history lacks: removes meaningless timestamps, and withdraws the
+    /// violations that depend on the missing information.
     pub fn heed(&mut self, lacks: Lacks) {
         if lacks.times {
             let findings = [&mut self.violations, &mut self.unjudged, &mut self.warnings];
@@ -167,13 +171,13 @@ impl Checked {
         }
     }
 
-    /// Takes violations back that may be none, for this reason.
+    /// Withdraws the violations whose anomaly satisfies `is_doubtful`, giving `why` as the reason.
     fn leave_open(&mut self, is_doubtful: fn(Anomaly) -> bool, why: &str) {
         self.withdraw(|finding| is_doubtful(finding.kind).then(|| why.to_owned()));
     }
 
-    /// Turns each violation for which `doubt` gives a reason into an open question. If none is left, the verdict is
-    /// unknown. A warning for which it gives a reason no longer counts under `--strict`.
+    /// Moves each violation for which `doubt` returns a reason to `unjudged`. If that removes every violation, the
+    /// verdict becomes unknown. A warning for which `doubt` returns a reason stops counting under `--strict`.
     pub fn withdraw(&mut self, doubt: impl Fn(&Finding) -> Option<String>) {
         for warning in &mut self.warnings {
             warning.is_strict = warning.is_strict && doubt(warning).is_none();
@@ -192,20 +196,21 @@ impl Checked {
         }
     }
 
-    /// Whether the requested consistency models have a check that counts only in a strict verdict.
+    /// Whether the requested consistency models have a check that affects the verdict only under `--strict`.
     #[doc(hidden)]
     pub fn has_strict_only_check(&self) -> bool {
         self.warnings.iter().any(|warning| warning.which.as_deref() == Some(NEEDS_STRICT))
     }
 
-    /// What `--strict` asks for: warnings of what the system should never have shown become violations, and a history
-    /// with any is invalid. The result map stays what Maelstrom says.
+    /// Applies `--strict`: warnings marked [`Finding::is_strict`] become violations, which make the history invalid.
+    /// The result map is unchanged, and keeps Maelstrom's verdict.
     pub fn hold_strictly(&mut self) {
         self.warnings.retain(|warning| warning.which.as_deref() != Some(NEEDS_STRICT));
         let is_partial = |warning: &Finding| warning.which.as_deref() == Some(PARTIAL_CHECK);
         self.violations
             .extend(self.warnings.extract_if(.., |warning| warning.is_strict && !is_partial(warning)));
-        // A strict verdict claims the whole property, so a partial check leaves it unproven.
+        // A strict verdict asserts the whole property, so mark the warnings about partial checks as strict: the
+        // property is unproven.
         for warning in &mut self.warnings {
             warning.is_strict |= is_partial(warning);
         }

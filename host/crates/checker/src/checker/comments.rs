@@ -1,6 +1,6 @@
-//! Whether a write that was acknowledged before another began is visible wherever that other is (Jepsen's `comments`, of
-//! its tests of CockroachDB): a reply must not be seen without the comment that it answers. Strict serializability
-//! promises it, serializability alone does not.
+//! Jepsen's `comments` checker, from its CockroachDB tests. If write A was acknowledged before write B began, every
+//! read that sees B must also see A. For example, a reply must not be visible without the comment that it answers.
+//! Strict serializability guarantees this, but serializability alone does not.
 
 use std::collections::{HashMap, HashSet};
 
@@ -11,16 +11,16 @@ use super::verdict::{Finding, Unjudgeable, explained_by_fields, keep_first};
 use super::{Anomaly, Valid};
 use crate::history::{History, Op, Value};
 
-/// How many wrong reads become findings.
+/// The maximum number of findings of each kind.
 const TOLD: usize = 1000;
 
-/// The verdict on a history of blind writes and reads of all.
+/// The result of checking a history of blind writes and of reads that list all values.
 #[derive(Clone, Debug, Serialize)]
 pub struct CommentsResult {
-    /// False if a read misses a write that it should show; else unknown if one is not a list.
+    /// False if a read omits a write that it must include. Otherwise unknown if a read's value is not a list.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// The reads that miss something.
+    /// The reads that omit required writes.
     pub errors: Vec<Gap>,
     #[serde(skip)]
     violations: Vec<Finding>,
@@ -28,19 +28,19 @@ pub struct CommentsResult {
     unjudged: Vec<Finding>,
 }
 
-/// What a read misses.
+/// The required writes that one read omits.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Gap {
-    /// The read, by index.
+    /// The index of the read.
     pub op: usize,
-    /// What it should show and does not, in the order of acknowledgement.
+    /// The omitted values, in the order in which their writes were acknowledged.
     pub missing: Vec<Value>,
-    /// How many values it should show, given what it shows.
+    /// The number of writes that the read must include: all those acknowledged before its latest visible write began.
     pub expected_count: usize,
 }
 
-/// Judges a history of `write`s of single values and of `read`s, which list the values they see.
+/// Checks a history in which each `write` has a single value, and each `read` returns a list of values.
 pub fn check(history: &History) -> CommentsResult {
     let writes = Writes::of(history);
     let (mut errors, mut violations, mut unjudged) = (Vec::new(), Vec::new(), Vec::new());
@@ -63,9 +63,9 @@ pub fn check(history: &History) -> CommentsResult {
 }
 
 struct Writes<'h> {
-    /// Where each value's first write began.
+    /// For each value, the index of the first invocation that writes it.
     begun: HashMap<&'h Value, usize>,
-    /// What was acknowledged, in that order.
+    /// The completion index and value of each acknowledged write, in order.
     acknowledged: Vec<(usize, &'h Value)>,
 }
 
@@ -79,7 +79,8 @@ impl<'h> Writes<'h> {
         Writes { begun, acknowledged: history.oks("write").map(written).collect() }
     }
 
-    /// Of all that a read shows, the write that began last expects most: all that was acknowledged before.
+    /// Finds the required writes that a read omits. Among the writes that the read shows, only the last one to begin
+    /// matters: every write acknowledged before it began is required.
     fn gap(&self, history: &History, read: &Op, shown: &[Value]) -> Option<(Gap, Finding)> {
         let begun = shown.iter().filter_map(|value| Some((*self.begun.get(value)?, value)));
         let (latest_begun, latest) = begun.max_by_key(|(begun, _)| *begun)?;

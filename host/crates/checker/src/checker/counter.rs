@@ -1,5 +1,6 @@
-//! Whether the final reads of a counter are sums that the acknowledged additions allow (spec §9.5); for g-counter and
-//! pn-counter alike. Reads before the quiet period may say anything; one that goes backwards gets a warning.
+//! Checks g-counter and pn-counter histories (spec
+//! 9.5): each final read must be a sum that the additions can produce. Earlier reads may return any value, but a read
+//! that goes backwards causes a warning.
 
 use std::collections::HashMap;
 use std::fmt::Write;
@@ -10,30 +11,31 @@ use super::verdict::{Finding, at_time, explained_by_fields, note_others};
 use super::{Anomaly, Valid};
 use crate::history::{History, Kind, Op, Process, Value};
 
-/// Additions of unknown outcome can make the acceptable sums fall into exponentially many intervals. Beyond this
-/// number the verdict is unknown; Maelstrom's own additions, of −5 to 4, never need more than a few.
+/// The maximum number of intervals of acceptable sums; with more, the verdict is unknown. Additions with unknown
+/// outcomes can produce exponentially many intervals. Maelstrom's additions, which range from −5 to 4, produce only a
+/// few.
 const MAX_INTERVALS: usize = 1 << 16;
 
-/// How many ranges or warnings a finding lists.
+/// The maximum number of ranges listed in a finding, and the maximum number of warnings about decreasing reads.
 const EXPLAINED: usize = 8;
 
-/// How many wrong reads become findings.
+/// The maximum number of wrong reads that are reported as findings.
 const TOLD: usize = 1000;
 
 /// The verdict on a counter's history.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct CounterResult {
-    /// False if a final read is not acceptable; else unknown if the acceptable sums cannot be determined.
+    /// False if a final read is not an acceptable sum. Otherwise unknown if the acceptable sums cannot be determined.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// The final reads that are not acceptable; `None`, written `null`, if all are.
+    /// The final reads that are not acceptable sums. `None` (serialized as `null`) if there are no such reads.
     pub errors: Option<Vec<Op>>,
-    /// What the final reads returned.
+    /// The values that the final reads returned.
     pub final_reads: Vec<Value>,
-    /// The acceptable sums: closed intervals in ascending order, not touching.
+    /// The acceptable sums, as closed intervals in ascending order. No two intervals overlap or are adjacent.
     pub acceptable: Vec<Interval>,
-    /// Why the verdict is unknown.
+    /// The reason why the acceptable sums could not be determined, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     #[serde(skip)]
@@ -44,11 +46,11 @@ pub struct CounterResult {
     warnings: Vec<Finding>,
 }
 
-/// The integers from the first to the second, both included.
+/// An inclusive range of integers, as `(low, high)`.
 pub type Interval = (i128, i128);
 
-/// Compares every ok final read with the sums that are possible: all acknowledged additions and any subset of those
-/// of unknown outcome.
+/// Checks that every successful final read is a possible sum: all acknowledged additions, plus any subset of the
+/// additions with unknown outcomes.
 pub fn check(history: &History) -> CounterResult {
     let final_reads: Vec<&Op> =
         history.completions().filter(|op| op.f == "read" && op.kind == Kind::Ok && op.is_final).collect();
@@ -56,7 +58,7 @@ pub fn check(history: &History) -> CounterResult {
         Ok(acceptable) => (acceptable, Vec::new()),
         Err(finding) => (Vec::new(), vec![*finding]),
     };
-    // Whatever the additions were, their sum is an integer.
+    // Even if the acceptable sums are unknown, a read that is not an integer is wrong.
     let is_error = |read: &&Op| match unjudged.is_empty() {
         true => !contains(&acceptable, &read.value),
         false => read.value.to_big().is_none(),
@@ -87,7 +89,7 @@ pub fn check(history: &History) -> CounterResult {
     }
 }
 
-/// All sums that are possible, or why they cannot be determined.
+/// Computes all possible sums. Fails with a finding if they cannot be determined.
 fn acceptable(history: &History) -> Result<Vec<Interval>, Box<Finding>> {
     let mut definite: i128 = 0;
     let mut indeterminate = Vec::new();
@@ -120,7 +122,7 @@ fn overflow() -> Box<Finding> {
     Box::new(Finding::overall(Anomaly::Undecided, text.to_owned()))
 }
 
-/// The union of the intervals and the intervals moved by `delta`. `None` on overflow.
+/// The union of `intervals` and the same intervals shifted by `delta`. `None` on overflow.
 fn with_and_without(intervals: &[Interval], delta: i128) -> Option<Vec<Interval>> {
     let moved = intervals.iter().map(|(low, high)| Some((low.checked_add(delta)?, high.checked_add(delta)?)));
     let moved: Vec<Interval> = moved.collect::<Option<_>>()?;
@@ -174,7 +176,7 @@ fn explain(history: &History, read: &Op, acceptable: &[Interval]) -> Finding {
     Finding::at(kind, read, text)
 }
 
-/// Reads by one process that go down although nothing was ever subtracted.
+/// Warns when a process reads a lower value than before, in a history without subtractions.
 fn backward_reads(history: &History) -> Vec<Finding> {
     let subtracts = |op: &Op| op.f == "add" && integer(&op.value).is_none_or(|delta| delta < 0);
     if history.invocations().any(subtracts) {
@@ -211,7 +213,7 @@ mod tests {
     use crate::checker::verdict::Explain;
     use crate::history::written;
 
-    /// A history of these additions, each `outcome delta`, and one final read.
+    /// Checks a history of these additions, each written as `outcome delta`, followed by one final read.
     fn counted(additions: &[&str], read: &str) -> CounterResult {
         let mut lines = Vec::new();
         for (process, addition) in additions.iter().enumerate() {

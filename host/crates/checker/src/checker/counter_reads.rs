@@ -1,6 +1,6 @@
-//! Whether every read of a counter lies between what it must and what it may show (Jepsen's `counter`): at least all
-//! additions that were acknowledged before it began, at most all that were begun before it ended. Maelstrom's counters
-//! promise less and are judged by their last reads: see [`counter`](super::counter).
+//! Jepsen's `counter` checker: every read must lie between two bounds. A read must include all additions that were
+//! acknowledged before it began, and may include all additions that began before it ended. Maelstrom's counters have a
+//! weaker guarantee, and only their final reads are checked: see [`counter`](super::counter).
 
 use std::collections::HashMap;
 
@@ -11,18 +11,18 @@ use super::verdict::{Finding, Unjudgeable, explained_by_fields, keep_first};
 use super::{Anomaly, Valid};
 use crate::history::{History, Kind, Op, Process};
 
-/// How many wrong reads become findings.
+/// The maximum number of findings of each kind.
 const TOLD: usize = 1000;
 
-/// The verdict on a counter's history, under Jepsen's names.
+/// The result of checking a counter's reads. The field names are Jepsen's.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct CounterReadsResult {
-    /// False if a read is out of its bounds; else unknown if an operation is not one of a counter.
+    /// False if a read is outside its bounds. Otherwise unknown if an operation has a non-integer value.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// Every read: the least it must show, what it showed, the most it may show.
+    /// The lower bound, returned value and upper bound of every read.
     pub reads: Vec<Bounded>,
-    /// Those that are out of bounds.
+    /// The reads that are outside their bounds.
     pub errors: Vec<Bounded>,
     #[serde(skip)]
     violations: Vec<Finding>,
@@ -30,10 +30,11 @@ pub struct CounterReadsResult {
     unjudged: Vec<Finding>,
 }
 
-/// Lower bound, value, upper bound.
+/// A read as `(lower bound, returned value, upper bound)`.
 pub type Bounded = (i128, i128, i128);
 
-/// Sums of additions; what is subtracted is counted for itself, because it moves the other bound.
+/// Running totals of the deltas. Positive and negative deltas are summed separately, because they affect opposite
+/// bounds.
 #[derive(Clone, Copy, Default)]
 struct Sums {
     added: i128,
@@ -47,7 +48,7 @@ impl Sums {
     }
 }
 
-/// Judges a history of `add`s and `read`s.
+/// Checks a history of `add` and `read` operations.
 pub fn check(history: &History) -> CounterReadsResult {
     let (mut reads, mut violations, mut unjudged) = (Vec::new(), Vec::new(), Vec::new());
     let (mut acknowledged, mut begun) = (Sums::default(), Sums::default());
@@ -87,7 +88,8 @@ pub fn check(history: &History) -> CounterReadsResult {
     CounterReadsResult { valid, reads, errors, violations, unjudged }
 }
 
-/// What an addition adds; nothing if it failed. What the completion says was done, was done.
+/// The delta of an `add`, or `None` if the operation failed. A value in an `ok` completion overrides the invocation's
+/// value.
 fn delta(history: &History, op: &Op) -> Result<Option<i64>, Unjudgeable> {
     let completion = history.completion_of(op.index);
     if completion.is_some_and(|completion| completion.kind == Kind::Fail) {

@@ -1,5 +1,6 @@
-//! Whether every echo request came back as it was sent (spec §9.1). Like Maelstrom, this accepts requests with an
-//! unknown outcome, such as timeouts. They become warnings, which `--strict` counts unless a fault may explain them.
+//! Checks that every echo reply contains the request's payload (spec
+//! 9.1). Like Maelstrom, this checker accepts requests with an unknown outcome, such as timeouts. Those requests become
+//! warnings, which `--strict` counts as violations unless a fault may explain them.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,7 @@ use crate::history::{History, Kind, Op, Outline, Process, Value};
 /// The verdict on an echo history.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct EchoResult {
-    /// True if there is no error.
+    /// True if `errors` is empty.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// Every invocation that got a wrong payload or a definite error, in order.
@@ -23,12 +24,12 @@ pub struct EchoResult {
     warnings: Vec<Finding>,
 }
 
-/// A request that was not echoed; written as Maelstrom's list of four.
+/// A request that was not echoed correctly. It serializes as a four-element list, as in Maelstrom.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EchoError {
-    /// What was sent.
+    /// The payload of the request.
     pub sent: Value,
-    /// The value of the completion: the body of the reply if there was one, else what was sent.
+    /// The value of the completion: the body of the reply, or the request's payload if there was no reply.
     pub received: Value,
 }
 
@@ -38,17 +39,17 @@ impl Serialize for EchoError {
     }
 }
 
-/// How many requests become findings of each sort.
+/// The maximum number of findings of each kind.
 const EXPLAINED: usize = 1000;
 
 /// How long a client waits for a reply.
 const TIMEOUT_NS: u64 = 5_000_000_000;
 
-/// How long after its end a fault may still explain a missing reply, as connections are restored.
+/// How long after a fault ends it may still explain a missing reply, because connections take time to recover.
 const RECOVERY_NS: u64 = 5_000_000_000;
 
-/// Compares the value of each invocation with `echo` in the value of its completion, which for an ok one is the body
-/// of the reply. A definite error is a violation too; a request with an unknown outcome is a warning.
+/// Compares each invocation's value with the `echo` field of the reply body, which is the value of an `ok` completion.
+/// A mismatch or a definite error is a violation. A request with an unknown outcome is a warning.
 pub fn check(history: &History) -> EchoResult {
     let faults = fault_periods(history);
     let end_ns = history.outlines().map(|op| op.time_ns).max().unwrap_or_default();
@@ -66,7 +67,7 @@ pub fn check(history: &History) -> EchoResult {
                     violations.add(|| finding(""));
                 }
             }
-            // No fault explains a malformed reply.
+            // A malformed reply is always a strict warning, because no fault can explain it.
             Some(Op { exception: Some(_), .. }) => unanswered.add(|| finding("").strictly()),
             None if end_ns.saturating_sub(request.time_ns) < TIMEOUT_NS => {
                 excused.add(|| finding(" before the history ended"));
@@ -81,7 +82,7 @@ pub fn check(history: &History) -> EchoResult {
     EchoResult { valid: Valid::from(errors.is_empty()), errors, violations: violations.finish(), warnings }
 }
 
-/// The first findings of one sort, and a count of the rest.
+/// Keeps the first `EXPLAINED` findings of one kind, and counts the rest.
 #[derive(Default)]
 struct Findings {
     first: Vec<Finding>,
@@ -104,9 +105,9 @@ impl Findings {
 
 /// A period in which a fault was in effect.
 struct FaultPeriod {
-    /// The index of the record that began it.
+    /// The index of the record that started the fault.
     start: usize,
-    /// When its effects were over.
+    /// The time at which the fault's effects ended, including the recovery time.
     until_ns: u64,
 }
 
@@ -116,7 +117,8 @@ impl FaultPeriod {
     }
 }
 
-/// `stop-x` ends `start-x`. Any other nemesis operation, such as `kill`, may affect the rest of the history.
+/// Finds the periods in which faults were active. A nemesis operation `stop-x` ends the fault `start-x`. Any other
+/// nemesis operation, such as `kill`, may affect the rest of the history.
 fn fault_periods(history: &History) -> Vec<FaultPeriod> {
     let (mut periods, mut active) = (Vec::<FaultPeriod>::new(), BTreeSet::new());
     for op in history.outlines().filter(|op| op.process == Process::Nemesis) {
@@ -145,7 +147,7 @@ fn finding(history: &History, invocation: &Op, completion: Option<&Op>, remark: 
     Finding::at(kind, invocation, format!("the echo of {sent} by process {process}{time} {outcome}{remark}"))
 }
 
-/// What came back instead of the echo, and the same in words.
+/// Classifies and describes the outcome of a request that was not echoed.
 fn outcome(completion: Option<&Op>) -> (Anomaly, String) {
     match completion {
         None => (Anomaly::UnansweredEcho, "got no reply".to_owned()),
@@ -153,7 +155,7 @@ fn outcome(completion: Option<&Op>) -> (Anomaly, String) {
         Some(Op { error: Some(error), .. }) if error.as_str() == Some("net-timeout") => {
             (Anomaly::UnansweredEcho, "timed out".to_owned())
         }
-        // The error's text is reported with those of all operations.
+        // Show only the error's name. Its text is reported elsewhere, with the errors of all operations.
         Some(Op { error: Some(error), exception, .. }) => {
             let name = error.as_list().and_then(<[_]>::first).unwrap_or(error);
             let kind = if exception.is_some() { Anomaly::WrongEcho } else { Anomaly::RefusedEcho };
@@ -195,7 +197,7 @@ mod tests {
 
     const TIMEOUT: [&str; 2] = [r#"0 invoke echo "a""#, r#"0 info echo "a""#];
 
-    /// Whether `--strict` counts each warning, in a valid history with a record every 4 s.
+    /// Checks a valid history whose records are 4 s apart, and returns each warning's `is_strict` flag.
     fn strictness(lines: &[&str]) -> Vec<bool> {
         let result = check(&written(lines).with_times(|op| op.time_ns * 4_000));
         assert_eq!((result.valid, result.errors.len()), (Valid::True, 0));

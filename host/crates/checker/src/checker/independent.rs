@@ -1,5 +1,5 @@
-//! Histories of many objects that have nothing to do with each other (Jepsen's `independent`): every value is
-//! `[key, value]`, and each key is judged by itself.
+//! Checks histories of many independent objects (Jepsen's `independent`). Every value is `[key, value]`, and each key
+//! is checked separately.
 
 use std::collections::HashMap;
 
@@ -11,16 +11,16 @@ use super::verdict::{Finding, Unjudgeable, explained_by_fields, keep_first};
 use super::{Checked, Valid};
 use crate::history::{History, Value};
 
-/// How many findings of each sort are kept; `results` has the rest.
+/// The maximum number of findings of each kind. The per-key `results` still cover every key.
 const TOLD: usize = 1000;
 
-/// The verdicts on all keys, under Jepsen's names.
+/// The combined result of all keys. The field names are Jepsen's.
 #[derive(Clone, Debug, Serialize)]
 pub struct IndependentResult {
-    /// The worst of all keys' verdicts; unknown also if an operation has no key.
+    /// The worst verdict of any key. An operation without a key makes an otherwise valid verdict unknown.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// What was found of each key, in order of the keys' appearance.
+    /// The result for each key, in order of the keys' first appearance.
     #[serde(serialize_with = "as_map")]
     pub results: Vec<(Value, Box<RawValue>)>,
     /// The keys whose history is invalid.
@@ -41,7 +41,7 @@ fn name(key: &Value) -> String {
     key.as_str().map_or_else(|| key.to_string(), str::to_owned)
 }
 
-/// Judges each key's history.
+/// Runs `judge` on each key's history, and combines the results.
 pub fn check(history: &History, judge: impl Fn(&History) -> Checked) -> IndependentResult {
     let keys = Keys::of(history);
     let unjudged: Vec<Finding> = keys.strays.iter().map(|stray| stray.finding(history)).collect();
@@ -73,7 +73,7 @@ pub fn check(history: &History, judge: impl Fn(&History) -> Checked) -> Independ
     result
 }
 
-/// A finding about one key as one about the whole.
+/// Adapts one key's finding to the combined result, by adding the key to its text and its evidence pointer.
 fn of(key: &Value, finding: &Finding) -> Finding {
     let escaped = name(key).replace('~', "~0").replace('/', "~1");
     Finding {
@@ -85,7 +85,7 @@ fn of(key: &Value, finding: &Finding) -> Finding {
 
 struct Keys<'h> {
     names: Vec<&'h Value>,
-    /// For each key the indices of its records, in order.
+    /// The indices of each key's records, in ascending order.
     ops: Vec<Vec<usize>>,
     /// The invocations without a key.
     strays: Vec<Unjudgeable>,

@@ -1,5 +1,5 @@
-//! Whether of two transactions that both look whether a key has rows, and insert one if it has none, only one succeeds
-//! (Jepsen's `adya/g2`). If both do, each missed what the other wrote: a phantom, which only predicates can show.
+//! Jepsen's `adya/g2` checker. Two transactions each use a predicate to check that a key has no rows, and then insert a
+//! row. At most one may succeed. If both succeed, each missed the other's insert, which is a phantom anomaly.
 
 use std::collections::BTreeMap;
 
@@ -10,23 +10,23 @@ use super::verdict::{Finding, Unjudgeable, explained_by_fields, keep_first};
 use super::{Anomaly, Valid};
 use crate::history::{History, Kind, Value};
 
-/// How many keys become findings.
+/// The maximum number of findings of each kind.
 const TOLD: usize = 1000;
 
-/// The verdict on such a history, under Jepsen's names.
+/// The result of the phantom check. The field names are Jepsen's.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct PhantomsResult {
-    /// False if a key has two rows; else unknown if an insert names no key.
+    /// False if two inserts for one key succeeded. Otherwise unknown if an insert has no key.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// Keys that somebody tried to insert something for.
+    /// The number of keys with at least one attempted insert.
     pub key_count: usize,
-    /// Those with one row.
+    /// The number of keys with exactly one successful insert.
     pub legal_count: usize,
-    /// Those with more.
+    /// The number of keys with more than one successful insert.
     pub illegal_count: usize,
-    /// Which these are.
+    /// The keys with more than one successful insert.
     pub illegal: Vec<Value>,
     #[serde(skip)]
     violations: Vec<Finding>,
@@ -34,7 +34,8 @@ pub struct PhantomsResult {
     unjudged: Vec<Finding>,
 }
 
-/// Judges a history of `insert`s of `[key, ids]`, each of which fails if it finds the key taken.
+/// Checks a history of `insert` operations whose values are `[key, ids]`. An insert must fail if its key already has a
+/// row.
 pub fn check(history: &History) -> PhantomsResult {
     let (mut inserted, mut unjudged) = (BTreeMap::<&Value, Vec<usize>>::new(), Vec::new());
     for insert in history.invocations().filter(|op| op.f == "insert") {

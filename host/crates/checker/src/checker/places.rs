@@ -1,24 +1,24 @@
-//! A place in some list, or none, for each of many things. Checkers keep several of every version or message, so each takes four
-//! bytes.
+//! A compact map from dense item numbers to optional list indices. Each entry takes four bytes, because checkers keep
+//! several such entries for every version or message.
 
 const NONE: u32 = u32::MAX;
 
-/// Places by the number of what they belong to.
+/// An optional index ("place") for each item number.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Places(Vec<u32>);
 
 impl Places {
-    /// None yet, with room for those of so many things.
+    /// Creates a map for `count` items, none of which has an index yet.
     pub fn none(count: usize) -> Places {
         Places(vec![NONE; count])
     }
 
-    /// The place of this one.
+    /// The index stored for item `number`, if any.
     pub fn get(&self, number: usize) -> Option<usize> {
         self.0.get(number).filter(|place| **place != NONE).map(|place| *place as usize)
     }
 
-    /// Sets the place of this one, and returns the one it had.
+    /// Stores the index for item `number`, and returns the previous index.
     pub fn set(&mut self, number: usize, place: usize) -> Option<usize> {
         let before = self.get(number);
         if number >= self.0.len() {
@@ -28,7 +28,7 @@ impl Places {
         before
     }
 
-    /// Sets the place of this one unless it has one.
+    /// Stores the index for item `number`, unless the item already has one.
     pub fn set_first(&mut self, number: usize, place: usize) {
         if self.get(number).is_none() {
             self.set(number, place);

@@ -1,9 +1,10 @@
-//! Jepsen's quantiles (spec §12.1): each is one of the samples, and none lies between two.
+//! Quantiles as Jepsen computes them (spec
+//! 12.1): a quantile is always one of the samples, without interpolation.
 
-/// Those that results give, by name.
+/// The quantiles that results report, each with its label.
 pub const USUAL: [(&str, f64); 5] = [("0", 0.0), ("0.5", 0.5), ("0.95", 0.95), ("0.99", 0.99), ("1", 1.0)];
 
-/// A quantile of samples in ascending order; `None` if there are none.
+/// Returns the `fraction` quantile of samples that are sorted in ascending order. `None` if there are no samples.
 pub fn quantile(sorted: &[u64], fraction: f64) -> Option<u64> {
     let rank = (sorted.len() as f64 * fraction) as usize;
     sorted.get(rank.min(sorted.len().checked_sub(1)?)).copied()

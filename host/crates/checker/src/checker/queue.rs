@@ -1,6 +1,7 @@
-//! Whether all that was put into a queue came out of it, and nothing else (Jepsen's `total-queue`). Messages may come
-//! out in any order. Duplicates, and messages that came out although no enqueue can have succeeded yet, are warnings that
-//! `--strict` counts. Unlike in Jepsen, a message is lost only if a client found the queue empty after its acknowledgement.
+//! Jepsen's `total-queue` checker: every enqueued message must be dequeued, and no other message may be. Messages may
+//! be dequeued in any order. A duplicate, or a dequeue before any enqueue of the message could have succeeded, is a
+//! warning that `--strict` counts as a violation. Unlike in Jepsen, a message is lost only if a client found the queue
+//! empty after the message was acknowledged.
 
 use std::collections::BTreeMap;
 
@@ -11,29 +12,30 @@ use super::verdict::{Finding, Unjudgeable, explained_by_fields, keep_first};
 use super::{Anomaly, Valid};
 use crate::history::{History, Kind, Op, Value};
 
-/// How many messages become findings of each sort.
+/// The maximum number of findings of each kind.
 const TOLD: usize = 1000;
 
-/// The verdict on a queue's history, under Jepsen's names. A message that is concerned twice counts and is listed twice.
+/// The result of checking a queue. The field names are Jepsen's. Counts and lists include repetitions: a message that
+/// was lost twice appears twice.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct QueueResult {
-    /// False if a message is lost or unexpected; else unknown if a drain crashed or messages may still be queued.
+    /// False if a message is lost or unexpected. Otherwise unknown if a drain crashed or messages may still be queued.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// Messages that somebody tried to enqueue.
+    /// The number of attempted enqueues.
     pub attempt_count: usize,
-    /// Those whose enqueueing was acknowledged.
+    /// The number of acknowledged enqueues.
     pub acknowledged_count: usize,
-    /// Those that came out, as often as they had been put in.
+    /// The number of dequeued messages that match an attempted enqueue.
     pub ok_count: usize,
-    /// Those that were acknowledged before a client found the queue empty, and never came out.
+    /// The messages that were acknowledged before a client found the queue empty, but were never dequeued.
     pub lost: Vec<Value>,
-    /// Those that came out although nobody was told that they were in.
+    /// The messages that were dequeued although their enqueue was not acknowledged.
     pub recovered: Vec<Value>,
-    /// Those that came out more often than they were put in.
+    /// The messages that were dequeued more often than they were enqueued.
     pub duplicated: Vec<Value>,
-    /// Those that came out and that nobody tried to put in.
+    /// The messages that were dequeued although no client tried to enqueue them.
     pub unexpected: Vec<Value>,
     #[serde(skip)]
     violations: Vec<Finding>,
@@ -43,26 +45,27 @@ pub struct QueueResult {
     warnings: Vec<Finding>,
 }
 
-/// What happened to a message.
+/// The enqueues and dequeues of one message.
 #[derive(Default)]
 struct Message<'h> {
     attempts: usize,
-    /// The invocations of the attempts that did not definitely fail.
+    /// The invocations of the enqueue attempts that did not definitely fail.
     possible: Vec<&'h Op>,
     acknowledged: Vec<&'h Op>,
     dequeued: Vec<&'h Op>,
 }
 
-/// What the history shows about the end of the queue.
+/// The evidence about whether the queue was fully drained.
 #[derive(Clone, Copy)]
 struct Ending {
-    /// The invocation of the last operation that found the queue empty.
+    /// The invocation index of the last operation that found the queue empty.
     emptied: Option<usize>,
     /// Whether a drain may have taken messages without reporting them.
     has_unknown_drain: bool,
 }
 
-/// Judges a history of `enqueue`s and `dequeue`s of single messages, and of `drain`s, which return lists of them.
+/// Checks a history of `enqueue` and `dequeue` operations on single messages, and `drain` operations that return lists
+/// of messages.
 pub fn check(history: &History) -> QueueResult {
     let (mut messages, mut unjudged) = (BTreeMap::<&Value, Message>::new(), Vec::new());
     for op in history.client_ops() {
@@ -111,8 +114,8 @@ pub fn check(history: &History) -> QueueResult {
     result
 }
 
-/// Whether a completion shows an empty queue. Jepsen's clients fail such a `dequeue`, without an error or with one such
-/// as `:empty`.
+/// Whether a completion shows that the queue was empty. Jepsen's clients report an empty queue as a failed `dequeue`,
+/// either without an error or with an error such as `:empty`.
 fn finds_empty(op: &Op) -> bool {
     let means_empty = |error: &Value| {
         let name = error.as_list().and_then(<[_]>::first).unwrap_or(error).as_str().unwrap_or_default();
@@ -146,7 +149,8 @@ impl QueueResult {
         }
     }
 
-    /// `missing` has the acknowledgements that no dequeue matches, in order.
+    /// Reports a message as lost or possibly still queued. `missing` holds its acknowledged enqueues that have no
+    /// matching dequeue, in order.
     fn add_missing(&mut self, history: &History, message: &Value, missing: &[&Op], ending: Ending) {
         let Some(first) = missing.first() else { return };
         let lost = missing.iter().filter(|enqueue| Some(enqueue.index) < ending.emptied).count();
@@ -158,7 +162,7 @@ impl QueueResult {
             self.unjudged.push(Finding::at(Anomaly::NothingJudged, first, text));
             return;
         }
-        // What a crashed drain took out is not lost.
+        // A crashed drain may have removed the message, so the loss is not proven.
         let findings = if ending.has_unknown_drain { &mut self.unjudged } else { &mut self.violations };
         findings.push(Finding::at(Anomaly::LostWrite, first, text));
     }

@@ -1,6 +1,7 @@
-//! Whether what one client wrote later is never seen without what it wrote before (Jepsen's `sequential`, of its tests of
-//! CockroachDB, TiDB and Dgraph). A writer inserts the parts of a key in order, each by itself; a reader asks for them in
-//! the opposite order, each by itself. So a part that is missing after one that was found was overtaken.
+//! Jepsen's `sequential` checker, from its tests of CockroachDB, TiDB and Dgraph: a client's later write must never be
+//! visible without its earlier writes. A writer inserts the parts of a key in order, with one request per part. A
+//! reader fetches the parts in reverse order, also with one request per part. Once the reader has found a part, it must
+//! therefore find all the remaining parts.
 
 use serde::Serialize;
 
@@ -9,25 +10,26 @@ use super::verdict::{Finding, Unjudgeable, explained_by_fields, keep_first};
 use super::{Anomaly, Valid};
 use crate::history::{History, Op, Value};
 
-/// How many wrong reads become findings.
+/// The maximum number of findings of each kind.
 const TOLD: usize = 1000;
 
-/// The verdict on such a history, under Jepsen's names.
+/// The result of the sequential consistency check. The field names are Jepsen's.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct SequentialResult {
-    /// False if a read shows a later part without an earlier one; else unknown if one is not `[key, parts]`.
+    /// False if a read shows a later part without an earlier part. Otherwise unknown if a read's value is not
+    /// `[key, parts]`.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// Reads that found every part.
+    /// The number of reads that found every part.
     pub all_count: usize,
-    /// Reads that missed one.
+    /// The number of reads that missed at least one part.
     pub some_count: usize,
-    /// Reads that found none.
+    /// The number of reads that found no part.
     pub none_count: usize,
-    /// Reads that show a later part without an earlier one.
+    /// The number of reads that show a later part without an earlier part.
     pub bad_count: usize,
-    /// The values of those.
+    /// The values of the reads counted in `bad_count`.
     pub bad: Vec<Value>,
     #[serde(skip)]
     violations: Vec<Finding>,
@@ -35,8 +37,8 @@ pub struct SequentialResult {
     unjudged: Vec<Finding>,
 }
 
-/// Judges a history of `read`s of `[key, parts]`, where the parts are listed from the last written to the first and
-/// those not found are `null`.
+/// Checks a history of `read` operations that return `[key, parts]`. The parts are listed from the last written to the
+/// first written, with `null` for each part that was not found.
 pub fn check(history: &History) -> SequentialResult {
     let mut result = SequentialResult::default();
     for read in history.oks("read") {

@@ -1,6 +1,7 @@
-//! Whether the last read of a set shows all that was added and nothing else (Jepsen's `set`). It takes one read at the
-//! end; where there are reads all along, [`set_full`](super::set_full) says more. Unlike in Jepsen, an element is lost
-//! only if a read that began after its acknowledgement missed it.
+//! Jepsen's `set` checker: the last read must contain every acknowledged element, and no element that no client tried
+//! to add. It needs one read at the end of the history. For a history with reads throughout,
+//! [`set_full`](super::set_full) gives more detail. Unlike in Jepsen, an element is lost only if it is missing from a
+//! read that began after its acknowledgement.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -11,33 +12,34 @@ use super::verdict::{Finding, Unjudgeable, explained_by_fields};
 use super::{Anomaly, Valid};
 use crate::history::{History, Kind, Op, Value};
 
-/// How many elements become findings.
+/// The maximum number of violations, and of warnings, that are reported.
 const TOLD: usize = 1000;
 
-/// The verdict on a set's history, under Jepsen's names. Elements are in ascending order.
+/// The result of checking a set. The field names are Jepsen's, and elements are listed in ascending order.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct SetResult {
-    /// False if an element is lost or unexpected; unknown if no read began after an addition that is missing.
+    /// False if an element is lost or unexpected. Unknown if an acknowledged element is missing, but no read began
+    /// after its acknowledgement.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// Different elements that somebody tried to add.
+    /// The number of distinct elements that clients tried to add.
     pub attempt_count: usize,
-    /// Those whose addition was acknowledged.
+    /// The number of elements whose addition was acknowledged.
     pub acknowledged_count: usize,
-    /// Those that the last read shows.
+    /// The number of attempted elements that the last read contains.
     pub ok_count: usize,
-    /// How many are lost.
+    /// The number of elements in `lost`.
     pub lost_count: usize,
-    /// How many are there although nobody was told so.
+    /// The number of elements in `recovered`.
     pub recovered_count: usize,
-    /// How many are there that nobody tried to add.
+    /// The number of elements in `unexpected`.
     pub unexpected_count: usize,
-    /// The elements that were acknowledged before the last read began, and are missing.
+    /// The elements that were acknowledged before the last read began, but are missing from that read.
     pub lost: Vec<Value>,
-    /// Those that are there although nobody was told so.
+    /// The elements in the last read whose addition was attempted but not acknowledged.
     pub recovered: Vec<Value>,
-    /// Those that nobody tried to add.
+    /// The elements in the last read that no client tried to add.
     pub unexpected: Vec<Value>,
     #[serde(skip)]
     violations: Vec<Finding>,
@@ -47,7 +49,8 @@ pub struct SetResult {
     warnings: Vec<Finding>,
 }
 
-/// Judges a history of `add`s, whose values are elements, and of `read`s, whose values are lists, by the last read.
+/// Checks the last read of a set. The value of each `add` is an element, and the value of each `read` is a list of
+/// elements.
 pub fn check(history: &History) -> SetResult {
     let unknown =
         |finding| SetResult { valid: Valid::Unknown, unjudged: vec![finding], ..SetResult::default() };
@@ -115,14 +118,15 @@ pub fn check(history: &History) -> SetResult {
 /// The acknowledged elements that the last read lacks.
 #[derive(Default)]
 struct Missing<'h> {
-    /// Those that a later read missed, with that read.
+    /// The lost elements, each with a read that began after its acknowledgement and missed it.
     lost: BTreeMap<&'h Value, &'h Op>,
-    /// The acknowledgements after which no successful read began.
+    /// The acknowledged additions that cannot be checked, because no successful read began after them.
     unread: Vec<&'h Op>,
 }
 
 impl<'h> Missing<'h> {
-    /// `last` is the last read to complete. If it began too early, the last read to begin decides.
+    /// Classifies the acknowledged elements that are missing from `last`, the last read to complete. If `last` began
+    /// before an element was acknowledged, the read that began latest is consulted instead.
     fn of(
         history: &'h History,
         last: &'h Op,
@@ -157,7 +161,7 @@ fn unread_finding(history: &History, adds: &[&Op]) -> Option<Finding> {
     Some(Finding { others: adds.len() - 1, ..Finding::at(Anomaly::NothingJudged, first, text) })
 }
 
-/// The elements that some attempt to add them may have added.
+/// The elements with at least one `add` that did not definitely fail.
 fn possible(history: &History) -> HashSet<&Value> {
     let attempts = history.invocations().filter(|op| op.f == "add");
     let may_succeed = |add: &&Op| history.completion_of(add.index).is_none_or(|end| end.kind != Kind::Fail);

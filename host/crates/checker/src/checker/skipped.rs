@@ -1,7 +1,8 @@
-//! Keeps a checker from accusing a system because of operations that it skipped. An operation with an unknown name or
-//! a malformed value may have done anything, so a violation that it could explain is only reported as unknown.
+//! Prevents false violations that are caused by operations that a checker skipped. An operation with an unknown name or
+//! a malformed value may have had any effect, so a violation that it could explain is downgraded to unknown.
 //!
-//! A violation stands if the skipped operation failed, began after the violation showed, or was on other keys.
+//! A violation is kept if the skipped operation failed, began after the violation was observed, or accessed only other
+//! keys.
 
 use std::collections::HashMap;
 
@@ -9,21 +10,21 @@ use super::verdict::Finding;
 use super::{Anomaly, Checked};
 use crate::history::{History, Kind, Op, Value, is_transaction};
 
-/// Operations that change nothing, in every checker that has them.
+/// The names of operations that are read-only in every checker.
 const READS: [&str; 3] = ["read", "get", "poll"];
 
-/// What a checker understands of a history.
+/// The operations and value format that a checker supports.
 #[derive(Clone, Copy, Debug)]
 pub struct Vocabulary<'a> {
-    /// The names of its operations.
+    /// The names of the supported operations.
     pub operations: &'a [&'a str],
-    /// Whether values are `[key, value]`, and keys have nothing to do with each other.
+    /// Whether values are `[key, value]` and the keys are independent.
     pub has_keys: bool,
 }
 
 impl Vocabulary<'_> {
-    /// Whether the checker knows this operation. Transactions are recognized by their value, because other tools give
-    /// them other names.
+    /// Whether the checker supports this operation. A transaction is also recognized by its value, because other tools
+    /// do not always name it `txn`.
     pub fn knows(&self, op: &Op) -> bool {
         self.operations.contains(&&*op.f) || self.has_transactions() && is_transaction(&op.value)
     }
@@ -32,7 +33,7 @@ impl Vocabulary<'_> {
         self.operations.contains(&"txn")
     }
 
-    /// The keys that an operation touches; `None` if its value does not show them.
+    /// The keys that an operation accesses. `None` if they cannot be determined from its value.
     fn keys<'h>(&self, op: &'h Op) -> Option<Vec<&'h Value>> {
         let key_of_step = |step: &'h Value| step.as_list()?.get(1);
         match op.value.as_list()? {
@@ -44,7 +45,7 @@ impl Vocabulary<'_> {
 }
 
 impl Checked {
-    /// Turns the violations that a skipped operation could explain into open questions.
+    /// Downgrades to unknown each violation that a skipped operation could explain.
     pub fn allow_for_skipped(&mut self, history: &History, vocabulary: Vocabulary<'_>) {
         if self.violations.is_empty() && !self.warnings.iter().any(|warning| warning.is_strict) {
             return;
@@ -57,13 +58,14 @@ impl Checked {
     }
 }
 
-/// The skipped operations that may have taken effect, by the indices of their invocations.
+/// The skipped operations that may have taken effect, identified by their invocation indices.
 struct Skipped<'h> {
     history: &'h History,
     vocabulary: Vocabulary<'h>,
-    /// The first that may have changed each key; under `None`, any key.
+    /// For each key, the first skipped operation that may have changed it. The entry for `None` covers operations whose
+    /// keys are unknown.
     first_by_key: HashMap<Option<&'h Value>, usize>,
-    /// The first that may have changed anything.
+    /// The first skipped operation that may have changed any data.
     first: Option<usize>,
     /// The last read whose result was skipped.
     last_read: Option<usize>,
@@ -79,7 +81,7 @@ impl<'h> Skipped<'h> {
         ops.sort_by_key(|op| op.index);
         let (mut reads, changes): (Vec<&Op>, Vec<&Op>) =
             ops.into_iter().partition(|op| READS.contains(&&*op.f));
-        // A number cannot hold the elements that seem to be missing.
+        // Ignore reads that returned a number, because a number cannot contain the missing elements.
         reads.retain(|op| history.completion_of(op.index).is_some_and(|end| end.value.as_whole().is_none()));
         let mut first_by_key = HashMap::new();
         for op in &changes {
@@ -90,7 +92,7 @@ impl<'h> Skipped<'h> {
         Skipped { history, vocabulary, first_by_key, first, last_read }
     }
 
-    /// A skipped operation that could explain a finding.
+    /// Returns the index of a skipped operation that could explain the finding, if there is one.
     fn explaining(&self, finding: &Finding) -> Option<usize> {
         if stands_alone(finding.kind, self.vocabulary) {
             return None;
@@ -100,7 +102,7 @@ impl<'h> Skipped<'h> {
             let shown = finding.shown_by(self.history).map_or(usize::MAX, |op| op.index);
             return change.filter(|change| *change < shown);
         }
-        // What seems to be missing may have been returned later.
+        // A later skipped read may have returned the value that appears to be missing.
         let missed = finding.op_index.and_then(|index| invocation(self.history, index));
         change.or(self.last_read.filter(|read| missed.is_none_or(|missed| *read > missed.index)))
     }
@@ -115,16 +117,16 @@ impl<'h> Skipped<'h> {
     }
 }
 
-/// The invocation of the operation that has a record at this index.
+/// The invocation of the operation at `index`. The index may refer to the invocation or to the completion.
 fn invocation(history: &History, index: usize) -> Option<&Op> {
     history.invocation_of(index).or_else(|| history.ops().get(index))
 }
 
-/// Whether the operations of a finding prove it, whatever else happened.
+/// Whether a finding of this kind is proven by its own operations, regardless of any skipped operation.
 fn stands_alone(kind: Anomaly, vocabulary: Vocabulary<'_>) -> bool {
     use Anomaly::*;
     match kind {
-        // Transactions write each value once, so nothing else can have written it.
+        // Transactions write each value only once, so a skipped operation cannot have written the aborted value.
         G1a => vocabulary.has_transactions(),
         G0 | G0Process | G0Realtime | G1b | G1c | G1cProcess | G1cRealtime => true,
         Internal | FutureRead | DuplicateElements | DuplicateId | WrongEcho | MalformedOperation => true,
@@ -133,7 +135,7 @@ fn stands_alone(kind: Anomaly, vocabulary: Vocabulary<'_>) -> bool {
     }
 }
 
-/// Whether a finding says that no operation returned something.
+/// Whether this anomaly means that an expected value was never returned.
 fn is_absence(kind: Anomaly) -> bool {
     matches!(kind, Anomaly::LostElement | Anomaly::LostWrite | Anomaly::Unseen)
 }

@@ -1,5 +1,5 @@
-//! How many operations of each kind succeeded (spec §12.2). If some kind of operation never succeeds, the system has
-//! not been tested, so the run is not valid.
+//! Counts how many operations of each kind succeeded (spec
+//! 12.2). If some kind of operation never succeeds, the run did not test that operation, so the run is invalid.
 
 use std::collections::BTreeMap;
 
@@ -13,41 +13,43 @@ use crate::history::{History, Kind};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Counts {
-    /// False when there are operations, but none is ok.
+    /// False if there are operations, but none succeeded.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// All completions.
+    /// The number of completions.
     pub count: usize,
-    /// Those known to have happened.
+    /// The number of operations that succeeded.
     pub ok_count: usize,
-    /// Those known not to have happened.
+    /// The number of operations that definitely failed.
     pub fail_count: usize,
-    /// Those of unknown outcome.
+    /// The number of operations with an unknown outcome.
     pub info_count: usize,
 }
 
-/// Counts over all operations and by operation name. Valid if every name that is not exempt has an ok.
+/// Completion counts, in total and by operation name. The result is valid if each non-exempt operation succeeded at
+/// least once.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct StatsResult {
-    /// All operations together; its `valid` is the verdict.
+    /// The counts over all operations. Its `valid` field is the overall verdict.
     #[serde(flatten)]
     pub total: Counts,
-    /// How many of those of unknown outcome the test ended so itself: clients that it crashed on purpose.
+    /// The number of unknown outcomes that the test caused by crashing clients on purpose.
     #[serde(skip_serializing_if = "is_zero")]
     pub staged_count: usize,
-    /// The same for each operation name, by itself.
+    /// The counts for each operation name.
     pub by_f: BTreeMap<String, Counts>,
     #[serde(skip)]
     violations: Vec<Finding>,
 }
 
-/// Counts completions. The operations named in `exempt` need not succeed, as long as others do: kafka's `crash` never does.
+/// Counts completions. The operations named in `exempt` may always fail, as long as some other operation succeeds. For
+/// example, the Kafka workload's `crash` never succeeds.
 pub fn check(history: &History, exempt: &[&str]) -> StatsResult {
     let mut result = StatsResult::default();
     for (_, completion) in history.completed() {
         result.total.add(completion.kind);
-        // A client that was crashed on purpose has no error to tell.
+        // A deliberate client crash is recorded as `info` without an error.
         let is_staged = completion.kind == Kind::Info
             && exempt.contains(&completion.f)
             && history.op(completion.index).is_some_and(|op| op.error.is_none());
@@ -67,7 +69,7 @@ pub fn check(history: &History, exempt: &[&str]) -> StatsResult {
     }
     let Counts { count, ok_count, fail_count, info_count, .. } = result.total;
     if result.violations.is_empty() && ok_count == 0 && count > result.staged_count {
-        // Each kind may fail always, but all together they would have tested nothing.
+        // Exempt operations may always fail, but a run in which no operation succeeded has tested nothing.
         let text = format!("no operation succeeded: {fail_count} failed, {info_count} of unknown outcome");
         result.violations.push(Finding::overall(Anomaly::NoSuccess, text));
     }

@@ -1,4 +1,5 @@
-//! Whether no id was handed out twice (spec §9.2).
+//! Checks that no ID was generated twice (spec
+//! 9.2).
 
 use std::cmp::Ordering;
 use std::collections::HashMap;
@@ -9,30 +10,31 @@ use super::verdict::{Finding, at_time, explained_by_fields, note_others};
 use super::{Anomaly, Valid};
 use crate::history::{History, Kind, Op, Value};
 
-/// How many duplicated ids the result lists.
+/// The maximum number of duplicated IDs that the result lists.
 const LISTED: usize = 48;
 
-/// How many duplicated ids become findings.
+/// The maximum number of duplicated IDs that are reported as findings.
 const EXPLAINED: usize = 1000;
 
 /// The verdict on a unique-ids history.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct UniqueIdsResult {
-    /// False if an id occurs twice; else unknown if the ids cannot be compared.
+    /// False if an ID occurs twice. Otherwise unknown if the IDs cannot be compared.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// Invocations of `generate`.
+    /// The number of `generate` invocations.
     pub attempted_count: usize,
-    /// Those that are ok.
+    /// The number of `generate` operations that succeeded.
     pub acknowledged_count: usize,
-    /// How many ids occur more than once.
+    /// The number of IDs that occur more than once.
     pub duplicated_count: usize,
-    /// Id → how often it occurs; the 48 most frequent, in ascending order. Of equally frequent ones the largest.
+    /// A map from each duplicated ID to its number of occurrences, sorted by ID. Only the 48 most frequent IDs are
+    /// listed, and larger IDs win ties.
     pub duplicated: Value,
-    /// The smallest and the largest id, `null` aside.
+    /// The smallest and the largest ID, ignoring `null`.
     pub range: [Value; 2],
-    /// Why the verdict is unknown.
+    /// The reason why the IDs could not be compared, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     #[serde(skip)]
@@ -41,7 +43,7 @@ pub struct UniqueIdsResult {
     unjudged: Vec<Finding>,
 }
 
-/// Looks for ids that two ok `generate` operations have in common.
+/// Checks that no two successful `generate` operations returned the same ID.
 pub fn check(history: &History) -> UniqueIdsResult {
     let acknowledged: Vec<&Op> =
         history.completions().filter(|op| op.f == "generate" && op.kind == Kind::Ok).collect();
@@ -72,7 +74,8 @@ pub fn check(history: &History) -> UniqueIdsResult {
     }
 }
 
-/// For each id that occurs more than once the operations that returned it, ordered by the first repetition.
+/// Groups the operations that returned the same ID, keeping only duplicates. The groups are ordered by the ID's second
+/// occurrence.
 fn duplicates<'h>(acknowledged: &[&'h Op]) -> Vec<Vec<&'h Op>> {
     let mut holders: HashMap<&Value, Vec<&Op>> = HashMap::with_capacity(acknowledged.len());
     for op in acknowledged {
@@ -83,8 +86,8 @@ fn duplicates<'h>(acknowledged: &[&'h Op]) -> Vec<Vec<&'h Op>> {
     duplicates
 }
 
-/// The duplicated ids in ascending order and how often each occurs. Those that tie, like 1 and 1.0, count as the first
-/// of them, because Maelstrom puts them into a sorted map.
+/// The duplicated IDs in ascending order, each with its number of occurrences. Of IDs that compare as equal, such as 1
+/// and 1.0, only the first is kept, because Maelstrom stores them in a sorted map.
 fn counts<'h>(duplicates: &[Vec<&'h Op>]) -> Vec<(&'h Value, usize)> {
     let mut counts: Vec<(&Value, usize)> = duplicates.iter().map(|ops| (&ops[0].value, ops.len())).collect();
     counts.sort_unstable();
@@ -99,8 +102,8 @@ fn most_frequent(mut counts: Vec<(&Value, usize)>) -> Value {
     Value::Map(most_frequent.into_iter().map(|(id, count)| (id.clone(), Value::Int(count as i64))).collect())
 }
 
-/// The extremes by Clojure's `compare`, `null` aside; of several that tie, the last one returned. Where Clojure throws,
-/// so that Maelstrom's verdict is unknown, the operation that returned the culprit.
+/// The smallest and largest ID according to Clojure's `compare`, ignoring `null`. The later ID wins a tie. Fails with
+/// the first operation whose ID cannot be compared; Maelstrom's verdict is unknown in that case.
 fn range<'h>(acknowledged: &[&'h Op]) -> Result<[Value; 2], &'h Op> {
     let mut range: Option<(&Value, &Value)> = None;
     for op in acknowledged.iter().filter(|op| !op.value.is_null()) {
@@ -154,7 +157,7 @@ mod tests {
     use crate::checker::verdict::Explain;
     use crate::history::written;
 
-    /// A history in which one process is given these ids.
+    /// Checks a history in which one process receives these IDs.
     fn ids(ids: &[&str]) -> UniqueIdsResult {
         let lines: Vec<String> = ids
             .iter()

@@ -1,4 +1,4 @@
-//! The three-valued verdict every checker gives, how verdicts combine, and how a checker explains itself.
+//! The three-valued verdict of a checker, the rule for combining verdicts, and the findings that explain a verdict.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -9,8 +9,8 @@ use super::anomaly::Anomaly;
 use crate::history::value::shortened;
 use crate::history::{History, Op};
 
-/// Whether a history is valid (spec §12.6). Ordered from best to worst, so the verdict of a whole is the `max` of
-/// its parts: false beats unknown beats true.
+/// Whether a history is valid (spec
+/// 12.6). The variants are ordered from best to worst, so the combined verdict of several checks is their `max`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Valid {
     /// Nothing wrong was found.
@@ -18,12 +18,13 @@ pub enum Valid {
     True,
     /// The checker could not decide, or could not run.
     Unknown,
-    /// The history shows something the system promised not to do.
+    /// The history violates a guarantee of the system.
     False,
 }
 
 impl Valid {
-    /// The verdict of a checker that found this, and could not judge that.
+    /// Derives a verdict from findings: false if there are violations, otherwise unknown if anything is unjudged, and
+    /// otherwise true.
     pub fn of(violations: &[Finding], unjudged: &[Finding]) -> Valid {
         match (violations, unjudged) {
             ([], []) => Valid::True,
@@ -44,7 +45,7 @@ impl From<bool> for Valid {
     }
 }
 
-/// As Maelstrom writes it under `valid?`: `true`, `false` or `"unknown"`.
+/// Serializes like Maelstrom's `valid?` field: `true`, `false` or `"unknown"`.
 impl Serialize for Valid {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
@@ -55,77 +56,82 @@ impl Serialize for Valid {
     }
 }
 
-/// Something that was noticed. What it is about and where to look is data; the text is one plain sentence for people,
-/// without a full stop, and nothing may depend on it.
+/// One observation by a checker: a violation, a warning, or a part of the history that could not be checked. Its kind
+/// and location are structured data. Its text is one sentence for people, without a full stop, and programs must not
+/// depend on the wording.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Finding {
-    /// What it is about: the same for the same problem, whatever the text.
+    /// The kind of problem. Findings about the same problem have the same kind, even if their texts differ.
     pub kind: Anomaly,
-    /// Which of its kind, where one kind has many: an assertion's name.
+    /// A label that distinguishes problems of the same kind, such as the name of a failed assertion.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub which: Option<String>,
-    /// For instance `element 17 (acknowledged by n3 at 1.204 s) appears in no read since it was added`.
+    /// A description for people, such as
+    /// `element 17 (acknowledged by n3 at 1.204 s) appears in no read since it was added`.
     pub text: String,
-    /// The operation where it shows, if it shows in one.
+    /// The index of the operation in which the problem was observed, if there is a single such operation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub op_index: Option<usize>,
-    /// When it shows, in nanoseconds since the load began.
+    /// The time at which the problem was observed, in nanoseconds since the load began.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_ns: Option<u64>,
-    /// The operations one has to look at to understand it, in the order in which to look.
+    /// The operations that are needed to understand the finding, in reading order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub involved: Vec<Involved>,
-    /// The nodes that did it or that it happened to.
+    /// The nodes that caused the problem or were affected by it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<InvolvedNode>,
-    /// Messages that show it, by their numbers in the journal, apart from those of the operations.
+    /// The journal numbers of messages that demonstrate the problem, excluding the messages of the involved operations.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub messages: Vec<u32>,
-    /// Where the evidence is in the checker's own result, as a JSON pointer (RFC 6901) such as `/anomalies/G1c/0`.
+    /// The location of the evidence in the checker's detailed result, as a JSON pointer (RFC 6901) such as
+    /// `/anomalies/G1c/0`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub evidence: Option<String>,
     /// Further lines to show below the text, such as a backtrace.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
-    /// How many more there are of its kind that no finding tells of, if it is the last of those that are told.
+    /// The number of similar findings that were omitted. Only the last finding of a truncated list sets this.
     #[serde(skip_serializing_if = "is_zero")]
     pub others: usize,
-    /// Whether a warning is about something that the system should never have shown, although the original lets it pass:
-    /// with `--strict` it makes the history invalid.
+    /// Whether `--strict` treats this warning as a violation. Such a warning describes incorrect behaviour that the
+    /// original checker accepts.
     #[serde(rename = "strict", skip_serializing_if = "std::ops::Not::not")]
     pub is_strict: bool,
 }
 
-/// For counts that are written only if there is something.
+/// Whether a count is zero. Used with `skip_serializing_if` to omit zero counts.
 pub fn is_zero(count: &usize) -> bool {
     *count == 0
 }
 
-/// Keeps the first findings; the last of them says how many others there were.
+/// Truncates `findings` to at most `most` entries, and adds the number of dropped findings to the last entry's
+/// `others`.
 pub fn keep_first(findings: &mut Vec<Finding>, most: usize) {
     let cut = findings.split_off(findings.len().min(most));
     note_others(findings, cut.iter().map(|finding| 1 + finding.others).sum());
 }
 
-/// Says in the last finding that there are others that no finding tells of.
+/// Adds a number of omitted findings to the `others` count of the last finding.
 pub fn note_others(findings: &mut [Finding], others: usize) {
     if let Some(last) = findings.last_mut() {
         last.others += others;
     }
 }
 
-/// What is wrong, told apart from all else that can be. As text, `kind` or `kind: which`.
+/// The identity of a problem, for deciding whether two findings report the same one. It displays as `kind` or
+/// `kind: which`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Problem {
-    /// What a finding is about.
+    /// The kind of problem.
     pub kind: Anomaly,
-    /// Which of its kind, where one kind has many.
+    /// A label that distinguishes problems of the same kind, such as the name of a failed assertion.
     pub which: Option<String>,
 }
 
 impl Problem {
-    /// Whether a text means it: its kind alone, or which one as well.
+    /// Whether `text` names this problem, either as `kind` or as `kind: which`.
     pub fn is(&self, text: &str) -> bool {
         text == self.kind.name() || text == self.to_string()
     }
@@ -138,49 +144,51 @@ impl fmt::Display for Problem {
     }
 }
 
-/// Why a history without clients proves nothing.
+/// The message for a history without client operations.
 pub const NO_CLIENTS: &str = "no client ran an operation, so nothing was checked";
 
-/// Why a history whose reads have no results proves nothing.
+/// The message for a history whose reads have no results.
 pub const NO_RESULTS: &str = "no successful read has a `value` field; put each read's result there";
 
-/// Bytes of a finding. What they quote is short already; this is for those that quote many things.
+/// The maximum length of a finding's text, in bytes. Each quoted value is already truncated, so this limit matters only
+/// for findings that quote many values.
 const MAX_TEXT_BYTES: usize = 8_000;
 
-/// An operation that has a part in a finding.
+/// An operation that is involved in a finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Involved {
-    /// Which operation: the index of its invocation or of its completion.
+    /// The index of the operation's invocation or completion.
     pub op_index: usize,
-    /// Its part in a few words, for instance `acknowledged`.
+    /// The operation's role in the finding, in a few words, such as `acknowledged`.
     pub role: Cow<'static, str>,
 }
 
-/// A node that has a part in a finding.
+/// A node that is involved in a finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct InvolvedNode {
-    /// Its name.
+    /// The node's name.
     pub node: String,
-    /// When, or when first: nanoseconds since the load began, negative before.
+    /// The time of the node's first involvement, in nanoseconds since the load began. Negative if it was before the
+    /// load.
     pub time_ns: i64,
 }
 
 impl Finding {
-    /// What is wrong, the same for the same problem.
+    /// The identity of the problem that this finding reports.
     pub fn problem(&self) -> Problem {
         Problem { kind: self.kind, which: self.which.clone() }
     }
 
-    /// The text where it is already said what it is about, which some texts begin with.
+    /// The text without its leading `kind: ` prefix, if it has one. Use this where the kind is already displayed.
     pub fn rest(&self) -> &str {
         let rest = self.text.strip_prefix(self.kind.name()).and_then(|rest| rest.strip_prefix(": "));
         rest.unwrap_or(&self.text)
     }
 
-    /// The violated property, followed by the text: `Lost element: element 17 …`. An anomaly that the literature knows by a name
-    /// keeps it: `Write skew (G2-item): …`.
+    /// The anomaly's title, followed by the text: `Lost element: element 17 …`. If the text starts with the anomaly's
+    /// formal name, that name follows the title in parentheses: `Write skew (G2-item): …`.
     pub fn headline(&self) -> String {
         match self.rest() {
             rest if rest.len() < self.text.len() => format!("{} ({}): {rest}", self.kind.title(), self.kind),
@@ -188,7 +196,7 @@ impl Finding {
         }
     }
 
-    /// A finding that shows in one operation.
+    /// Creates a finding that is located at one operation.
     pub fn at(kind: Anomaly, op: &Op, text: String) -> Finding {
         Finding { op_index: Some(op.index), time_ns: Some(op.time_ns), ..Finding::overall(kind, text) }
     }
@@ -215,35 +223,38 @@ impl Finding {
         }
     }
 
-    /// That a history proves nothing, and why: no violation, but `--strict` wants proof.
+    /// Creates a warning that the history proves nothing, with `text` as the reason. This is not a violation, but the
+    /// warning is marked as strict, because `--strict` requires proof.
     pub fn nothing_judged(text: &str) -> Finding {
         Finding::overall(Anomaly::NothingJudged, text.to_owned()).strictly()
     }
 
-    /// Whether it is that.
+    /// Whether this is a strict warning that the history proves nothing, as created by [`Finding::nothing_judged`].
     pub fn says_that_nothing_was_judged(&self) -> bool {
         self.kind == Anomaly::NothingJudged && self.is_strict
     }
 
-    /// A finding about nodes, the first of them first; it shows when that one did it.
+    /// Creates a finding about nodes, which must be listed earliest first. The finding takes the time of the first
+    /// node.
     pub fn of_nodes(kind: Anomaly, nodes: Vec<InvolvedNode>, text: String) -> Finding {
         let time_ns = nodes.first().map(|first| u64::try_from(first.time_ns).unwrap_or_default());
         Finding { time_ns, nodes, ..Finding::overall(kind, text) }
     }
 
-    /// The end of the last operation that has a part in it, if any has: nobody can notice it before.
+    /// The record at which the finding first becomes observable: the latest completion among its operations. `None` if
+    /// the finding involves no operation.
     pub fn shown_by<'h>(&self, history: &'h History) -> Option<&'h Op> {
         let ops = self.op_index.into_iter().chain(self.involved.iter().map(|involved| involved.op_index));
         let ends = ops.filter_map(|op| history.completion_of(op).or_else(|| history.ops().get(op)));
         ends.max_by_key(|end| end.index)
     }
 
-    /// The same, as a warning that `--strict` treats as a violation.
+    /// Marks this finding as a warning that `--strict` treats as a violation.
     pub fn strictly(self) -> Finding {
         Finding { is_strict: true, ..self }
     }
 
-    /// The same with the operations that have a part in it, each with its role.
+    /// Sets the operations that are involved in this finding, as pairs of index and role.
     pub fn involving<R: Into<Cow<'static, str>>>(
         mut self,
         ops: impl IntoIterator<Item = (usize, R)>,
@@ -253,7 +264,7 @@ impl Finding {
         self
     }
 
-    /// The same with its evidence, by the keys that lead there in the checker's result.
+    /// Sets the evidence pointer from the path of keys that leads to the evidence in the checker's result.
     pub fn proved_by<'k>(self, path: impl IntoIterator<Item = &'k str>) -> Finding {
         let escaped = |key: &str| key.replace('~', "~0").replace('/', "~1");
         let pointer = path.into_iter().fold(String::new(), |pointer, key| pointer + "/" + &escaped(key));
@@ -261,24 +272,24 @@ impl Finding {
     }
 }
 
-/// An operation that keeps a part of a history from being judged.
+/// An operation that prevents part of a history from being checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unjudgeable {
-    /// What is wrong with it.
+    /// The kind of problem with the operation.
     pub kind: Anomaly,
-    /// Which operation, by index.
+    /// The index of the operation.
     pub op: usize,
-    /// The same in words.
+    /// A description of the problem.
     pub reason: String,
 }
 
 impl Unjudgeable {
-    /// An operation that does not belong to this workload.
+    /// Reports an operation that is malformed or does not belong to this workload.
     pub fn malformed(op: &Op, reason: String) -> Unjudgeable {
         Unjudgeable { kind: Anomaly::MalformedOperation, op: op.index, reason }
     }
 
-    /// The same as a finding; `history` is the one that was judged.
+    /// Converts this error to a finding. `history` must be the history that contains the operation.
     pub fn finding(&self, history: &History) -> Finding {
         Finding::at(self.kind, &history.ops()[self.op], self.to_string())
     }
@@ -292,30 +303,30 @@ impl fmt::Display for Unjudgeable {
 
 impl std::error::Error for Unjudgeable {}
 
-/// What a checker's result says to a person. The result's own fields are Maelstrom's and speak to programs.
+/// The human-readable findings of a checker's result. The result's serialized fields follow Maelstrom's format, and are
+/// meant for programs.
 pub trait Explain {
-    /// Why the history is not valid, the earliest offence first; a selection when there are many. Empty unless it is
-    /// invalid.
+    /// The violations, earliest first. If there are many, only some are returned. Empty unless the history is invalid.
     fn violations(&self) -> &[Finding];
 
-    /// The violations in one line, if they are of many kinds.
+    /// A one-line summary of the violations, if they are of many kinds.
     fn summary(&self) -> Option<String> {
         None
     }
 
-    /// What could not be judged, and why. Not empty if the verdict is unknown; next to violations it says that there may
-    /// be more.
+    /// The parts of the history that could not be checked, with the reasons. Never empty if the verdict is unknown. If
+    /// the verdict is invalid, these parts may hide further violations.
     fn unjudged(&self) -> &[Finding] {
         &[]
     }
 
-    /// What is suspicious, though Maelstrom's checker does not look at it. Warnings never change the verdict.
+    /// Suspicious behaviour that Maelstrom's checker accepts. Warnings affect the verdict only under `--strict`.
     fn warnings(&self) -> &[Finding] {
         &[]
     }
 }
 
-/// Implements [`Explain`] for a result, with methods that return its fields of the same names.
+/// Implements [`Explain`] for a result type. Each listed method returns the field with the same name.
 macro_rules! explained_by_fields {
     ($result:ty: $($field:ident),+) => {
         impl $crate::checker::verdict::Explain for $result {
@@ -327,23 +338,24 @@ macro_rules! explained_by_fields {
 }
 pub(crate) use explained_by_fields;
 
-/// Nanoseconds as seconds with three decimals, cut and not rounded: `1.204 s`. Everything that tells a time tells it so.
+/// Formats nanoseconds as seconds, truncated to three decimals: `1.204 s`. All messages use this format for times.
 pub fn seconds(time_ns: u64) -> String {
     format!("{} s", plain_seconds(i64::try_from(time_ns).unwrap_or(i64::MAX)))
 }
 
-/// The phrase ` at 1.204 s`, or nothing if the history has no timestamps.
+/// The phrase ` at 1.204 s`, or an empty string if the history has no timestamps.
 pub(crate) fn at_time(history: &History, time_ns: u64) -> String {
     if history.has_timestamps() { format!(" at {}", seconds(time_ns)) } else { String::new() }
 }
 
-/// An operation as findings name it: `operation 7 (process 2, 1.204 s)`.
+/// Formats the label that findings use for an operation: `operation 7 (process 2, 1.204 s)`.
 pub(crate) fn operation_label(op: &Op, has_timestamp: bool) -> String {
     let time = if has_timestamp { format!(", {}", seconds(op.time_ns)) } else { String::new() };
     format!("operation {} (process {}{time})", op.index, op.process)
 }
 
-/// [`seconds`] without the unit, and before the load began too: `-0.001` is the last millisecond before it.
+/// Like [`seconds`], but without the unit, and also for negative times. `-0.001` is the last millisecond before the
+/// load began.
 pub fn plain_seconds(time_ns: i64) -> String {
     let time_ms = time_ns.div_euclid(1_000_000);
     let (sign, length_ms) = (if time_ms < 0 { "-" } else { "" }, time_ms.unsigned_abs());

@@ -1,4 +1,4 @@
-//! The accounts of a bank history: the forms in which reads list their balances, and which accounts may exist.
+//! Parses the balances in a bank history's reads, and infers which accounts may exist.
 
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -6,14 +6,14 @@ use std::fmt;
 
 use crate::history::{History, Value};
 
-/// One account in a read.
+/// The balance of one account in a read.
 pub(super) struct Balance<'h> {
     pub account: Account<'h>,
-    /// `None` if the read has `null` for it.
+    /// `None` if the read returned `null` for this account.
     pub amount: Option<i64>,
 }
 
-/// How a read identifies an account.
+/// The identity of an account in a read: a name or a list position.
 pub(super) enum Account<'h> {
     Named(&'h Value),
     /// The position in a plain list of balances, from 0.
@@ -29,8 +29,8 @@ impl fmt::Display for Account<'_> {
     }
 }
 
-/// The balances in the value of a read: a map, or a list of balances, of `[account, balance]` pairs or of rows. Fails
-/// with the part that is none of these.
+/// Parses the balances in a read's value. The value is either a map, or a list of plain balances, `[account, balance]`
+/// pairs or table rows. On failure, returns the part of the value that could not be parsed.
 pub(super) fn balances(read: &Value) -> Result<Vec<Balance<'_>>, &Value> {
     if let Some(entries) = read.as_map() {
         return entries.iter().map(|(name, amount)| balance(Account::Named(name), amount)).collect();
@@ -55,19 +55,21 @@ fn balance<'h>(account: Account<'h>, amount: &'h Value) -> Result<Balance<'h>, &
     Ok(Balance { account, amount })
 }
 
-/// An account's name as text. JSON turns the keys of a map into strings, but not the accounts in a transfer.
+/// Converts an account's name to text, so that `1` and `"1"` match. JSON turns map keys into strings, but leaves the
+/// accounts in a transfer as numbers.
 fn text(name: &Value) -> Cow<'_, str> {
     name.as_str().map_or_else(|| name.to_string().into(), Cow::Borrowed)
 }
 
-/// The accounts that may exist. Jepsen takes them from the test's options, which a history does not have.
+/// The accounts that may exist. Jepsen reads them from the test's options, but a history lacks those options, so they
+/// are inferred.
 pub(super) struct Accounts {
-    /// `None` if a transfer does not say which accounts it uses.
+    /// The account names. `None` if some transfer does not name its accounts, in which case any account may exist.
     names: Option<HashSet<String>>,
 }
 
 impl Accounts {
-    /// The accounts of a correct read, and all that transfers name.
+    /// Collects the accounts in `initial`, which comes from a correct read, and the accounts that any transfer names.
     pub fn of(history: &History, initial: &[Balance<'_>]) -> Accounts {
         let transfers = history.invocations().filter(|op| op.f == "transfer");
         let transferred = transfers.flat_map(|op| ["from", "to"].map(|end| op.value.get(end)));
@@ -78,7 +80,7 @@ impl Accounts {
         Accounts { names: transferred.map(|name| Some(text(name?).into_owned())).chain(initial).collect() }
     }
 
-    /// Describes the first of these accounts that should not exist.
+    /// Describes the first account in `balances` that should not exist, if any.
     pub fn unknown<'b>(&self, mut balances: impl Iterator<Item = &'b Balance<'b>>) -> Option<String> {
         let names = self.names.as_ref()?;
         let Balance { account, .. } = balances.find(|balance| match balance.account {

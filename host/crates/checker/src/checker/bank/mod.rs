@@ -1,5 +1,5 @@
-//! Whether money is neither made nor lost: every read of all accounts adds up to the same, and no balance is below zero
-//! (Jepsen's `jepsen.tests.bank`). A read that sees half of a transfer breaks it, and so does a transfer that is lost.
+//! Jepsen's bank checker (`jepsen.tests.bank`): every read of all accounts must add up to the same total, and no
+//! balance may be negative. A read that sees half of a transfer violates this, and so does a lost update of a balance.
 
 mod accounts;
 
@@ -13,32 +13,32 @@ use super::verdict::{Finding, Unjudgeable, explained_by_fields};
 use super::{Anomaly, Valid};
 use crate::history::{History, Op};
 
-/// How many wrong reads become findings.
+/// The maximum number of findings of each kind.
 const TOLD: usize = 1000;
 
-/// What the bank promises.
+/// The invariants that the bank must maintain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Options {
-    /// What all accounts have together; without it, what the first read shows.
+    /// The expected sum of all balances. Defaults to the sum in the first read.
     pub total: Option<i64>,
     /// Whether a balance may be below zero.
     pub allows_negative: bool,
 }
 
-/// The verdict on a bank's history, under Jepsen's names.
+/// The result of checking a bank history. The field names are Jepsen's.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct BankResult {
-    /// False if a read is wrong; else unknown if one does not hold balances.
+    /// False if a read violates an invariant. Otherwise unknown if a read's value cannot be parsed as balances.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// How many reads were judged.
+    /// The number of reads that were checked.
     pub read_count: usize,
-    /// How many of them are wrong.
+    /// The number of reads that violate an invariant.
     pub error_count: usize,
-    /// The first of those.
+    /// The first read that violates an invariant.
     pub first_error: Option<WrongRead>,
-    /// The wrong reads by what is wrong with them.
+    /// The wrong reads, grouped by anomaly.
     pub errors: BTreeMap<Anomaly, WrongReads>,
     #[serde(skip)]
     violations: Vec<Finding>,
@@ -48,31 +48,31 @@ pub struct BankResult {
     warnings: Vec<Finding>,
 }
 
-/// A read that no bank should show.
+/// A read that violates one of the bank's invariants.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct WrongRead {
-    /// What is wrong with it.
+    /// The anomaly that the read shows.
     #[serde(rename = "type")]
     pub kind: Anomaly,
-    /// What its accounts have together.
+    /// The sum of the read's balances.
     pub total: i128,
-    /// The read.
+    /// The completion of the read.
     pub op: Op,
 }
 
 /// The wrong reads of one kind.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct WrongReads {
-    /// How many there are.
+    /// The number of wrong reads of this kind.
     pub count: usize,
-    /// The first.
+    /// The first wrong read of this kind.
     pub first: WrongRead,
-    /// The last.
+    /// The last wrong read of this kind.
     pub last: WrongRead,
 }
 
-/// Judges a history of `read`s, whose values are maps from accounts to balances, or lists of balances. Transfers only
-/// show which accounts may exist.
+/// Checks a history whose `read` operations return a map from accounts to balances, or a list of balances. Transfers
+/// are used only to learn which accounts may exist.
 pub fn check(history: &History, options: &Options) -> BankResult {
     let (mut reads, mut unjudged) = (Vec::new(), Vec::new());
     for op in history.oks("read") {
@@ -109,7 +109,7 @@ impl BankResult {
             );
             self.warnings.push(Finding::at(Anomaly::NothingJudged, first.op, text));
         }
-        // A read with the wrong total may lack accounts.
+        // Take the accounts from a read with the correct total, because a read with the wrong total may omit accounts.
         let reference = reads.iter().find(|read| read.is_complete() && read.total == total).unwrap_or(first);
         let accounts = Accounts::of(history, &reference.balances);
         let finding = |read: &Read<'_>, kind: Anomaly, what: &str| {
@@ -122,7 +122,8 @@ impl BankResult {
                 self.violations.push(finding(read, kind, &what));
             }
         }
-        // The test may have configured more accounts than the history names.
+        // An unknown account with a zero balance is only a warning, because the test may have configured accounts that
+        // no transfer uses.
         let empty = reads.iter().find_map(|read| {
             let what = accounts.unknown(read.balances.iter().filter(|balance| balance.amount == Some(0)))?;
             Some(finding(read, Anomaly::UnknownAccount, &what).strictly())
@@ -160,12 +161,12 @@ impl<'h> Read<'h> {
         Ok(Read { op, balances, total })
     }
 
-    /// Whether it shows accounts, and a balance for each.
+    /// Whether the read has at least one account, and a balance for every account.
     fn is_complete(&self) -> bool {
         !self.balances.is_empty() && self.balances.iter().all(|balance| balance.amount.is_some())
     }
 
-    /// What is wrong with it, if anything, in the order in which Jepsen asks.
+    /// The first invariant that this read violates, if any. The invariants are checked in the same order as in Jepsen.
     fn fault(&self, accounts: &Accounts, total: i128, options: &Options) -> Option<(Anomaly, String)> {
         if let Some(what) = accounts.unknown(self.balances.iter().filter(|balance| balance.amount != Some(0)))
         {

@@ -1,19 +1,21 @@
-//! Elements under dense numbers, so that the state of each lies in an array and a long read costs no hashing.
+//! Assigns consecutive numbers to elements, so that their state fits in arrays and a long read usually needs no
+//! hashing.
 
 use std::collections::HashMap;
 
 use crate::history::Value;
 
-/// Integers from 0 up to this number are looked up in an array, as Maelstrom's elements are; all else in a hash map.
+/// Non-negative integers below this limit, such as Maelstrom's elements, are looked up in an array. All other elements
+/// use a hash map.
 const ARRAY_LIMIT: usize = 1 << 22;
 
 const NONE: u32 = u32::MAX;
 
-/// The elements of a history, numbered from 0 in the order in which they were first asked for.
+/// The elements of a history, numbered from 0 in order of first lookup.
 #[derive(Default)]
 pub(super) struct Elements<'h> {
     values: Vec<&'h Value>,
-    /// Element → number, for small integers; [`NONE`] for those without one.
+    /// The number of each small integer element, indexed by the element. [`NONE`] if the element has no number yet.
     array: Vec<u32>,
     map: HashMap<&'h Value, u32>,
 }
@@ -28,7 +30,7 @@ impl<'h> Elements<'h> {
         &self.values
     }
 
-    /// The number of an element, which is given one if it has none.
+    /// Returns the number of an element, assigning the next free number if it has none.
     pub fn number(&mut self, element: &'h Value) -> usize {
         let next = self.values.len() as u32;
         let number = match small(element) {

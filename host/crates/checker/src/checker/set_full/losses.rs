@@ -1,4 +1,4 @@
-//! How elements were lost, in words: who acknowledged them, whose latest reads have them and whose do not.
+//! Describes lost elements: which node acknowledged each element, and which nodes' latest reads contain or miss it.
 
 use std::collections::{HashMap, HashSet};
 
@@ -7,10 +7,10 @@ use super::super::verdict::{Finding, at_time, note_others};
 use super::{Element, Outcome, TOLD};
 use crate::history::{History, Kind, Op, Value};
 
-/// How many nodes or processes are named before the rest is counted.
+/// The maximum number of nodes or processes that a finding names. The rest are only counted.
 const NAMED: usize = 8;
 
-/// A finding for each lost element, the first to be lost first.
+/// Creates a finding for each lost element, earliest loss first.
 pub(super) fn of(history: &History, elements: &[Element]) -> Vec<Finding> {
     let mut lost: Vec<&Element> =
         elements.iter().filter(|element| element.outcome == Outcome::Lost).collect();
@@ -24,7 +24,8 @@ pub(super) fn of(history: &History, elements: &[Element]) -> Vec<Finding> {
     findings
 }
 
-/// What is in the read that decides, and missing from another final one: Maelstrom does not mind, but the answer was wrong.
+/// Warns about elements that are stable because the last read contains them, but that another final read misses.
+/// Maelstrom accepts this, although that other read is wrong.
 pub(super) fn unspread(history: &History, elements: &[Element]) -> Option<Finding> {
     let is_missing = |element: &&Element| {
         let absent = element.last_absent.filter(|absent| Some(*absent) > element.known);
@@ -36,7 +37,7 @@ pub(super) fn unspread(history: &History, elements: &[Element]) -> Option<Findin
     missing.truncate(TOLD);
     let reads = LatestReads::of(history, &missing);
     let adds = adds(history, &missing);
-    // Of a node that reads twice only the later one counts.
+    // `finding` skips an element if every node's latest read contains it, because only a node's last read counts.
     let mut findings = missing.into_iter().filter_map(|element| finding(history, element, &reads, &adds));
     let mut first = findings.next()?.strictly();
     match findings.count() {
@@ -47,9 +48,10 @@ pub(super) fn unspread(history: &History, elements: &[Element]) -> Option<Findin
     Some(first)
 }
 
-/// The latest read that each node answered; where it is not known who spoke to whom, that of each process.
+/// The latest read from each node. If the assignment of processes to nodes is unknown, the latest read of each process.
 struct LatestReads<'h> {
-    /// By whom, with the index of the invocation and those of the lost elements that it has.
+    /// For each node or process: its name, the invocation index of its latest read, and the lost elements that this
+    /// read contains.
     all: Vec<(String, usize, HashSet<&'h Value>)>,
 }
 
@@ -75,12 +77,13 @@ impl<'h> LatestReads<'h> {
                 (by, began, elements.filter(|element| lost.contains(element)).collect())
             })
             .collect();
-        // As people count: n9 before n10.
+        // Sort by length first, so that n9 comes before n10.
         all.sort_by(|(a, ..), (b, ..)| (a.len(), a).cmp(&(b.len(), b)));
         LatestReads { all }
     }
 
-    /// Who has an element in the latest read, and who has not although it was known when that read began.
+    /// Splits the nodes or processes into those whose latest read contains the element and those whose latest read
+    /// misses it. Only reads that began after the element was known count.
     fn with_and_without(&self, element: &Element) -> [Vec<&str>; 2] {
         let begun_since = self.all.iter().filter(|(_, began, _)| Some(*began) > element.known);
         let (with, without): (Vec<_>, Vec<_>) =
@@ -89,7 +92,7 @@ impl<'h> LatestReads<'h> {
     }
 }
 
-/// For the elements that a read showed before they were acknowledged, the first invocation that added each.
+/// Maps each element that was first known through a read to the index of the first invocation that added it.
 fn adds<'h>(history: &'h History, elements: &[&Element]) -> HashMap<&'h Value, usize> {
     let is_read_first =
         |element: &&&Element| element.known.is_some_and(|known| history.ops()[known].f == "read");

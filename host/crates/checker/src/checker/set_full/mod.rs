@@ -1,5 +1,6 @@
-//! Whether a set keeps what it was given (spec §12.1), for broadcast and g-set, with the verdicts of Jepsen's `set-full`. It
-//! looks only at the latest reads and only at elements that were added; whatever else is odd becomes a warning.
+//! Checks that a set keeps the elements that were added to it (spec
+//! 12.1), for the broadcast and g-set workloads. The verdicts match Jepsen's `set-full`. They depend only on the latest
+//! reads, and only on elements that a client tried to add. Any other irregularity becomes a warning.
 
 mod elements;
 mod losses;
@@ -17,55 +18,56 @@ use super::verdict::{Finding, at_time, explained_by_fields};
 use super::{Anomaly, Valid};
 use crate::history::{History, Op, Value};
 
-/// How many of the most stale elements the result lists.
+/// The maximum number of elements in `worst_stale`.
 const LISTED: usize = 8;
 
-/// How many lost elements become findings.
+/// The maximum number of lost or stale elements that are reported as findings.
 const TOLD: usize = 1000;
 
-/// The verdict on a set's history. Latencies are in milliseconds.
+/// The result of the `set-full` check. Latencies are in milliseconds.
 #[derive(Clone, Debug, Default, PartialEq, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct SetFullResult {
-    /// False if an element was lost; else unknown if none is stable, or if a read was not a list.
+    /// False if an element was lost. Otherwise unknown if no element is stable, or if a read's value was not a list.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// The elements that took longest to become visible everywhere, slowest first; of equally slow ones the largest.
+    /// The elements that took longest to become visible everywhere, slowest first. Larger elements win ties.
     pub worst_stale: Vec<Element>,
-    /// Always 0: Maelstrom's comparison is inverted. Duplicates become warnings.
+    /// Always 0, as in Maelstrom, whose test for duplicates is inverted. Duplicates are reported as warnings instead.
     pub duplicated_count: usize,
-    /// Different elements that somebody tried to add.
+    /// The number of distinct elements that clients tried to add.
     pub attempt_count: usize,
-    /// Lost elements in ascending order.
+    /// The lost elements, in ascending order.
     pub lost: Vec<Value>,
-    /// How many elements are lost.
+    /// The number of lost elements.
     pub lost_count: usize,
-    /// How many elements are stable.
+    /// The number of stable elements (see [`Outcome::Stable`]).
     pub stable_count: usize,
-    /// How many stable elements took at least 1 ms to become visible everywhere.
+    /// The number of elements in `stale`.
     pub stale_count: usize,
-    /// Those, in ascending order.
+    /// The stable elements that took at least 1 ms to become visible everywhere, in ascending order.
     pub stale: Vec<Value>,
-    /// How many elements are neither stable nor lost.
+    /// The number of elements in `never_read`.
     pub never_read_count: usize,
-    /// Those, in ascending order.
+    /// The elements that are neither stable nor lost, in ascending order.
     pub never_read: Vec<Value>,
-    /// How long stable elements took to become visible everywhere; absent if there are none.
+    /// Quantiles of the time that stable elements took to become visible everywhere. `None` if no element is stable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stable_latencies: Option<Quantiles>,
-    /// How many elements took how many milliseconds: what those quantiles are taken from. Not Maelstrom's.
+    /// The histogram behind `stable_latencies`: the number of elements for each latency in milliseconds. Maelstrom does
+    /// not report this field.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub stable_latency_counts: BTreeMap<u64, usize>,
-    /// How long lost elements were visible; absent if there are none.
+    /// Quantiles of the time for which lost elements were visible. `None` if no element is lost.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lost_latencies: Option<Quantiles>,
-    /// Always empty, as `duplicated_count` is 0.
+    /// Always serialized as an empty map, because `duplicated_count` is always 0.
     #[serde(serialize_with = "empty_map")]
     pub duplicated: (),
-    /// Why the checker could not run.
+    /// A description of the first read whose value was not a list, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// Every attempted element, in the order of the first attempts to add them.
+    /// Every element that a client tried to add, in order of first attempt.
     #[serde(skip)]
     pub elements: Vec<Element>,
     #[serde(skip)]
@@ -76,35 +78,35 @@ pub struct SetFullResult {
     warnings: Vec<Finding>,
 }
 
-/// What became of an element.
+/// The final status of an element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
-    /// The latest reads contain it.
+    /// The latest read contains the element.
     Stable,
-    /// It was known to exist, and the latest reads do not contain it.
+    /// The element was known to exist, but the latest read does not contain it.
     Lost,
-    /// Neither: nothing shows that it exists, or nobody read late enough.
+    /// The element is neither stable nor lost: either nothing proves that it exists, or no read began late enough.
     NeverRead,
 }
 
-/// An element somebody tried to add. Operations are named by their indices.
+/// The analysis of one element that a client tried to add. Operations are identified by their history indices.
 #[derive(Clone, Debug, PartialEq, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Element {
     /// The element itself.
     pub element: Value,
-    /// What became of it.
+    /// The element's final status.
     pub outcome: Outcome,
-    /// If stable: milliseconds from being known to the last read that missed it.
+    /// For a stable element, the milliseconds from when it became known until the last read that missed it.
     pub stable_latency: Option<u64>,
-    /// If lost: milliseconds from being known to the last read that contained it.
+    /// For a lost element, the milliseconds from when it became known until the last read that contained it.
     pub lost_latency: Option<u64>,
-    /// The completion that first proved its existence.
+    /// The first completion that proved that the element exists: an acknowledged add, or a read that contained it.
     pub known: Option<usize>,
-    /// The invocation of the latest-invoked read that missed it.
+    /// The invocation of the last read to begin that missed the element.
     pub last_absent: Option<usize>,
-    /// The invocation of the latest-invoked read that contained it.
+    /// The invocation of the last read to begin that contained the element.
     #[serde(skip)]
     pub last_present: Option<usize>,
 }
@@ -114,7 +116,7 @@ pub struct Element {
 pub struct Quantiles(pub [u64; 5]);
 
 impl Quantiles {
-    /// `None` if there are no latencies.
+    /// Computes the quantiles of these latencies. `None` if there are no latencies.
     fn of(mut latencies: Vec<u64>) -> Option<Quantiles> {
         if latencies.is_empty() {
             return None;
@@ -134,14 +136,15 @@ fn empty_map<S: Serializer>(_: &(), serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_map(Some(0))?.end()
 }
 
-/// Judges a history of `read`s, whose values are lists, and of operations named `add`, whose values are elements:
-/// `broadcast` for the broadcast workload, `add` for g-set. A read of `null` is one of an empty list.
+/// Checks a history of reads and additions. `add` is the name of the adding operation: `broadcast` for the broadcast
+/// workload, and `add` for g-set. An addition's value is an element, and a read's value is a list. A read of `null`
+/// counts as an empty list.
 pub fn check(history: &History, add: &str) -> SetFullResult {
     judge(history, scan(history, add))
 }
 
-/// The same for a set that must be linearizable (Jepsen's `linearizable?`): a read that began after an element was known
-/// to exist and misses it makes the history invalid, even if later reads show it again.
+/// Like [`check`], for a set that must be linearizable (Jepsen's `linearizable?`). The history is invalid if a read
+/// misses an element that was known to exist before the read began, even if later reads contain the element.
 pub fn check_linearizable(history: &History, add: &str) -> SetFullResult {
     let mut result = check(history, add);
     let stale: Vec<Finding> =
@@ -245,7 +248,7 @@ impl Element {
         self.stable_latency.is_some_and(|latency| latency > 0)
     }
 
-    /// Since when it is known.
+    /// Describes the element and how it became known, for the start of a finding.
     fn introduction(&self, history: &History, known: &Op) -> String {
         let source = match (&*known.f, history.node_of(known.process)) {
             ("read", _) => "first read by",
@@ -256,7 +259,7 @@ impl Element {
         format!("element {element} ({source} {}{time})", history.speaker(known.process))
     }
 
-    /// The last read that missed it, if that began when it was known and it was not lost.
+    /// Reports the last read that missed this element, if the element is stable and was known before that read began.
     fn stale_read(&self, history: &History) -> Option<Finding> {
         let (known, absent) = (self.known?, self.last_absent?);
         if self.outcome != Outcome::Stable || absent < known {

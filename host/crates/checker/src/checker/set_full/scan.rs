@@ -1,5 +1,5 @@
-//! The one pass over the history: which operations last saw each element and which last missed it, and what is odd
-//! about the reads.
+//! A single pass over the history. It records the last read that contained each element, the last read that missed it,
+//! and any irregularities in the reads.
 
 use std::collections::BTreeMap;
 
@@ -8,30 +8,32 @@ use super::super::verdict::{Finding, at_time};
 use super::elements::Elements;
 use crate::history::{History, Kind, Op, Value};
 
-/// What is remembered of an element that somebody tried to add (spec §12.1). Indices of operations.
+/// The observations of one element that a client tried to add (spec
+/// 12.1). All fields are history indices.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Sightings {
-    /// The first completion that proves it exists.
+    /// The first completion that proves that the element exists.
     pub known: Option<usize>,
-    /// The invocation of the latest-invoked ok read that contained it.
+    /// The invocation of the last `ok` read to begin that contained the element.
     pub last_present: Option<usize>,
-    /// The invocation of the latest-invoked ok read that did not, among those completed since the add was invoked.
+    /// The invocation of the last `ok` read to begin that missed the element. Only reads that completed after the add
+    /// was invoked count.
     pub last_absent: Option<usize>,
 }
 
-/// What the pass found out.
+/// The result of the pass over the history.
 pub(super) struct Scan<'h> {
-    /// The elements somebody tried to add, in the order of their first attempts.
+    /// The elements that clients tried to add, in order of first attempt.
     pub attempted: Vec<(&'h Value, Sightings)>,
     pub oddities: Oddities<'h>,
-    /// The first reads whose value is not a list, which were left out.
+    /// Findings for the first few reads that were skipped because their values are not lists.
     pub unjudged: Vec<Finding>,
 }
 
-/// How many reads that are not lists become findings.
+/// The maximum number of findings about reads whose values are not lists.
 const UNJUDGED: usize = 8;
 
-/// Reads the history from front to back.
+/// Scans the history once, in order. `add` is the name of the adding operation.
 pub(super) fn scan<'h>(history: &'h History, add: &str) -> Scan<'h> {
     let mut pass = Pass::new(history, add);
     for op in history.client_ops() {
@@ -45,8 +47,8 @@ pub(super) fn scan<'h>(history: &'h History, add: &str) -> Scan<'h> {
     pass.finish()
 }
 
-/// The [`Sightings`] of all attempted elements, field by field, as the operation's index and one more, or 0. Every read passes
-/// over all of them, and this way sixteen fit where one did.
+/// The [`Sightings`] of all attempted elements, stored as one array per field. An entry is the operation's index plus
+/// one, or 0 for none. Every read scans all elements, and this layout fits sixteen entries in a cache line.
 struct Table {
     known: Vec<u32>,
     last_present: Vec<u32>,
@@ -79,22 +81,25 @@ impl Table {
     }
 }
 
-/// An operation's index as it stands in a [`Table`].
+/// Encodes an operation's index as a [`Table`] entry.
 fn entry(index: usize) -> u32 {
     u32::try_from(index + 1).expect("a history in memory has fewer operations")
 }
 
 struct Pass<'h> {
     history: &'h History,
-    /// First all elements anybody tries to add, in the order of the first attempts; then those that are only read.
+    /// The numbered elements. Those that clients try to add come first, in order of first attempt, followed by those
+    /// that appear only in reads.
     elements: Elements<'h>,
     attempted: usize,
-    /// How many of the attempted elements have been attempted so far: those with smaller numbers.
+    /// The number of elements whose add has been invoked so far. These are the elements with numbers below `live`.
     live: usize,
     sightings: Table,
-    /// The completion that proved an element to exist before a later attempt to add it, by the element's number.
+    /// For each element number, the completion that proved the element's existence before a repeated add reset its
+    /// sightings.
     forgotten: BTreeMap<usize, usize>,
-    /// For each element the last read that contained it, numbered from 1.
+    /// For each element, the sequence number of the last read that contained it. Reads are numbered from 1, and 0 means
+    /// none.
     last_read: Vec<u32>,
     reads: u32,
     oddities: Oddities<'h>,
@@ -126,7 +131,7 @@ impl<'h> Pass<'h> {
         }
     }
 
-    /// A second attempt to add an element makes Maelstrom forget the first.
+    /// Starts tracking an element. As in Maelstrom, a repeated add discards the element's earlier sightings.
     fn invoke_add(&mut self, op: &'h Op) {
         let number = self.elements.number(&op.value);
         self.live = self.live.max(number + 1);
@@ -212,20 +217,20 @@ impl<'h> Pass<'h> {
     }
 }
 
-/// What a set should not show, though Maelstrom's checker does not mind.
+/// Incorrect behaviour of a set that Maelstrom's checker accepts. It is reported as warnings.
 #[derive(Default)]
 pub(super) struct Oddities<'h> {
-    /// For each attempted element whether any attempt to add it may have succeeded.
+    /// For each attempted element, whether any attempt to add it may have succeeded.
     may_exist: Vec<bool>,
     never_added: Oddity<'h>,
     failed: Oddity<'h>,
     premature: Oddity<'h>,
     duplicated: Oddity<'h>,
-    /// The first lost element whose repeated `add` has made Maelstrom forget that it existed.
+    /// The first lost element that Maelstrom overlooks because a repeated `add` discarded its sightings.
     hidden_loss: Option<Finding>,
 }
 
-/// The first occurrence, and how many there are.
+/// The first occurrence of one kind of irregularity, and the total number of occurrences.
 #[derive(Default)]
 struct Oddity<'h> {
     first: Option<(&'h Value, &'h Op)>,

@@ -1,4 +1,5 @@
-//! The rows of spec §17 that concern sets, the warnings, and a comparison with the definition.
+//! Tests the set cases of spec
+//! 17 and the warnings, and compares the checker with a direct implementation of its definition.
 
 use std::collections::BTreeMap;
 
@@ -57,7 +58,8 @@ fn an_acknowledged_element_missing_from_the_last_read_is_lost() {
     assert_eq!(result.violations()[0].op_index, Some(4));
 }
 
-/// Final reads begin at the same time: which of them comes last in the history says nothing.
+/// Final reads all begin at the same time, so their order in the history is arbitrary. The finding must therefore list
+/// every node.
 #[test]
 fn of_an_element_that_some_nodes_still_have_it_is_told_which() {
     let history = written(&[
@@ -83,7 +85,8 @@ fn of_an_element_that_some_nodes_still_have_it_is_told_which() {
     );
 }
 
-/// A node that is told everything and tells nobody would be valid whenever its read is the last.
+/// Without this warning, a node that receives every element but forwards none would pass whenever its final read is the
+/// last.
 #[test]
 fn a_final_read_that_misses_what_another_one_has_is_a_warning_for_strict_eyes() {
     let history = |last: &str| {
@@ -241,8 +244,9 @@ fn a_lost_element_is_lost_whatever_else_cannot_be_judged() {
     }
 }
 
-/// The definition: of the reads that could have seen an element, the one that began last decides. The element is stable if that read
-/// has it. Otherwise it is lost if any client knew of it before that read began.
+/// Computes an element's outcome directly from the definition. Among the reads that could have seen the element, the
+/// last to begin decides. The element is stable if that read contains it. Otherwise, it is lost if it was known to
+/// exist before that read began.
 fn outcome_by_definition(history: &History, add: &Op) -> Outcome {
     let successes: Vec<&Op> = history.ops()[add.index..].iter().filter(|op| op.kind == Kind::Ok).collect();
     let began = |op: &Op| history.invocation_of(op.index).unwrap().index;
@@ -255,8 +259,8 @@ fn outcome_by_definition(history: &History, add: &Op) -> Outcome {
     }
 }
 
-/// One step of a process: it completes its open operation with `kind`, or else begins a read or to add `element`.
-/// Reads return the elements of a bit set.
+/// One step of a process. If the process has an open operation, the step completes it with `kind`. Otherwise, the step
+/// invokes a read or an add of `element`. A read returns the elements in the bit set `seen`.
 #[derive(Clone, Copy, Debug)]
 struct Step {
     process: u64,
@@ -303,7 +307,7 @@ proptest! {
         let result = check(&history, "add");
         let ours: BTreeMap<Value, Outcome> =
             result.elements.iter().map(|element| (element.element.clone(), element.outcome)).collect();
-        // If an element is added twice, the later operation counts.
+        // If an element is added twice, only the later add is used.
         let adds = history.invocations().filter(|op| op.f == "add");
         let defined = adds.map(|add| (add.value.clone(), outcome_by_definition(&history, add))).collect();
         prop_assert_eq!(ours, defined);

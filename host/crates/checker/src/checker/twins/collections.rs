@@ -1,4 +1,4 @@
-//! Checkers that compare what was put in with what came out.
+//! Reference implementations of the checkers that compare the values added to a collection with the values returned.
 
 use proptest::prelude::*;
 
@@ -6,13 +6,13 @@ use super::{cases, history, listed, steps};
 use crate::checker::{Checked, Valid, independent, phantoms, queue, set, unique_ids};
 use crate::history::{History, Kind, Op, Value};
 
-/// The arguments of operations of this name, of those that ended so or of all.
+/// The arguments of the operations named `f`. If `kind` is given, only operations with that outcome are included.
 fn arguments(history: &History, f: &str, kind: Option<Kind>) -> Vec<Value> {
     let ended_so = |op: &&Op| kind.is_none() || history.completion_of(op.index).map(|end| end.kind) == kind;
     history.invocations().filter(|op| op.f == f).filter(ended_so).map(|op| op.value.clone()).collect()
 }
 
-/// What is left of some things if each of the others is taken away once.
+/// The sorted multiset difference: `things`, with one occurrence removed for each element of `others`.
 fn without(mut things: Vec<Value>, others: &[Value]) -> Vec<Value> {
     for other in others {
         if let Some(place) = things.iter().position(|thing| thing == other) {

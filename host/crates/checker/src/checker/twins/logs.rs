@@ -1,5 +1,5 @@
-//! Logs with offsets against the definitions of what can be wrong with them (spec §9.8), but for cycles, which have a twin of
-//! their own.
+//! Compares the Kafka checker with direct implementations of its anomaly definitions (spec
+//! 9.8). Cycles are excluded, because the cycle search has its own reference test.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,12 +14,12 @@ use crate::history::{History, Kind, Op, Value};
 struct Message<'h> {
     op: &'h Op,
     key: &'h Value,
-    /// Unknown if the send was not acknowledged.
+    /// The message's offset. `None` if the send was not acknowledged.
     offset: Option<i64>,
     value: &'h Value,
 }
 
-/// What completed operations of this name sent or polled.
+/// The messages that the completed operations named `f` sent or polled.
 fn messages<'h>(history: &'h History, f: &str) -> Vec<Message<'h>> {
     let mut messages = Vec::new();
     for op in history.completions().filter(|op| op.f == f) {
@@ -41,7 +41,7 @@ fn messages<'h>(history: &'h History, f: &str) -> Vec<Message<'h>> {
     messages
 }
 
-/// Each kind of error, by its definition.
+/// The names of the errors in a history, each computed directly from its definition.
 fn errors(history: &History) -> BTreeSet<&'static str> {
     let (sent, polled) = (messages(history, "send"), messages(history, "poll"));
     let is_read = |message: &Message| polled.iter().any(|read| read.value == message.value);
@@ -54,7 +54,7 @@ fn errors(history: &History) -> BTreeSet<&'static str> {
         polled.iter().copied().chain(sent.iter().copied().filter(|sent| is_certain(sent))).collect();
     placed.retain(|message| message.offset.is_some());
     placed.sort_by_key(|message| message.op.index);
-    // Offsets without a message do not count.
+    // A message's rank is its position among the occupied offsets of its key, so gaps do not count.
     let rank = |of: &Message| {
         let offsets =
             placed.iter().filter(|it| it.key == of.key).map(|it| it.offset).collect::<BTreeSet<_>>();
@@ -62,7 +62,7 @@ fn errors(history: &History) -> BTreeSet<&'static str> {
     };
     let ranks =
         |of: &Message| placed.iter().filter(|it| it.value == of.value).map(rank).collect::<BTreeSet<_>>();
-    // Of several messages at one offset the first counts.
+    // If several messages share an offset, the offset belongs to the first one seen.
     let is_first = |it: &Message| {
         let first = placed.iter().find(|other| (other.key, other.offset) == (it.key, it.offset));
         first.unwrap().value == it.value
@@ -106,8 +106,8 @@ fn errors(history: &History) -> BTreeSet<&'static str> {
     errors
 }
 
-/// For each operation on a key the last message of the one before it by the same process, and its own first. There is none
-/// before it if the process has given up the key since.
+/// For consecutive operations of one process on one key, pairs the last message of the earlier operation with the first
+/// message of the later one. A pair is omitted if an `assign` removed the key in between.
 fn neighbours<'h>(
     history: &'h History,
     messages: &[Message<'h>],
@@ -134,7 +134,8 @@ fn neighbours<'h>(
     pairs.filter(|(last, first)| last.op.index != first.op.index && is_kept(last, first)).collect()
 }
 
-/// Sends of one number after the other, each to the offset of its number if all goes well, and polls of a few neighbours.
+/// Generates a history of sends and polls. Sends use increasing numbers as values, and normally get that number as
+/// their offset. Each poll returns a few consecutive messages.
 fn sends_and_polls(steps: &[Step]) -> History {
     let key = |number: i64| number % 2;
     let begin = |number: usize, step: &Step| match step.what % 16 {

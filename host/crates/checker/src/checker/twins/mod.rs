@@ -1,9 +1,10 @@
-//! For each checker a slow and obvious twin: what the verdict is by its definition, by trying every pair, every subset or
-//! every order. Both judge the same small histories of clients who are now and then lied to, and must agree.
+//! Compares each checker with a "twin": a slow reference implementation that follows the definition by trying every
+//! pair, subset or order. Both check the same small random histories, which sometimes contain wrong results, and they
+//! must agree.
 //!
-//! `cargo test` compares ten thousand histories each, `PROPTEST_CASES=1000000 cargo test --release -p glomers-checker --lib twins` a
-//! million. Twins that need the inside of their checker stand in its own tests: those of cycles, of sets with reads all along
-//! and of kafka's lag.
+//! Each test compares 500 histories in a debug build, and 10,000 in a release build. To compare a million, run
+//! `PROPTEST_CASES=1000000 cargo test --release -p glomers-checker --lib twins`. The twins for the cycle search,
+//! `set_full` and Kafka's lag are in those modules' own tests, because they need private items.
 
 mod collections;
 mod logs;
@@ -17,7 +18,7 @@ use proptest::prelude::*;
 use super::verdict::Explain;
 use crate::history::{History, written};
 
-/// `PROPTEST_CASES` histories. The default is lower in the unoptimized build that `cargo test` runs, which has debug assertions.
+/// The proptest configuration. `PROPTEST_CASES` sets the number of histories, and the default is lower in debug builds.
 pub(super) fn cases() -> ProptestConfig {
     let config = ProptestConfig { failure_persistence: None, ..ProptestConfig::default() };
     match std::env::var_os("PROPTEST_CASES") {
@@ -26,16 +27,16 @@ pub(super) fn cases() -> ProptestConfig {
     }
 }
 
-/// A client's next step: it ends the operation that it has in hand, or begins one.
+/// A client's next step, which completes its open operation or else invokes a new one.
 #[derive(Clone, Copy, Debug)]
 struct Step {
     client: u64,
-    /// What it begins, and with what.
+    /// `what` selects the operation to invoke, and `value` is its argument.
     what: u8,
     value: i64,
-    /// What it is shown in the end.
+    /// Selects the result that a completion returns.
     shown: u8,
-    /// How it ends.
+    /// Selects the type of a completion: 0 is `fail`, 1 is `info`, and any other value is `ok`.
     luck: u8,
 }
 
@@ -47,8 +48,8 @@ fn steps(most: usize) -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 0..most)
 }
 
-/// The history of these steps. `begin` says what the operation of this number is: its name and its argument; `end` what it
-/// returns if it succeeds.
+/// Builds a history from these steps. `begin` returns the name and argument of the operation with a given sequence
+/// number. `end` returns the result of an operation that succeeds.
 fn history(
     steps: &[Step],
     begin: impl Fn(usize, &Step) -> (&'static str, String),
@@ -78,14 +79,14 @@ fn history(
     written(&lines.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
-/// The numbers whose bits are set, as a list.
+/// Formats the positions of the set bits as a JSON list.
 fn listed(bits: u8) -> String {
     let numbers: Vec<String> =
         (0..8).filter(|bit| bits & (1 << bit) != 0).map(|bit| bit.to_string()).collect();
     format!("[{}]", numbers.join(","))
 }
 
-/// The operations in which a checker finds something.
+/// The indices of the operations at which a checker reports violations.
 fn found(result: &impl Explain) -> BTreeSet<usize> {
     result.violations().iter().filter_map(|finding| finding.op_index).collect()
 }

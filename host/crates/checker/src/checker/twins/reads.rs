@@ -1,4 +1,4 @@
-//! Checkers that ask of every read whether it may show what it shows.
+//! Reference implementations of the checkers that validate each read separately.
 
 use proptest::prelude::*;
 
@@ -6,13 +6,13 @@ use super::{cases, found, history, listed, steps};
 use crate::checker::{Valid, bank, comments, counter, counter_reads, sequential};
 use crate::history::{History, Kind, Op, Value};
 
-/// All sums of some of these numbers.
+/// The sums of all subsets of `numbers`.
 fn sums(numbers: &[i64]) -> Vec<i64> {
     let chosen = |subset: u32| (0..numbers.len()).filter(move |place| subset & (1 << place) != 0);
     (0..1 << numbers.len()).map(|subset| chosen(subset).map(|place| numbers[place]).sum()).collect()
 }
 
-/// Additions with their outcome; none if nobody knows it.
+/// The invocation, completion and delta of each addition. The completion is `None` if the outcome is unknown.
 fn additions(history: &History) -> Vec<(&Op, Option<&Op>, i64)> {
     let of_add = |add: &'_ Op| history.completion_of(add.index).filter(|end| end.kind != Kind::Info);
     let added = history.invocations().filter(|op| op.f == "add");

@@ -1,4 +1,4 @@
-//! Transactions against every order in which they may have been executed, one after the other.
+//! Compares the transaction checkers with a brute-force search of all serial orders.
 
 use std::collections::BTreeMap;
 
@@ -9,17 +9,17 @@ use crate::checker::Valid;
 use crate::checker::txn::{Assumptions, Options, list_append, long_fork, rw_register};
 use crate::history::{History, Kind, Op, Value, written};
 
-/// A micro-operation: whether it writes, the key, and the value that it writes.
+/// A micro-operation: `(is_write, key, value to write)`.
 type Micro = (bool, i64, i64);
 
-/// What a client has in hand.
+/// A client's open transaction.
 struct Open {
     micro_ops: Vec<Micro>,
-    /// What those that are done have seen.
+    /// For each micro-operation executed so far, the versions of its key that it saw.
     seen: Vec<Vec<i64>>,
 }
 
-/// What transactions write with, and how a read shows the versions of a key.
+/// The data type of the keys, which determines how writes and reads are recorded.
 #[derive(Clone, Copy, PartialEq)]
 enum Shape {
     Lists,
@@ -37,7 +37,8 @@ impl Shape {
         }
     }
 
-    /// Executes a transaction. None if it cannot have seen what it saw.
+    /// Executes a transaction on `store`, and returns the new store. `None` if a recorded read does not match the
+    /// store.
     fn after(self, transaction: &Transaction, mut store: Store) -> Option<Store> {
         for micro_op in transaction.micro_ops {
             let Some([f, key, value]) = micro_op.as_list() else { panic!("{micro_op:?}") };
@@ -59,8 +60,8 @@ impl Shape {
     }
 }
 
-/// The history of transactions whose steps get mixed up: each reads and writes at once what all others do. In the end somebody
-/// reads everything.
+/// Generates a history of interleaved transactions without isolation: each micro-operation acts immediately on the
+/// shared store. A final transaction reads all keys.
 fn mixed(steps: &[Step], shape: Shape) -> History {
     let mut store: [Vec<i64>; 2] = Default::default();
     let mut open: [Option<Open>; CLIENTS as usize] = Default::default();
@@ -121,16 +122,17 @@ fn told(shape: Shape, micro_ops: &[Micro], seen: &[Vec<i64>]) -> String {
 /// The versions of each key.
 type Store = BTreeMap<Value, Vec<Value>>;
 
-/// A transaction that happened, or may have.
+/// A transaction that committed, or may have.
 #[derive(Clone, Copy)]
 struct Transaction<'h> {
     micro_ops: &'h [Value],
     began: usize,
-    /// None if nobody knows whether it happened.
+    /// The index of the `ok` completion. `None` if the outcome is unknown.
     ended: Option<usize>,
 }
 
-/// Whether there is an order that explains all that was seen. A strict one agrees with real time.
+/// Whether some serial order of the transactions explains all reads. If `is_strict`, the order must also respect real
+/// time.
 fn has_order(history: &History, shape: Shape, is_strict: bool) -> bool {
     let transaction = |op: &'_ Op| {
         let end = history.completion_of(op.index).filter(|end| end.kind != Kind::Info);
