@@ -91,7 +91,8 @@ pub struct TestOptions {
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting, help_heading = "Cluster")]
     pub env: Vec<(String, String)>,
 
-    /// Version of the process model for --program. Schedules record it; one that names none has version 1.
+    /// Version of the process model for --program. Schedules record it. A schedule without this flag uses
+    /// version 1, except that a server uses the latest version.
     #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=ProcessModel::LATEST.number().into()))]
     pub process_model: Option<u8>,
 
@@ -104,8 +105,8 @@ pub struct TestOptions {
 
     /// CPU time limit for one event, such as `500ms` or `5s`.
     ///
-    /// The limit also applies to each call into a workload component, which has twelve times as long to check
-    /// a history.
+    /// The limit also applies to each call into a workload component. The call that checks a history may take
+    /// twelve times as long.
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = duration, help_heading = "Cluster")]
     #[serde(with = "notation")]
     pub event_timeout: Duration,
@@ -267,7 +268,8 @@ pub struct TestOptions {
     ///
     /// `timers` slows down one node's timers.
     ///
-    /// `continuations` lets a hunt continue runs from their rare situations with other seeds.
+    /// `continuations` lets a hunt repeat a run up to a rare situation, and continue from there with other
+    /// seeds.
     ///
     /// `overlaps` slows down one node's disk or links while others are crashed or cut off.
     ///
@@ -277,17 +279,18 @@ pub struct TestOptions {
     #[serde(with = "notation")]
     pub strategies: Option<Strategies>,
 
-    /// Let another seed continue the rounds, this many nanoseconds into the load.
+    /// Switch to SEED at this time after the load starts.
     ///
-    /// A hunt prints this flag in the command that repeats a continued run. Can be repeated.
+    /// SEED chooses the remaining faults of the `rounds` strategy. A hunt prints this flag in the command
+    /// that reproduces a run which it continued with another seed. Can be repeated.
     #[arg(long, value_name = "NANOSECONDS=SEED", value_parser = branch, help_heading = "Faults")]
     pub branch: Vec<(u64, u64)>,
 
     /// Choose the value of a setting at random for each seed.
     ///
     /// For example, `batch-size=1,4,1000` gives each run one of three values. KEY is a plugin setting, or an
-    /// environment variable with --program. `settings=declared` varies all that the nodes declare, as a hunt
-    /// does. Can be repeated.
+    /// environment variable with --program. `settings=declared` varies every setting that the nodes declare,
+    /// as a hunt does. Can be repeated.
     #[arg(long, value_name = "KEY=V1,V2", value_parser = choices, help_heading = "Cluster")]
     pub vary: Vec<(String, String)>,
 
@@ -299,20 +302,22 @@ pub struct TestOptions {
 
     /// Make a node's timers take FACTOR times as long.
     ///
-    /// The node's clock is not affected. Like other faults, this ends before the final reads. Can be repeated.
+    /// The node's clock is not affected. Like other faults, the slowdown ends before the final reads. Can be
+    /// repeated.
     #[arg(long, value_name = "NODE=FACTOR", value_parser = slow_timers, help_heading = "Faults")]
     pub slow_timers: Vec<(String, u32)>,
 
-    /// Delays that drop to 1 ms when the faults end.
+    /// Reduce these delays to at most 1 ms when the faults end.
     ///
-    /// The default list has all three. A hunt names those whose flags you did not pass, because it chooses them.
+    /// Without LIST, all three delays are reduced. A hunt chooses random values for the delays that you did
+    /// not set, and adds those delays to this list.
     #[arg(long, value_name = "LIST", value_delimiter = ',', num_args = 0..=1, require_equals = true,
         default_missing_value = "latency,scheduling-jitter,sync-latency", help_heading = "Faults")]
     pub(crate) transient_delays: Vec<Delay>,
 
-    /// Send scattered integers as keys and values.
+    /// Use scattered integers as keys and values, instead of consecutive ones.
     ///
-    /// With Maelstrom's 0, 1, 2 and so on, a node can pass although it confuses values with list positions.
+    /// Maelstrom uses 0, 1, 2 and so on, which can hide a bug that confuses values with list positions.
     #[arg(long, help_heading = "Load")]
     pub(crate) scattered_values: bool,
 
@@ -347,17 +352,19 @@ pub struct TestOptions {
         help_heading = "Verdict")]
     pub strict: Option<Strict>,
 
-    /// When output that Maelstrom rejects makes a run invalid.
+    /// Whether output that Maelstrom would reject makes a run invalid.
     ///
-    /// Maelstrom stops reading a node after a line that is not a message, or that has an unknown `src` or `dest`. It discards a
-    /// reply with wrong fields or a wrong `in_reply_to`. The default is `auto`, and `warn` for a schedule that does not record
-    /// this flag. `host challenges` and `host dev` use `fail`.
+    /// Maelstrom stops reading from a node after a line that is not a message, or that has an unknown `src`
+    /// or `dest`. It discards a reply with wrong fields or a wrong `in_reply_to`. The default is `auto`. When
+    /// replaying a schedule that does not record this flag, the default is `warn`. `host challenges` and
+    /// `host dev` use `fail`.
     #[arg(long, value_name = "WHAT", help_heading = "Verdict")]
     pub protocol_violations: Option<ProtocolViolations>,
 
     /// What to do when nodes seem to send messages in an endless loop.
     ///
-    /// By default a simulated run stops, and a hunt also slows down the loops that it cannot recognize. The replay of a schedule does what the recorded run did.
+    /// By default, a simulated run stops when it detects a loop. A hunt also slows down long chains of
+    /// messages that it cannot identify as loops. A replay handles loops in the same way as the recorded run.
     #[arg(long, value_name = "WHAT", help_heading = "Verdict")]
     pub message_loops: Option<MessageLoops>,
 
@@ -381,9 +388,9 @@ pub struct TestOptions {
 
     /// Check that the cluster recovers after the faults end.
     ///
-    /// After the load, ends all faults, and requires that every node completes requests again and that
-    /// replicas converge. A value that arrives after the final reads is then late, and not lost. `host hunt`
-    /// enables this check unless you pass `--liveness=off`.
+    /// After the load, the test ends all faults. Every node must then complete requests again, and the
+    /// replicas must converge. A value that arrives after the final reads counts as late, not as lost.
+    /// `host hunt` enables this check unless you pass `--liveness=off`.
     #[arg(long, value_enum, value_name = "MODE", num_args = 0..=1, require_equals = true, default_missing_value = "all",
         help_heading = "Verdict")]
     pub liveness: Option<LivenessMode>,
@@ -401,22 +408,24 @@ pub struct TestOptions {
     #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=3))]
     pub(crate) run_model: Option<u8>,
 
-    /// Marks a run of `host shell`, in which few operations are no failure.
+    /// Marks a run of `host shell`. Such a run does not fail merely because few operations succeeded.
     #[arg(long, hide = true)]
     pub(crate) shell: bool,
 
-    /// The components that the `swap-to` entries of a schedule refer to.
+    /// The plugin builds that the `swap-to` entries of a schedule refer to.
     #[arg(long, hide = true, value_name = "FILE")]
     pub(crate) build: Vec<String>,
 
     /// How long the cluster takes to serve requests again after it loses a node.
     ///
-    /// A hunt scales the length of its faults and runs to this time. It measures the time of a program that uses sockets.
+    /// A hunt makes its faults and its runs longer in proportion to this value. For a program that uses
+    /// sockets, a hunt measures the value unless you pass this flag.
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = duration, help_heading = "Verdict")]
     #[serde(with = "notation")]
     pub failover_time: Duration,
 
-    /// The failover time after a crash, in whole seconds, if a hunt has measured a much shorter one. Most runs are scaled to it.
+    /// The failover time after a crash, in whole seconds. A hunt sets this flag if that time is much shorter
+    /// than --failover-time, and then scales most runs to the shorter time.
     #[arg(long, value_name = "SECONDS", hide = true, value_parser = clap::value_parser!(u16).range(1..=600))]
     pub(crate) crash_failover: Option<u16>,
 
@@ -446,7 +455,8 @@ impl Default for TestOptions {
 pub enum LivenessMode {
     /// End all faults at once.
     All,
-    /// First end only the faults within a majority, which must make progress alone.
+    /// First end only the faults among a majority of the nodes, which must then make progress without the
+    /// others.
     Majority,
     /// Do not check liveness.
     Off,
@@ -489,7 +499,7 @@ impl Notation for Concurrency {
     }
 }
 
-/// A setting, as `KEY=VALUE`.
+/// Parses a setting of the form `KEY=VALUE`.
 pub fn setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("must have the form KEY=VALUE")?;
     Ok((key.to_owned(), value.to_owned()))
@@ -531,7 +541,7 @@ fn slow_timers(text: &str) -> Result<(String, u32), String> {
     })
 }
 
-/// What `--nemesis` takes, with every fault there is.
+/// Returns the long help of `--nemesis`, which lists all faults.
 fn faults() -> String {
     let known = Fault::names().join(", ");
     format!(
